@@ -1,6 +1,6 @@
-"""The language: everything that a spec file imports, and nothing heavier than attrs.
+"""The specification language: everything that a spec file imports. It depends on nothing heavier than attrs.
 
-See docs/writing-a-spec.md for a tour.
+`quorate` re-exports these names. See docs/writing-a-spec.md for a tour.
 """
 
 from __future__ import annotations

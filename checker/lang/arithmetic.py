@@ -1,4 +1,4 @@
-"""Bounds that name constants: what `Between(0, "2 * nodes")` comes to under a model's constants."""
+"""Evaluates bound expressions, such as the `"2 * nodes"` in `Between(0, "2 * nodes")`, under a model's constants."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _CALLS: dict[str, Callable[..., Any]] = {"min": min, "max": max, "len": len}
 
 
 def _value(node: ast.expr, constants: Mapping[str, Any]) -> Any:
-    """The value of a bound's expression: integers, constants, arithmetic, and a choice."""
+    """Evaluate an expression made of integers, constants, arithmetic, comparisons and conditionals."""
     match node:
         case ast.Constant(value=int() as value):
             return value
@@ -59,7 +59,7 @@ def _value(node: ast.expr, constants: Mapping[str, Any]) -> Any:
 
 
 def evaluate_bound(bound: Bound, constants: Mapping[str, Any], place: Place) -> int:
-    """The number that a bound stands for under these constants."""
+    """Evaluate a bound to an integer under the given constants."""
     if isinstance(bound, int):
         return bound
     value = _evaluate(bound, constants, place)
@@ -69,12 +69,12 @@ def evaluate_bound(bound: Bound, constants: Mapping[str, Any], place: Place) -> 
 
 
 def evaluate_condition(condition: str, constants: Mapping[str, Any], place: Place) -> bool:
-    """Whether a condition over the constants holds."""
+    """Evaluate a Boolean expression over the constants."""
     return bool(_evaluate(condition, constants, place))
 
 
 def evaluate_constant(text: str, constants: Mapping[str, Any], place: Place) -> Any:
-    """The value of an expression over the constants; a name alone is a constant of any type."""
+    """Evaluate an expression over the constants. A bare name may be a constant of any type."""
     return _evaluate(text, constants, place)
 
 
@@ -85,7 +85,7 @@ def _evaluate(text: str, constants: Mapping[str, Any], place: Place) -> Any:
         name = error.args[0]
         raise SpecError(
             "bound/unknown-constant",
-            f'"{text}" in {place.what} names `{name}`, which is no constant of the model',
+            f'"{text}" in {place.what} names `{name}`, which is not a constant of the model',
             why="A bound is an integer, or an expression over the fields of the model class.",
             instead=suggestion(name, constants),
             at=place.where(),
@@ -97,7 +97,7 @@ def _evaluate(text: str, constants: Mapping[str, Any], place: Place) -> Any:
 def _not_arithmetic(text: str, place: Place, error: Exception) -> SpecError:
     return SpecError(
         "bound/not-a-number",
-        f'"{text}" in {place.what} has no value: {error}',
+        f'"{text}" in {place.what} cannot be evaluated: {error}',
         why="A bound is an integer, or an expression over the fields of the model class.",
         instead='Write a number, a constant, or arithmetic over them: Between(0, "2 * nodes").',
         at=place.where(),

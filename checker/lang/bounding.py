@@ -1,8 +1,8 @@
-"""Which constants of a model are only bounds: what they limit could go on, and nothing is computed from them.
+"""Distinguishes constants that only bound a model from those whose values flow into its state.
 
-`max_term` in `Between(0, "max_term")`, in `if s.sent == self.max_sent` and in `range(self.max_ballot + 1)` is a bound.  The
-length of a lease that an action writes into the state is none, though a type may name it: another value is another
-system.
+`max_term` is only a bound in `Between(0, "max_term")`, and so are the constants in `if s.sent ==
+self.max_sent` and `range(self.max_ballot + 1)`. A lease duration that an action stores in the state is not,
+even if a type mentions it: changing it changes the system being modelled.
 """
 
 from __future__ import annotations
@@ -15,26 +15,30 @@ from typing import Any
 from checker.lang.source import function_node
 
 LIMITING = {"range", "min", "max", "len"}
-"""Functions whose arguments limit something and are no part of what is made."""
+"""Functions whose arguments act as limits and do not count as flowing into the state."""
 
 
 def written_constants(cls: type[Any]) -> frozenset[str]:
-    """The names of the constants whose values functions of a model put into what they make."""
-    found: set[str] = set()
+    """Return the names of the constants that the model's methods use to build values."""
+    names: set[str] = set()
     for owner in cls.__mro__:
         for method, function in vars(owner).items():
-            own = inspect.isfunction(function) and not method.startswith("__")  # no methods that attrs makes
-            definition = function_node(function) if own else None
+            is_user_defined = inspect.isfunction(function) and not method.startswith(
+                "__"
+            )  # skip generated methods
+            definition = function_node(function) if is_user_defined else None
             if definition is not None:
-                me = definition[1].args.args[:1]
-                found.update(_written(definition[1], me[0].arg if me else "", inside=False))
-    return frozenset(found)
+                self_parameter = definition[1].args.args[:1]
+                names.update(
+                    _written(definition[1], self_parameter[0].arg if self_parameter else "", inside=False)
+                )
+    return frozenset(names)
 
 
-def _written(node: ast.AST, me: str, *, inside: bool) -> Iterator[str]:
-    """The attributes of `me` that stand in the arguments of a call, unless they are compared or limit there."""
+def _written(node: ast.AST, self_name: str, *, inside: bool) -> Iterator[str]:
+    """Yield the attributes of `self_name` that occur in call arguments, except in comparisons and as limits."""
     match node:
-        case ast.Attribute(value=ast.Name(id=name), attr=attribute) if name == me:
+        case ast.Attribute(value=ast.Name(id=name), attr=attribute) if name == self_name:
             if inside:
                 yield attribute
             return
@@ -43,4 +47,4 @@ def _written(node: ast.AST, me: str, *, inside: bool) -> Iterator[str]:
         case ast.Call(func=function):
             inside = not (isinstance(function, ast.Name) and function.id in LIMITING)
     for child in ast.iter_child_nodes(node):
-        yield from _written(child, me, inside=inside)
+        yield from _written(child, self_name, inside=inside)

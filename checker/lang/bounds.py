@@ -1,8 +1,8 @@
-"""What makes an annotation finite: markers for `Annotated`, read by `checker.lang.resolve`.
+"""Markers for `Annotated` that make a type finite. `checker.lang.resolve` interprets them.
 
-A bound is an integer, or a string: an expression over the constants of the model, such as
-`"max_ballot"` or `"2 * nodes"`.  Strings, because types are written above the model that has the
-constants.  Markers say nothing to a type checker and nothing to a running system.
+A bound is an integer, or a string with an expression over the model's constants, such as `"max_ballot"` or
+`"2 * nodes"`. It is a string because types are defined above the model that holds the constants. Markers have
+no effect on a type checker or on a running system.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ Bound = int | str
 
 @frozen
 class Between:
-    """`Annotated[int, Between(0, "max_ballot")]`: an integer, both bounds included."""
+    """Bounds an integer, inclusive at both ends: `Annotated[int, Between(0, "max_ballot")]`."""
 
     low: Bound
     high: Bound
@@ -26,16 +26,17 @@ class Between:
 
 @frozen
 class MaxLen:
-    """`Annotated[tuple[Entry, ...], MaxLen("max_log")]`: a sequence of at most so many items."""
+    """Sets the maximum length of a sequence: `Annotated[tuple[Entry, ...], MaxLen("max_log")]`."""
 
     limit: Bound
 
 
 @frozen
 class Capacity:
-    """`Annotated[frozenset[Message], Capacity(4)]`: at most so many members.
+    """Sets the maximum size of a set or bag: `Annotated[frozenset[Message], Capacity(4)]`.
 
-    Also for a `Bag`, where every copy counts.  A set or bag over a small type needs none.
+    In a `Bag`, every copy counts. A set over a small type needs no capacity, nor does a bag that has a
+    `MaxCount`.
     """
 
     limit: Bound
@@ -43,7 +44,7 @@ class Capacity:
 
 @frozen
 class MaxCount:
-    """`Annotated[Bag[Message], MaxCount(2)]`: at most so many copies of each member."""
+    """Sets the maximum number of copies of each member of a bag: `Annotated[Bag[Message], MaxCount(2)]`."""
 
     limit: Bound
 
@@ -57,19 +58,20 @@ class SizeOf:
 
 @frozen
 class Kept:
-    """Marks a field of a node's state as surviving a crash or not."""
+    """Records whether a field of a node's state survives a crash; written `Durable[...]` or `Volatile[...]`."""
 
     durable: bool
 
 
 @frozen
 class Relaxed:
-    """Marks a constant as an assumption, and gives the value with which it does not hold.
+    """Marks a constant as an assumption, and gives the value that drops the assumption.
 
-    `pauses: Annotated[bool, Relaxed(True, "a client may pause anywhere")] = False`.  It bounds nothing;
-    `quorate assumptions` checks each property with this value in place of the one that the model has.
-    `along` names another such constant, without which this one means nothing: whether a node that has
-    crashed comes back says something only where one crashes.
+        pauses: Annotated[bool, Relaxed(True, "a client may pause anywhere")] = False
+
+    The marker is not a bound. `quorate assumptions` rechecks each property with `value` in place of the
+    model's own, and describes that case with `words`. `along` names another assumption that must be dropped
+    for this one to matter: for example, whether nodes restart is irrelevant unless they crash.
     """
 
     value: bool | int
@@ -79,20 +81,22 @@ class Relaxed:
 
 @frozen
 class Provided:
-    """Marks a constant that has any value, as long as a condition over the constants holds.
+    """Restricts a constant to the values that satisfy a condition over the model's constants.
 
-    `read_quorum: Annotated[int, Between(1, 9), Provided("read_quorum + write_quorum > replicas")] = 2`.  It bounds nothing;
-    a proof for any size (`quorate prove --any-size`) is about all values for which this holds.
+        quorum: Annotated[int, Between(1, 9), Provided("2 * quorum > replicas")] = 2
+
+    The marker is not a bound. `quorate prove --any-size` proves the properties for all values that satisfy
+    the condition.
     """
 
     condition: str
 
 
 Durable = Annotated[T, Kept(durable=True)]
-"""`Durable[Term]`: a field on stable storage, which a crash leaves as it was."""
+"""Marks a field as kept on stable storage, so that it survives a crash: `Durable[Term]`."""
 
 Volatile = Annotated[T, Kept(durable=False)]
-"""`Volatile[Role]`: a field in memory, which a crash resets to what a booting node has."""
+"""Marks a field as kept in memory, so that a crash resets it to its value from `boot`: `Volatile[Role]`."""
 
 if TYPE_CHECKING:
     from typing_extensions import TypeAliasType
@@ -101,7 +105,7 @@ if TYPE_CHECKING:
 else:
 
     class Size:
-        """`nodes: Size[Node] = 3`: a constant, the number of members of a sort."""
+        """The type of a constant that sets the number of members of a sort: `nodes: Size[Node] = 3`."""
 
         def __class_getitem__(cls, sort: Any) -> Any:
             return Annotated[int, SizeOf(sort)]

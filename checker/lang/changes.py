@@ -1,4 +1,4 @@
-"""What changes from one value to another: only what differs, as deep inside as the difference goes."""
+"""Computes the structural difference between two values."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ from checker.lang.values import Bag, Map, order
 
 @frozen
 class Change:
-    """One difference: the path inside the state, and the value before and after.
+    """One difference between two states: its path inside the state, and the value before and after.
 
-    A set or bag that gains or loses members is one change for each: `before` or `after` is then
-    absent, and `member` is True.
+    Each member added to or removed from a set or bag is a separate change, in which `member` is true and
+    `before` or `after` is `ABSENT`.
     """
 
     path: str
@@ -34,38 +34,38 @@ ABSENT: Any = _Absent()
 
 
 def changes(before: Any, after: Any, path: str = "") -> list[Change]:
-    """Only what differs between two values, as deep inside as the difference goes."""
+    """Return the differences between two values, descending into records, maps, sets and bags."""
     if before == after:
         return []
-    kind = type(before)
-    if kind is not type(after):
+    cls = type(before)
+    if cls is not type(after):
         return [Change(path, before, after)]
-    if kind is Map and before.keys() == after.keys():
-        found = []
+    if cls is Map and before.keys() == after.keys():
+        differences = []
         for key in before:
-            found += changes(before[key], after[key], f"{path}[{show(key)}]")
-        return found
-    if kind is frozenset:
+            differences += changes(before[key], after[key], f"{path}[{show(key)}]")
+        return differences
+    if cls is frozenset:
         return _members(path, before - after, after - before)
-    if kind is Bag:
+    if cls is Bag:
         return _bag_members(path, before, after)
-    if attrs.has(kind):
-        found = []
-        for attribute in attrs.fields(kind):
+    if attrs.has(cls):
+        differences = []
+        for attribute in attrs.fields(cls):
             name = attribute.name
-            below = f"{path}.{name}" if path else name
-            found += changes(getattr(before, name), getattr(after, name), below)
-        return found
+            field_path = f"{path}.{name}" if path else name
+            differences += changes(getattr(before, name), getattr(after, name), field_path)
+        return differences
     return [Change(path, before, after)]
 
 
-def _members(path: str, lost: frozenset[Any], gained: frozenset[Any]) -> list[Change]:
-    out = [Change(path, member, ABSENT, member=True) for member in sorted(lost, key=order)]
-    return out + [Change(path, ABSENT, member, member=True) for member in sorted(gained, key=order)]
+def _members(path: str, removed: frozenset[Any], added: frozenset[Any]) -> list[Change]:
+    removals = [Change(path, member, ABSENT, member=True) for member in sorted(removed, key=order)]
+    return removals + [Change(path, ABSENT, member, member=True) for member in sorted(added, key=order)]
 
 
 def _bag_members(path: str, before: Bag[Any], after: Bag[Any]) -> list[Change]:
-    lost = sorted((before - after).elements(), key=order)
-    gained = sorted((after - before).elements(), key=order)
-    out = [Change(path, member, ABSENT, member=True) for member in lost]
-    return out + [Change(path, ABSENT, member, member=True) for member in gained]
+    removed = sorted((before - after).elements(), key=order)
+    added = sorted((after - before).elements(), key=order)
+    removals = [Change(path, member, ABSENT, member=True) for member in removed]
+    return removals + [Change(path, ABSENT, member, member=True) for member in added]

@@ -1,13 +1,13 @@
 """Captures the current values of a function's free variables, to avoid Python's late binding.
 
-Python looks a variable up each time that a function is called, so that of
+Python looks up a free variable each time a function is called, and a formula is evaluated long after it is
+built. So in
 
     all_of(*(eventually(lambda s: s.done[i]) for i in range(3)))
 
-every lambda would ask about the last `i`: a formula is asked long after it was made.  `kept` gives the same
-function over the values that its variables have now.  Where they are gone already, because the loop that made
-the function is over, or nobody can keep them, because they are variables of the module or what a list holds,
-there is an error that says so.
+every lambda would see the last `i`. `capture` returns a copy of the function that is bound to the current
+values. Two cases cannot be captured and are reported as errors: the loop that created the function has
+already finished, or a global variable or a mutable collection changes later.
 """
 
 from __future__ import annotations
@@ -28,38 +28,39 @@ from checker.lang.loops import last_round_of, place_of
 F = TypeVar("F", bound=Callable[..., Any])
 
 OWN_CLASS = "__class__"
-"""The variable by which `super()` finds the class of a method; it always means the same."""
+"""The closure variable through which `super()` finds a method's class. Its value never changes."""
 
 SEEN = "__quorate_seen__"
-"""The attribute of a kept function that tells what it saw of variables that nobody can keep."""
+"""The attribute of a captured function that holds snapshots of the variables that could not be captured."""
 
 
 def kept(function: F) -> F:
-    """The same function over what it sees now, and so for the functions that it holds.
+    """Return `function` bound to the current values of its free variables, capturing nested functions too.
 
-    Raises SpecError for one that was made in a loop that is over, and sees the last round only.
+    Raises SpecError if the function was created in a loop that has finished, and so sees only the last
+    iteration.
     """
     return _Keeper().keep(function)  # type: ignore[no-any-return]
 
 
 def must_see_the_same(function: Any) -> None:
-    """Raises SpecError if something that a kept function reads, and that nobody could keep, has changed."""
-    for one in getattr(function, SEEN, ()):
-        if not _same(one.value, one.now()):
+    """Raise SpecError if a global or a mutable collection that `function` reads has changed since it was captured."""
+    for snapshot in getattr(function, SEEN, ()):
+        if not _same(snapshot.value, snapshot.now()):
             raise SpecError(
                 "closure/changed",
-                f"`{one.name}` was {one.value!r} when a formula was made of this function, and is {one.now()!r} now",
-                why=f"Python looks `{one.name}` up each time that the function is called, so the formula would not "
-                "mean what it meant there.",
-                instead=f"Make the formula in a method of the model, or keep the value: lambda s, {one.name}="
-                f"{one.keeping}: ...",
+                f"`{snapshot.name}` was {snapshot.value!r} when the formula was built, but is {snapshot.now()!r} now",
+                why=f"Python looks `{snapshot.name}` up each time that the function is called, so the formula would not "
+                "mean what it did when it was built.",
+                instead=f"Build the formula in a method of the model, or capture the value: lambda s, {snapshot.name}="
+                f"{snapshot.keeping}: ...",
                 at=place_of(function),
             )
 
 
 @frozen(eq=False)
 class _Seen:
-    """What was seen of a variable; `now` is what it is, `keeping` an expression that keeps it."""
+    """A snapshot of a variable. `now` returns its current value; `keeping` is source text that would freeze it."""
 
     name: str
     value: Any
@@ -69,12 +70,12 @@ class _Seen:
 
 @frozen
 class _Keeper:
-    """Keeps one function; `known` has what was kept so far by its identity, for functions may hold themselves."""
+    """Captures one function. `known` maps ids to finished copies, because functions may refer to themselves."""
 
     known: dict[int, Any] = field(factory=dict)
 
     def keep(self, value: Any) -> Any:
-        """The same value over what it sees now; itself where nothing can change."""
+        """Return a value with the functions in it captured, or the value itself if there is nothing to capture."""
         if id(value) in self.known:
             return self.known[id(value)]
         if isinstance(value, FunctionType):
@@ -83,45 +84,45 @@ class _Keeper:
             function = self.keep(value.__func__)
             return value if function is value.__func__ else MethodType(function, value.__self__)
         if type(value) is partial:
-            named = {name: self.keep(one) for name, one in value.keywords.items()}
-            return partial(self.keep(value.func), *map(self.keep, value.args), **named)
+            keywords = {name: self.keep(argument) for name, argument in value.keywords.items()}
+            return partial(self.keep(value.func), *map(self.keep, value.args), **keywords)
         if isinstance(value, _lru_cache_wrapper):
             function = self.keep(value.__wrapped__)
-            remembers = lru_cache(**value.cache_parameters())
-            return value if function is value.__wrapped__ else remembers(function)
+            cache = lru_cache(**value.cache_parameters())
+            return value if function is value.__wrapped__ else cache(function)
         return self._holding(value)
 
     def _holding(self, value: Any) -> Any:
-        """A collection, with the functions in it kept."""
+        """Capture the functions inside a dict, list or tuple."""
         if type(value) is dict:
-            items = {key: self.keep(one) for key, one in value.items()}
-            return items if any(items[key] is not one for key, one in value.items()) else value
+            items = {key: self.keep(item) for key, item in value.items()}
+            return items if any(items[key] is not item for key, item in value.items()) else value
         if type(value) not in (list, tuple):
             return value
-        found = type(value)(map(self.keep, value))
-        return found if any(a is not b for a, b in zip(found, value, strict=True)) else value
+        captured = type(value)(map(self.keep, value))
+        return captured if any(a is not b for a, b in zip(captured, value, strict=True)) else value
 
     def _function(self, function: FunctionType) -> FunctionType:
         names, cells = function.__code__.co_freevars, function.__closure__ or ()
         fixed = [name == OWN_CLASS or _is_empty(cell) for name, cell in zip(names, cells, strict=True)]
-        seen, given = tuple(_unkept(function)), (function.__defaults__, function.__kwdefaults__)
-        if all(fixed) and not seen and self.keep(given) is given:
+        snapshots, defaults = tuple(_unkept(function)), (function.__defaults__, function.__kwdefaults__)
+        if all(fixed) and not snapshots and self.keep(defaults) is defaults:
             return function
-        closure = tuple(cell if stays else CellType() for cell, stays in zip(cells, fixed, strict=True))
-        found = copy_function(function, closure=closure)
-        self.known[id(function)] = found
-        found.__defaults__, found.__kwdefaults__ = self.keep(given)
-        for name, cell, own in zip(names, cells, closure, strict=True):
-            if own is not cell:
+        closure = tuple(cell if is_fixed else CellType() for cell, is_fixed in zip(cells, fixed, strict=True))
+        copy = copy_function(function, closure=closure)
+        self.known[id(function)] = copy
+        copy.__defaults__, copy.__kwdefaults__ = self.keep(defaults)
+        for name, cell, new_cell in zip(names, cells, closure, strict=True):
+            if new_cell is not cell:
                 last_round_of(function, name, cell)
-                own.cell_contents = self.keep(cell.cell_contents)
-        if seen:
-            setattr(found, SEEN, seen)
-        return found
+                new_cell.cell_contents = self.keep(cell.cell_contents)
+        if snapshots:
+            setattr(copy, SEEN, snapshots)
+        return copy
 
 
 def _is_empty(cell: CellType) -> bool:
-    """Whether a variable has no value yet: a function that is defined further down, for one."""
+    """True if a closure variable is still unbound, for example a function that is defined further down."""
     try:
         cell.cell_contents  # noqa: B018 - it raises
     except ValueError:
@@ -129,15 +130,15 @@ def _is_empty(cell: CellType) -> bool:
     return False
 
 
-# -- what nobody can keep -------------------------------------------------------------------------
+# -- variables that cannot be captured --
 
 
 def _unkept(function: FunctionType) -> Iterator[_Seen]:
-    """What a function reads of its module, if that is data, and what the collections around it hold."""
-    around = function.__globals__
+    """Yield snapshots of the immutable globals that a function reads, and of the mutable collections in its closure."""
+    namespace = function.__globals__
     for name in read_of_module(function.__code__):
-        if name in around and isinstance(around[name], _DATA):
-            yield _Seen(name, around[name], partial(around.get, name), name)
+        if name in namespace and isinstance(namespace[name], _DATA):
+            yield _Seen(name, namespace[name], partial(namespace.get, name), name)
     for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
         value: Any = None if _is_empty(cell) else cell.cell_contents
         if type(value) in _COLLECTIONS:
@@ -150,15 +151,15 @@ _COLLECTIONS: dict[type[Any], str] = {list: "tuple", set: "frozenset", dict: "Ma
 
 @lru_cache(maxsize=1024)
 def read_of_module(code: CodeType) -> tuple[str, ...]:
-    """The variables of its module that a function reads, and those that are defined in it."""
-    found = [str(one.argval) for one in get_instructions(code) if one.opname == "LOAD_GLOBAL"]
-    found += [name for one in code.co_consts if isinstance(one, CodeType) for name in read_of_module(one)]
-    return tuple(dict.fromkeys(found))
+    """Return the names of the globals that a code object reads, including in nested functions."""
+    names = [str(item.argval) for item in get_instructions(code) if item.opname == "LOAD_GLOBAL"]
+    names += [name for item in code.co_consts if isinstance(item, CodeType) for name in read_of_module(item)]
+    return tuple(dict.fromkeys(names))
 
 
 def _itself(value: Any) -> Any:
     return value
 
 
-def _same(one: Any, other: Any) -> bool:
-    return one is other or (type(one) is type(other) and bool(one == other))
+def _same(left: Any, right: Any) -> bool:
+    return left is right or (type(left) is type(right) and bool(left == right))

@@ -2,40 +2,41 @@
 
     @frozen
     class Raft(RaftServer, Cluster[Node, Server, Message, Timer, Command]):
-        '''The protocol of RaftServer in a hostile world.'''
+        '''The RaftServer protocol in a hostile environment.'''
 
-is a model whose state is a `World`.  What may go wrong is said by constants:
+This defines a model whose state is a `World`. Constants select the failure model:
 
-    fifo           messages between two nodes arrive in the order they were sent; otherwise in any
+    fifo           messages between two nodes arrive in the order sent; otherwise in any order
     lossy          messages, and replies to clients, may be lost
-    duplicating    a message may arrive again and again
-    crashes        a bound: so many crashes in all; each resets exactly the volatile fields
-    restarts       whether a crashed node comes back
-    requests       a bound: so many requests from clients in all
-    max_in_flight  a bound: so many messages under way (in each direction of each link, for fifo)
+    duplicating    a message may be delivered any number of times
+    crashes        maximum total number of crashes; each resets exactly the volatile fields
+    restarts       a crashed node can restart
+    requests       maximum total number of client requests
+    max_in_flight  maximum number of messages in flight (with fifo, per link and direction)
 
-Modelling decisions.
+Modelling decisions:
 
-- The network holds what was sent and not yet received.  A message that is delayed is one whose
-  delivery comes late.  What is lost is lost as it is sent: the receiver cannot tell that from a loss
-  on the way, and the network holds less.
-- There is no clock.  A timer that is set may fire at any time: early, late, or never.  A model of nodes that
-  can rely on time overrides `may_fire`.
-- A crash may fall inside a step.  Before the durable fields are written, the message that was received is
-  gone, and nothing has come of it.  After that, some of the messages and replies are out, and the others never
-  will be.  On links with order, those that are out to one node are the first ones.  With a lossy network
-  this is the same as losing them and crashing between steps, so it is an action of its own only where nothing
-  is lost.  No crash interrupts the very first start.
-- A node that is down receives nothing, and its messages wait; for one that stays down nothing is kept.  So
-  without `lossy` a message that no node has received outlives the crash of its receiver.  A connection of TCP
-  loses all that is under way: check with `lossy` what must run on it, or let `crashed` empty its links.
-- A crash beyond the budget is a bound that was reached, and no way out of a deadlock.  A request beyond the
-  budget is one: a system that waits for clients is not dead, as long as a node would take what they ask.
-- A partition is a loss of everything between two groups, so `lossy` covers it.
-- A node that is down is already what the crash has left, so that two crashes that leave the same are
-  the same.
+- The network holds the messages that were sent and not yet received, so a delay is just a late delivery. A
+  lost message is dropped when it is sent: the receiver cannot tell this from a loss in transit, and the
+  network holds fewer messages.
+- There is no clock. A timer that is set may fire early, late or never. To model timing assumptions, override
+  `may_fire`.
+- A node may crash in the middle of a step. If it crashes before writing its durable fields, the received
+  message is consumed without effect. If it crashes afterwards, only some of its messages and replies are
+  sent; on a FIFO link, those are a prefix. With a lossy network this is equivalent to losing the messages and
+  crashing between steps, so the separate action exists only without `lossy`. No crash interrupts a node's
+  very first start.
+- A node that is down receives nothing, and messages to it wait, unless it can never restart. So without
+  `lossy`, an undelivered message survives the crash of its receiver. A TCP connection loses everything in
+  flight: check a protocol that runs over TCP with `lossy`, or override `crashed` to empty the links.
+- A crash that exceeds `crashes` counts as a bound reached, but not as a way out of a deadlock. A request that
+  exceeds `requests` does count as a way out: a system that is waiting for clients is not deadlocked, as long
+  as some node would accept a request.
+- A partition loses every message between two groups of nodes, so `lossy` covers it.
+- Volatile fields are reset at the crash and not at the restart, so crashes that leave the same durable state
+  lead to the same state.
 
-The environment is written in the language, like any spec.
+The environment is written in the specification language, like any spec.
 """
 
 from __future__ import annotations
@@ -83,9 +84,9 @@ else:
 
 @frozen(slots=False)
 class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Generic[N, S, M, T, C, R, H]):
-    """A model of nodes that all run one protocol.  Derive from the protocol and from this class.
+    """A model of nodes that all run the same protocol. Derive from both the protocol and this class.
 
-    Type parameters: those of the protocol, and the type of the history, if there is one.
+    The type parameters are those of `NodeProtocol`, followed by the type of the history variable, if any.
     """
 
     fifo: Annotated[bool, Relaxed(False, "messages overtake each other")] = False
@@ -96,29 +97,29 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
     requests: Annotated[int, Between(0, 9)] = 1
     max_in_flight: Annotated[int, Between(1, 64)] = 4
 
-    # -- what properties remember --
+    # -- the history variable --
 
     def begin_history(self) -> H:
-        """The history before anything has happened."""
+        """Return the initial value of the history variable."""
         return cast(H, None)
 
     def remember(self, history: H, me: N, before: S, after: S) -> H:
-        """The history after a node has taken a step.  Only properties look at it."""
+        """Return the history variable after node `me` takes a step. Only properties read the history."""
         return history
 
-    # -- how it begins --
+    # -- initial states --
 
     def first_sends(self) -> frozenset[Given[N]]:
-        """What the nodes' first steps give out and a lossy network may lose."""
+        """Return the messages and replies from the nodes' first steps that a lossy network may drop."""
         if not self.lossy:
             return frozenset()
-        nodes = self.every(N)  # type: ignore[misc]  # the type that the protocol gives for it
+        nodes = self.every(N)  # type: ignore[misc]  # N resolves to the protocol's node sort
         return frozenset(out for n in nodes for out in self.outgoing(n, self.start(n, self.boot(n))))
 
     @initial
     def boots(self, lost: frozenset[Given[N]] = subset_of(first_sends)) -> World[N, S, M, T, R, H]:
         """Every node boots and starts."""
-        nodes = self.every(N)  # type: ignore[misc]  # the type that the protocol gives for it
+        nodes = self.every(N)  # type: ignore[misc]  # N resolves to the protocol's node sort
         world: World[N, S, M, T, R, H] = World(
             nodes=Map({node: self.boot(node) for node in nodes}),
             in_flight=Bag(),
@@ -135,10 +136,10 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
             world = self.after(world, node, self.losing(node, step, lost))
         return world
 
-    # -- what happens --
+    # -- actions --
 
     def deliverable(self, w: World[N, S, M, T, R, H]) -> frozenset[Packet[N, M]]:
-        """The messages that may arrive next."""
+        """Return the messages that can be delivered next."""
         if self.fifo:
             return frozenset(
                 Packet(sender, to, w.links[sender, to][0])
@@ -151,18 +152,18 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
     def network_delivers(
         self, w: World[N, S, M, T, R, H], packet: Packet[N, M] = one_of(deliverable)
     ) -> World[N, S, M, T, R, H] | None:
-        """A message arrives and is gone from the network."""
+        """A message is delivered and leaves the network."""
         return self.after(self.without(w, packet), packet.to, self.on_packet(w, packet))
 
     @action(when="duplicating", fault=True)
     def network_delivers_a_copy(
         self, w: World[N, S, M, T, R, H], packet: Packet[N, M] = one_of(deliverable)
     ) -> World[N, S, M, T, R, H] | None:
-        """A message arrives, and will arrive again."""
+        """A message is delivered, and a copy stays in the network."""
         return self.after(w, packet.to, self.on_packet(w, packet))
 
     def may_fire(self, w: World[N, S, M, T, R, H], node: N, timer: T) -> bool:
-        """Whether a timer that is set may fire now.  Where time can be relied on, a model says here what that means."""
+        """True if a timer that is set may fire now. Override this to model timing assumptions."""
         return True
 
     @action
@@ -177,7 +178,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
     def client_requests(
         self, w: World[N, S, M, T, R, H], node: N, command: C
     ) -> World[N, S, M, T, R, H] | None:
-        """A request reaches a node that can take it."""
+        """A client request reaches a node that accepts it."""
         if node in w.down:
             return None
         step = self.request(node, w.nodes[node], command)
@@ -187,22 +188,22 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
 
     @action(when="crashes > 0", fault=True)
     def node_crashes(self, w: World[N, S, M, T, R, H], node: N) -> World[N, S, M, T, R, H] | None:
-        """A node stops between two steps."""
+        """A node crashes between two steps."""
         if node in w.down:
             return None
         return self.crashed(w, node, w.nodes[node])
 
     @action(when="crashes > 0 and restarts")
     def node_restarts(self, w: World[N, S, M, T, R, H], node: N) -> World[N, S, M, T, R, H] | None:
-        """A node that was down runs again, with what its stable storage has kept."""
+        """A crashed node restarts from its durable state."""
         if node not in w.down:
             return None
         return self.after(self.up(w, node), node, self.start(node, w.nodes[node]))
 
-    # -- steps of which not everything gets out --
+    # -- steps whose output is partly lost --
 
     def possible(self, w: World[N, S, M, T, R, H]) -> frozenset[Occurrence[N, M, T, C]]:
-        """Everything that may make a node take a step."""
+        """Return every event that can make a node take a step."""
         packets = self.deliverable(w)
         return (
             packets
@@ -219,13 +220,13 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
                 Asking(n, command)
                 for n in w.nodes
                 if n not in w.down and w.requests < self.requests
-                for command in self.every(C)  # type: ignore[misc]  # likewise
+                for command in self.every(C)  # type: ignore[misc]  # C resolves to the command type
                 if self.request(n, w.nodes[n], command) is not None
             )
         )
 
     def outgoing(self, me: N, step: Step[S, N, M, T, R]) -> frozenset[Given[N]]:
-        """The messages and replies of a step."""
+        """Return the messages and replies that a step sends."""
         sends = frozenset(
             Outgoing(me, place, effect.to) for place, effect in enumerate(step[1]) if isinstance(effect, Send)
         )
@@ -235,7 +236,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         return sends | answers
 
     def would_send(self, w: World[N, S, M, T, R, H], begun: Occurrence[N, M, T, C]) -> frozenset[Given[N]]:
-        """What the step that has begun would give out."""
+        """Return the messages and replies that handling the event `begun` would send."""
         _, me, step = self.begun_step(w, begun)
         return self.outgoing(me, step)
 
@@ -253,13 +254,16 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         return self.after(taken, me, self.losing(me, step, lost))
 
     def interruptible(self, w: World[N, S, M, T, R, H]) -> frozenset[Occurrence[N, M, T, C]]:
-        """Every step in the middle of which a node may crash."""
+        """Return the events during whose handling a node may crash."""
         if w.crashes == self.crashes:
             return frozenset()
         return self.possible(w) | frozenset(Unwritten(packet) for packet in self.taken_off(w))
 
     def taken_off(self, w: World[N, S, M, T, R, H]) -> frozenset[Packet[N, M]]:
-        """The messages that are gone once they arrive.  A network that keeps them until something is written has none."""
+        """Return the messages that a crash can consume before the receiver has written anything.
+
+        Override this to return none for a network that keeps a message until its effect is durable.
+        """
         return self.deliverable(w)
 
     @action(when="crashes > 0 and not lossy", fault=True)
@@ -269,18 +273,18 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         begun: Occurrence[N, M, T, C] = one_of(interruptible),
         lost: frozenset[Given[N]] = subset_of(would_send),
     ) -> World[N, S, M, T, R, H] | None:
-        """A node stops inside a step: nothing is on disk yet, or its state is and some of what it sends is not out."""
+        """A node crashes mid-step: before it writes its state, or before it has sent all its messages."""
         taken, me, step = self.begun_step(w, begun)
         if isinstance(begun, Unwritten):
             stopped = self.crashed(taken, me, step[0])
-            # where a crash loses all that is under way to the node, it is one between two steps
+            # If a crash drops all messages to the node anyway, this equals a crash between steps.
             return None if stopped == self.crashed(w, me, step[0]) else stopped
         if len(lost) == 0 or (self.fifo and self.overtakes(self.outgoing(me, step) - lost, lost)):
             return None
         return self.crashed(self.after(taken, me, self.losing(me, step, lost)), me, step[0])
 
     def overtakes(self, sent: frozenset[Given[N]], lost: frozenset[Given[N]]) -> bool:
-        """Whether something got out to a node although an earlier message to it did not."""
+        """True if a message was sent although an earlier one to the same node was lost."""
         return any(
             later.to == earlier.to and later.place > earlier.place
             for later in sent
@@ -289,7 +293,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         )
 
     def losing(self, me: N, step: Step[S, N, M, T, R], lost: frozenset[Given[N]]) -> Step[S, N, M, T, R]:
-        """A step without some of what it gives out."""
+        """Return `step` without the messages and replies in `lost`."""
         if len(lost) == 0:
             return step
         node, effects = step
@@ -299,7 +303,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
     def begun_step(
         self, w: World[N, S, M, T, R, H], begun: Occurrence[N, M, T, C]
     ) -> tuple[World[N, S, M, T, R, H], N, Step[S, N, M, T, R]]:
-        """The world in which a node takes a step, which node, and the step."""
+        """Return the world after consuming the event `begun`, the node that handles it, and that node's step."""
         match begun:
             case Packet(to=me):
                 return self.without(w, begun), me, self.on_packet(w, begun)
@@ -315,40 +319,40 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
             case Starting(me):
                 return self.up(w, me), me, self.start(me, w.nodes[me])
 
-    # -- how the world changes --
+    # -- state updates --
 
     def on_packet(self, w: World[N, S, M, T, R, H], packet: Packet[N, M]) -> Step[S, N, M, T, R]:
-        """What the receiver of a message does."""
+        """Return the step that the receiver of a packet takes."""
         return self.receive(packet.to, w.nodes[packet.to], packet.sender, packet.message)
 
     def up(self, w: World[N, S, M, T, R, H], node: N) -> World[N, S, M, T, R, H]:
-        """The world after a node has come back."""
+        """Return the world with `node` no longer down."""
         return evolve(w, down=w.down - {node})
 
     def fired(self, w: World[N, S, M, T, R, H], node: N, timer: T) -> World[N, S, M, T, R, H]:
-        """The world after a timer has fired."""
+        """Return the world with the node's timer no longer set."""
         return evolve(w, timers=w.timers.set(node, w.timers[node] - {timer}))
 
     def without(self, w: World[N, S, M, T, R, H], packet: Packet[N, M]) -> World[N, S, M, T, R, H]:
-        """The world after a message has left the network."""
+        """Return the world with a packet removed from the network."""
         if self.fifo:
             link = (packet.sender, packet.to)
             return evolve(w, links=w.links.set(link, w.links[link][1:]))
         return evolve(w, in_flight=w.in_flight.remove(packet))
 
     def with_message(self, w: World[N, S, M, T, R, H], packet: Packet[N, M]) -> World[N, S, M, T, R, H]:
-        """The world after a message has entered the network."""
+        """Return the world with a packet added to the network."""
         if packet.to in w.down and not self.restarts:
-            return w  # nobody will ever receive it
+            return w  # it can never be delivered
         if self.fifo:
             link = (packet.sender, packet.to)
             return evolve(w, links=w.links.set(link, (*w.links[link], packet.message)))
         if self.duplicating and packet in w.in_flight:
-            return w  # the copies of the first stand for those of the second
+            return w  # the packet in flight can already be delivered any number of times
         return evolve(w, in_flight=w.in_flight.add(packet))
 
     def crashed(self, w: World[N, S, M, T, R, H], me: N, node: S) -> World[N, S, M, T, R, H]:
-        """The world after a node has stopped in this state."""
+        """Return the world after node `me` crashes in the state `node`."""
         return evolve(
             w if self.restarts else self.without_messages_to(w, me),
             nodes=w.nodes.set(me, self.recover(me, node)),
@@ -358,7 +362,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         )
 
     def without_messages_to(self, w: World[N, S, M, T, R, H], node: N) -> World[N, S, M, T, R, H]:
-        """The world after all that is under way to a node is gone."""
+        """Return the world with all messages in flight to `node` dropped."""
         return evolve(
             w,
             in_flight=Bag(packet for packet in w.in_flight.elements() if packet.to != node),
@@ -366,7 +370,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         )
 
     def after(self, w: World[N, S, M, T, R, H], me: N, step: Step[S, N, M, T, R]) -> World[N, S, M, T, R, H]:
-        """The world after a node has taken a step."""
+        """Return the world after applying a step of node `me`: its new state and its effects."""
         node, effects = step
         history = self.remember(w.history, me, w.nodes[me], node)
         timers, replies = w.timers[me], w.replies
@@ -393,13 +397,13 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
     # -- traces --
 
     def lanes(self, s: World[N, S, M, T, R, H]) -> tuple[Any, ...]:
-        """A lane for each node."""
+        """Return one trace lane for each node."""
         return tuple(s.nodes)
 
     def lane_event(
         self, action: str, arguments: dict[str, Any], after: World[N, S, M, T, R, H]
     ) -> LaneEvent | None:
-        """Deliveries as arrows from the sender, everything else at its node."""
+        """Draw a delivery as an arrow from the sender, and any other step in the lane of its node."""
         given = sorted(arguments.get("lost", ()), key=order)
         to = ", ".join(str(out.to) for out in given if isinstance(out, Outgoing))
         lost = " and ".join(
@@ -434,12 +438,12 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         return super().lane_event(action, arguments, after)
 
 
-def _begun(by: Firing[Any, Any] | Asking[Any, Any] | Starting[Any]) -> tuple[Any, ...]:
-    """What begins a step at a node, in words: the same whether or not something of the step is lost.
+def _begun(event: Firing[Any, Any] | Asking[Any, Any] | Starting[Any]) -> tuple[Any, ...]:
+    """Return the label for the event that triggers a step, whether or not the step's output is lost.
 
-    No method, for specs have the names of methods to themselves.
+    This is not a method, because a new method name could collide with one in a spec.
     """
-    match by:
+    match event:
         case Firing(_, timer):
             return timer.name.lower() if isinstance(timer, Enum) else timer, " timeout"
         case Asking(_, command):

@@ -1,4 +1,4 @@
-"""Sets of sets and of maps, as TLA+ writes SUBSET S and [S -> T]."""
+"""Sets of sets and sets of maps, like SUBSET S and [S -> T] in TLA+."""
 
 from __future__ import annotations
 
@@ -14,20 +14,20 @@ V = TypeVar("V")
 
 
 def subsets(items: Iterable[T], size: int | None = None) -> frozenset[frozenset[T]]:
-    """All subsets of some items, or those of one size."""
+    """Return all subsets of `items`, or only those with `size` members."""
     members = list(frozenset(items))
     sizes = range(len(members) + 1) if size is None else (size,)
     return frozenset(frozenset(chosen) for n in sizes for chosen in combinations(members, n))
 
 
 def majorities(items: Iterable[T]) -> frozenset[frozenset[T]]:
-    """The smallest majorities: all subsets of floor(n/2) + 1 members.  Any two have one in common."""
+    """Return the minimal majorities of `items`: the subsets with floor(n/2) + 1 members. Any two intersect."""
     members = frozenset(items)
     return subsets(members, len(members) // 2 + 1)
 
 
 def maps(keys: Iterable[K], values: Iterable[V]) -> frozenset[Map[K, V]]:
-    """All total maps from some keys to some values."""
+    """Return all total maps from `keys` to `values`."""
     domain = list(frozenset(keys))
     return frozenset(
         Map(zip(domain, chosen, strict=True)) for chosen in product(frozenset(values), repeat=len(domain))

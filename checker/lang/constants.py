@@ -1,4 +1,4 @@
-"""The constants of a model: their types under the values that bounds name, and whether each value fits."""
+"""Resolves the types of a model's constants, and checks each value against its type."""
 
 from __future__ import annotations
 
@@ -21,41 +21,41 @@ M = TypeVar("M", bound=Model[Any])
 
 
 def names_of_constants(cls: type[Any]) -> set[str]:
-    """The names of the constants of a model."""
-    return {one.name for one in attrs.fields(cast(Any, cls))}
+    """Return the names of a model's constants."""
+    return {attribute.name for attribute in attrs.fields(cast(Any, cls))}
 
 
 def with_shared_constants(cls: type[M], constants: Mapping[str, Any], **own: Any) -> M:
-    """A model with the constants of another one, as far as its class has them, and with some of its own.
+    """Instantiate `cls` with those of `constants` that it declares, plus the constants in `own`.
 
-    Raises whatever the class raises where it refuses them.
+    Any exception from the class's constructor propagates.
     """
     names = names_of_constants(cls)
     return cls(**{name: value for name, value in constants.items() if name in names}, **own)
 
 
 def constant_types(cls: type[Model[Any]], constants: dict[str, Any]) -> dict[str, FiniteType]:
-    """The types of a model's constants, given values for those that bounds name."""
-    reader = Resolver(cls.__name__, constants, sort_sizes(cls, constants))
-    found: dict[str, FiniteType] = {}
+    """Return the type of each constant. `constants` supplies the values that the bounds refer to."""
+    resolver = Resolver(cls.__name__, constants, sort_sizes(cls, constants))
+    types: dict[str, FiniteType] = {}
     hints = field_hints(cls)
     for attribute in attrs.fields(cast(Any, cls)):
         name = attribute.name
         hint = hints[name]
         place = Place(f"constant `{name}`", partial(source.at_field, cls, name))
         if any(isinstance(mark, SizeOf) for mark in getattr(hint, "__metadata__", ())):
-            found[name] = IntType(1, None)
+            types[name] = IntType(1, None)
         else:
-            found[name] = reader.resolve(hint, place, bounded=False)
-    return found
+            types[name] = resolver.resolve(hint, place, bounded=False)
+    return types
 
 
 def constants_in(model: Model[Any]) -> tuple[Constant, ...]:
-    """The constants of a model; CallError for a value outside its type."""
+    """Return a model's constants with their types. Raises CallError for a value outside its type."""
     values = constants_of(model)
     cls = type(model)
     types = constant_types(cls, values)
-    found = []
+    constants = []
     for attribute in attrs.fields(cast(Any, cls)):
         name = attribute.name
         fault = types[name].fault(values[name])
@@ -66,12 +66,12 @@ def constants_in(model: Model[Any]) -> tuple[Constant, ...]:
                 instead="Choose a value inside the bounds, or change the declaration shown here.",
                 at=source.at_field(cls, name),
             )
-        found.append(Constant(name, types[name], values[name], attribute.default))
-    return tuple(found)
+        constants.append(Constant(name, types[name], values[name], attribute.default))
+    return tuple(constants)
 
 
 def describe(kind: FiniteType) -> str:
-    """A type as a reader wants it: the bounds of an integer, the members of an Enum."""
+    """Describe a type for an error message, spelling out integer types that lack a bound."""
     match kind:
         case IntType(low=int() as low, high=None):
             return f"integers from {low}"

@@ -1,8 +1,8 @@
-"""What a model declares, read off its class once and checked: the way into every engine.
+"""Reads and validates what a model class declares. Every engine starts from the result.
 
-`declare(model)` gives the constants with their types, the type of the state, initial states,
-actions with the domains of their parameters, and properties.  A mistake in a declaration is a
-located `SpecError`; a constant outside its type is a `CallError`.
+`declare(model)` returns the constants and their types, the state type, the initial states, the actions with
+their parameter domains, and the properties. An invalid declaration raises a `SpecError` with a source
+location; a constant outside its type raises a `CallError`.
 """
 
 from __future__ import annotations
@@ -69,13 +69,13 @@ def declare(model: object) -> Declaration:
     Raises SpecError for a mistake in the spec, CallError for a constant outside its type.
     """
     if not isinstance(model, Model):
-        given, instead = repr(model), "Give an instance of a class derived from Model"
+        description, instead = repr(model), "Pass an instance of a class derived from Model"
         if isinstance(model, type):
-            given = f"class {model.__name__}"
+            description = f"class {model.__name__}"
             instead = f"Write {model.__name__}()" if issubclass(model, Model) else instead
         raise CallError(
             "call/not-a-model",
-            f"a model is needed, and this is {given}",
+            f"a model is needed, and this is {description}",
             instead=f"{instead}, with other constants in the parentheses, as in check(Paxos(acceptors=3)).",
         )
     for owner in user_classes(type(model)):
@@ -86,7 +86,7 @@ def declare(model: object) -> Declaration:
 
 
 class _Reader:
-    """Reads the marked methods of one model."""
+    """Builds the declaration of one model from its decorated methods."""
 
     def __init__(self, model: Model[Any], types: Resolver):
         self.model = model
@@ -96,7 +96,7 @@ class _Reader:
     def declaration(self, constants: tuple[Constant, ...]) -> Declaration:
         state = self._state()
         marked = marked_methods(self.cls)
-        found = Declaration(
+        result = Declaration(
             model=self.model,
             name=self.cls.__name__,
             doc=inspect.cleandoc(self.cls.__doc__ or ""),  # not what it inherits
@@ -124,18 +124,20 @@ class _Reader:
                 Fairness(n, self._alone(f), _first_line(f)) for n, f in self._of(marked, "fairness")
             ),
         )
-        if not found.initial or not found.actions:
+        if not result.initial or not result.actions:
             check_stray_marks(self.cls, [state])  # the likely reason
-        if not found.initial:
+        if not result.initial:
             raise self._without("initial", marked, state, "it has no initial state")
-        if not found.actions:
+        if not result.actions:
             raise self._without("action", marked, state, "nothing can ever happen in it")
-        parameters = [one.type for step in (*found.initial, *found.actions) for one in step.parameters]
+        parameters = [
+            parameter.type for step in (*result.initial, *result.actions) for parameter in step.parameters
+        ]
         types = [*(constant.type for constant in constants), *parameters]
-        return attrs.evolve(found, diagnostics=review(self.cls, state, marked, types))
+        return attrs.evolve(result, diagnostics=review(self.cls, state, marked, types))
 
     def _without(self, kind: str, marked: Marked, state: RecordType, why: str) -> SpecError:
-        """A model in which nothing has a mark that it needs, or nothing under these constants."""
+        """Build the error for a model that has no @initial or no @action method under the current constants."""
         likely = [
             name
             for owner in user_classes(self.cls)
@@ -147,15 +149,15 @@ class _Reader:
         return SpecError(
             f"model/no-{kind}",
             f"the model `{self.cls.__name__}` has no method marked @{kind}, so {why}",
-            instead=f"Write @{kind} above `{likely[0]}`, if that is what it is."
+            instead=f"Write @{kind} above `{likely[0]}`, if that is what you meant."
             if likely
             else "See docs/writing-a-spec.md for the shape of a model.",
             at=source.at_class(self.cls),
         )
 
     def _state(self) -> RecordType:
-        given = type_arguments(self.cls, Model)
-        hint = next(iter(given.values()), None)
+        arguments = type_arguments(self.cls, Model)
+        hint = next(iter(arguments.values()), None)
         origin = get_origin(hint) or hint
         if isinstance(origin, type) and own_annotations(origin):
             require_frozen(origin)
@@ -168,9 +170,9 @@ class _Reader:
                 at=source.at_class(self.cls),
             )
         place = Place(f"the state of `{self.cls.__name__}`", lambda: source.at_class(self.cls))
-        kind = self.types.resolve(hint, place)
-        assert isinstance(kind, RecordType)
-        return kind
+        state_type = self.types.resolve(hint, place)
+        assert isinstance(state_type, RecordType)
+        return state_type
 
     @staticmethod
     def _of(marked: Marked, kind: str) -> list[tuple[str, Callable[..., Any]]]:
@@ -181,28 +183,30 @@ class _Reader:
         marked: Marked,
         kind: str,
         state: RecordType,
-        judged: PropertyKind = "always",
+        property_kind: PropertyKind = "always",
     ) -> tuple[Property, ...]:
         return tuple(
-            Property(name, judged, self._takes(function, state, 1), _first_line(function))
+            Property(name, property_kind, self._takes(function, state, 1), _first_line(function))
             for name, function in self._of(marked, kind)
         )
 
     def _property(self, name: str, function: Callable[..., Any], role: Role, state: RecordType) -> Property:
         names = _parameters(function)
-        over_two = role.kind == "always" and len(names) == 3 and self._takes_state(function, names[2], state)
-        states = 2 if over_two else 1
+        is_step_property = (
+            role.kind == "always" and len(names) == 3 and self._takes_state(function, names[2], state)
+        )
+        states = 2 if is_step_property else 1
         self._takes(function, state, states)
         kind: PropertyKind = "step" if states == 2 else "sometimes" if role.kind == "sometimes" else "always"
         return Property(name, kind, function, _first_line(function))
 
     def _takes(self, function: Callable[..., Any], state: RecordType, states: int) -> Callable[..., Any]:
-        """Check that a function takes `self` and so many states, and nothing else."""
+        """Check that a function takes `self`, the given number of states, and nothing else."""
         names = _parameters(function)
         if len(names) != states + 1:
             raise SpecError(
                 "property/parameters",
-                f"`{function.__name__}` takes {len(names)} parameters, and it should take self and one state",
+                f"`{function.__name__}` takes {len(names)} parameters, but it should take self and one state",
                 why="A property is a predicate over a state; an `always` may also compare two, "
                 "before and after a step.",
                 instead=f"Write def {function.__name__}(self, s: {state}) -> bool, and quantify inside it "
@@ -222,7 +226,7 @@ class _Reader:
             raise SpecError(
                 "action/state-parameter",
                 f"parameter `{name}` of `{function.__name__}` should be the state, of type `{state}`",
-                why="The first parameter after self is the state that the function looks at.",
+                why="The first parameter after self is the current state.",
                 instead=f"Write {name}: {state}.",
                 at=source.at_parameter(function, name),
             )
@@ -234,55 +238,57 @@ class _Reader:
             if not parameter.over_type:
                 raise SpecError(
                     "temporal/parameters",
-                    f"{method.describe(parameter.name)} ranges over what a state holds",
+                    f"{method.describe(parameter.name)} ranges over a collection in the state",
                     why="A temporal property is about behaviours, which have many states.",
-                    instead="Let the parameter range over its type, and ask of the state inside the formula.",
+                    instead="Let the parameter range over its type, and test the state inside the formula.",
                     at=method.at(parameter.name),
                 )
         return Temporal(name, function, parameters, _first_line(function))
 
     def _alone(self, function: Callable[..., Any]) -> Callable[..., Any]:
-        """Check that a function takes `self` alone."""
+        """Check that a function takes only `self`."""
         if len(_parameters(function)) != 1:
             raise SpecError(
                 "fairness/parameters",
                 f"`{function.__name__}` takes more than self",
-                why="It says which behaviours are fair, all assumptions at once.",
+                why="A @fairness method returns all of its assumptions as one formula.",
                 instead="Write all_of(*(weakly_fair(self.act, p) for p in self.every(P))).",
                 at=source.at_function(function),
             )
         return function
 
     def _actions(self, marked: Marked, state: RecordType) -> Iterator[Action]:
-        """The actions that exist under these constants: those that could ever be taken."""
+        """Yield the actions that exist under the model's constants: `when` holds, and no parameter has an
+        empty type.
+        """
         for name, (function, role) in marked.items():
             if role.kind != "action":
                 continue
             if role.when is not None and not self._condition(function, role.when):
                 continue
-            found = attrs.evolve(
+            action = attrs.evolve(
                 self._action(name, function, state), fair=role.fair, per=role.per, fault=role.fault
             )
-            self._known_parameters(found)
-            if not any(parameter.type == NOTHING for parameter in found.parameters):
-                yield found
+            self._known_parameters(action)
+            if not any(parameter.type == NOTHING for parameter in action.parameters):
+                yield action
 
     def _known_parameters(self, action: Action) -> None:
-        """Check what fairness says of an action."""
+        """Validate the `fair` and `per` options of an action."""
         names = [parameter.name for parameter in action.parameters]
         unknown = next((name for name in action.per if name not in names), None)
-        known = action.fair is None or action.fair in get_args(Strength)
-        if unknown is None and known and (action.fair or not action.per):
+        is_valid_strength = action.fair is None or action.fair in get_args(Strength)
+        if unknown is None and is_valid_strength and (action.fair or not action.per):
             return
-        what = f"`{action.name}` has no parameter `{unknown}` to be fair for each value of"
-        if not known:
+        what = f"`{action.name}` has no parameter `{unknown}`, but per= names it"
+        if not is_valid_strength:
             what = f"fairness of `{action.name}` is {action.fair!r}"
         elif unknown is None:
-            what = f"`{action.name}` names parameters in per=, and no fairness"
+            what = f"`{action.name}` has per= without fair="
         raise SpecError(
             "fairness/action",
             what,
-            why="Behaviours are fair to an action, or to it for each value of some of its parameters.",
+            why="Fairness applies to a whole action, or separately to each value of the parameters in per=.",
             instead='Write @action(fair="weak") or fair="strong", and per= with names of parameters.',
             at=source.at_function(action.function),
         )
@@ -291,8 +297,8 @@ class _Reader:
         if not isinstance(when, str):
             raise SpecError(
                 "action/condition",
-                f"the condition of `{function.__name__}` is the value {when!r}, and not text",
-                why="A condition is asked of each model with its constants, and not once for the class.",
+                f"the condition of `{function.__name__}` is the value {when!r}, not a string",
+                why="The condition is evaluated under each model's constants, not once for the class.",
                 instead='Write it in quotes, as in @action(when="lossy and crashes > 0").',
                 at=source.at_function(function),
             )

@@ -1,6 +1,6 @@
-"""What a model declares, as data: constants, actions, properties, and all else that engines ask for.
+"""The data classes that describe a model to the engines: its constants, actions and properties.
 
-How it is read off a model's class is in `checker.lang.declarations`.
+`checker.frontend.declarations` builds them from the model's class.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ PropertyKind = Literal["always", "step", "sometimes", "lemma"]
 
 @frozen
 class Constant:
-    """A constant: its type, the value it has in this model, and the one it has by default."""
+    """A model constant with its type, its current value and its default."""
 
     name: str
     type: FiniteType
@@ -32,10 +32,10 @@ class Constant:
 
 @frozen
 class Action:
-    """An action, or a source of initial states.
+    """An action, or a method that produces initial states.
 
-    `fair` is how fair behaviours are to it, separately for all values of the parameters in `per`; a `fault` is
-    one that befalls the protocol.
+    `fair` is the action's fairness, which applies separately to each value of the parameters in `per`.
+    `fault` is true for an action that models a failure, such as a crash.
     """
 
     name: str
@@ -49,7 +49,7 @@ class Action:
 
 @frozen
 class Property:
-    """A property: "always" over states, "step" over pairs of states, or "sometimes"; or a "lemma"."""
+    """A predicate to check: an invariant ("always"), a step property, a reachability goal ("sometimes") or a lemma."""
 
     name: str
     kind: PropertyKind
@@ -59,7 +59,7 @@ class Property:
 
 @frozen
 class Temporal:
-    """A temporal property: a function that makes a formula, for all values of its parameters."""
+    """A temporal property. `function` builds a formula, which must hold for all values of the parameters."""
 
     name: str
     function: Callable[..., Formula[Any]]
@@ -69,7 +69,7 @@ class Temporal:
 
 @frozen
 class Fairness:
-    """A function that makes a formula which says what behaviours are fair."""
+    """A fairness assumption. `function` builds the formula that fair behaviours satisfy."""
 
     name: str
     function: Callable[..., Formula[Any]]
@@ -77,16 +77,16 @@ class Fairness:
 
 
 STEPS, FAIRNESS = ".steps", ".fairness"
-"""What is added to the name of a refinement to name a part of it."""
+"""Suffixes that name the safety part and the fairness part of a refinement."""
 
 
 @frozen
 class Refinement:
-    """A refinement mapping, the abstract model that it leads to, and what that model's constants are
-    where they differ, as expressions over those of this one.
+    """A refinement mapping to an abstract model.
 
-    With `steps_only` it is the part of a refinement that is about initial states and steps, and not about
-    fairness; it has a name of its own.
+    `given` overrides constants of the abstract model with expressions over the concrete model's constants.
+    With `steps_only`, this is just the safety part (initial states and steps, without fairness), which has
+    its own name.
     """
 
     name: str
@@ -98,12 +98,12 @@ class Refinement:
 
     @property
     def whole(self) -> str:
-        """The name of the refinement that this is, or is a part of."""
+        """The name of the full refinement, without the `.steps` suffix."""
         return self.name.removesuffix(STEPS) if self.steps_only else self.name
 
     @property
     def steps(self) -> Refinement:
-        """The part about initial states and steps."""
+        """The safety part of this refinement: initial states and steps."""
         return attrs.evolve(self, name=f"{self.whole}{STEPS}", steps_only=True)
 
 
@@ -111,9 +111,9 @@ class Refinement:
 class Declaration:
     """Everything that a model declares.
 
-    `properties` are what the protocol promises of states and steps, `temporal` what it promises of fair
-    behaviours; `lemmas` only help to prove the first.  A search begins with the state `first`, if there is one, instead of
-    those that `initial` makes.
+    `properties` are predicates over states and steps, `temporal` are properties of fair behaviours, and
+    `lemmas` are auxiliary invariants for proving `properties`. If `first` is set, a search starts from that
+    state instead of the initial states.
     """
 
     model: Model[Any]
@@ -139,5 +139,5 @@ class Declaration:
         return tuple(problem.what for problem in self.diagnostics)
 
     def without_lemmas(self, *, but: Collection[Property] = ()) -> Declaration:
-        """This with no lemmas but some, so that nothing compiles what nobody asks."""
+        """Return a copy with only the lemmas in `but`, so that unused lemmas are not compiled."""
         return attrs.evolve(self, lemmas=tuple(lemma for lemma in self.lemmas if lemma in but))

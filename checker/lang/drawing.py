@@ -1,10 +1,11 @@
-"""How a model wants to be drawn: what its hints `lane_state` and `label` say, as texts.
+"""Calls a model's drawing hooks (`lane_event`, `lane_state` and `label`) and converts their results to strings.
 
-A text stands for itself, a sequence for a row of small boxes, and any other value is drawn by `label`, or looks as it
-does everywhere.  Terminals, pictures and pages draw the same texts.
+A string is shown as it is, and a sequence as a row of small boxes. Any other value is formatted by `label`,
+or else by `show`. Terminal output, diagrams and web pages all use these strings.
 
-The rule it keeps: a hint is optional.  A method that a spec has under one of these names for itself, with other
-parameters or with a mark, is none; and `label` is only asked about values of the type that it takes.  What a hint raises comes through to the caller, who can say what is left undrawn.
+Invariant: `lane_state` and `label` are optional. A method with one of these names is not treated as a hook if
+it has other parameters or a decorator such as @action, and `label` is only called with values of its
+parameter's type. Exceptions from a hook propagate, so that the caller can report what could not be drawn.
 """
 
 from __future__ import annotations
@@ -19,23 +20,24 @@ from checker.lang.model import ROLE, Model
 from checker.lang.show import show
 
 Drawn = str | tuple[str, ...]
-"""A text, or a row of boxes with a text each."""
+"""A string, or a row of boxes that each hold a string."""
 
 
 def drawn(model: Model[Any], value: Any) -> str:
-    """One value as a text: a text as it is, what `label` says, or as it looks everywhere."""
+    """Format a value for a diagram: a string as it is, anything else with the model's `label` or with `show`."""
     if isinstance(value, str):
         return value
-    hint = _hint(model, "label", 1)
-    said = hint(value) if hint is not None and _takes(hint, value) else None
-    return said if isinstance(said, str) else show(value)
+    hook = _hint(model, "label", 1)
+    label = hook(value) if hook is not None and _takes(hook, value) else None
+    return label if isinstance(label, str) else show(value)
 
 
 def event_drawn(
     model: Model[Any], action: str, arguments: dict[str, Any], after: Any
 ) -> tuple[Any, str, Any] | None:
-    """Where a step shows in the lanes, what it is called, and the lane that a message is from; None where the model
-    does not say."""
+    """Return a step's lane, its label, and the sender's lane if it is a message; None if the model does not
+    place it.
+    """
     event = model.lane_event(action, arguments, after)
     if not event:
         return None
@@ -48,9 +50,9 @@ def event_drawn(
 
 
 def lane_drawn(model: Model[Any], lane: Any, s: Any) -> tuple[Drawn, ...] | None:
-    """What matters of a lane in a state, most important first; None where the model gives no hint."""
-    hint = _hint(model, "lane_state", 2)
-    parts = None if hint is None else hint(lane, s)
+    """Return the summary of a lane in state `s`, most important part first; None if the model gives none."""
+    hook = _hint(model, "lane_state", 2)
+    parts = None if hook is None else hook(lane, s)
     if not isinstance(parts, tuple):
         return None
     return tuple(
@@ -59,28 +61,28 @@ def lane_drawn(model: Model[Any], lane: Any, s: Any) -> tuple[Drawn, ...] | None
     )
 
 
-def _takes(hint: Callable[..., Any], value: Any) -> bool:
-    """Whether a hint is about such a value: `label(self, node: Node)` is not asked about messages."""
-    kinds = _kinds(getattr(hint, "__func__", hint))
+def _takes(hook: Callable[..., Any], value: Any) -> bool:
+    """True if a hook accepts the value's type: `label(self, node: Node)` is not called with messages."""
+    types = _kinds(getattr(hook, "__func__", hook))
     try:
-        return not kinds or isinstance(value, kinds[0])
+        return not types or isinstance(value, types[0])
     except TypeError:  # `Any` and type parameters take all values
         return True
 
 
 @lru_cache(maxsize=64)
 def _kinds(function: Callable[..., Any]) -> tuple[Any, ...]:
-    """The types of the parameters of a function that have one."""
+    """Return the types of a function's annotated parameters."""
     return tuple(kind for name, kind in function_hints(function).items() if name != "return")
 
 
 def _hint(model: Model[Any], name: str, parameters: int) -> Callable[..., Any] | None:
-    """A hint of a model; None for what a spec calls by this name and takes other parameters."""
-    found: Callable[..., Any] | None = getattr(model, name)
-    if not callable(found) or hasattr(found, ROLE):
+    """Return the model's hook called `name`; None if the spec uses that name for something else."""
+    method: Callable[..., Any] | None = getattr(model, name)
+    if not callable(method) or hasattr(method, ROLE):
         return None
     try:
-        signature(found).bind(*range(parameters))
+        signature(method).bind(*range(parameters))
     except (TypeError, ValueError):
         return None
-    return found
+    return method

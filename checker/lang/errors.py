@@ -1,9 +1,8 @@
-"""What can go wrong, split by whose fault it is.
+"""Error types, and helpers for wording their messages.
 
-A `SpecError` is a mistake in a spec, a `CallError` a mistake in how Quorate was called; both are
-told to the user with what is wrong, why it matters and what to write instead, and end with exit
-code 2.  An `InternalError` is ours and says so.  Nothing here knows how a message is drawn: that is
-`checker.report.errors`.
+A `SpecError` is a mistake in a spec, and a `CallError` is a mistake in how Quorate was called. Both say what
+is wrong, why it matters and what to write instead, and both exit with code 2. An `InternalError` is a bug in
+Quorate. `checker.report.errors` formats them for display.
 """
 
 from __future__ import annotations
@@ -17,9 +16,9 @@ from attrs import evolve, frozen
 
 @frozen
 class Location:
-    """A stretch of one source line: `line` and the columns count from 1, `end` is exclusive.
+    """A span within one source line. `line` and the columns count from 1, and `end` is exclusive.
 
-    `source` is the text of the line, when it cannot be read from `file` (a command line, say).
+    `source` holds the text of the line if it cannot be read from `file`, as for a command line.
     """
 
     file: str
@@ -59,9 +58,9 @@ def note(code: str, what: str, at: Location | None) -> Problem:
 
 
 class QuorateError(Exception):
-    """A mistake that somebody other than Quorate made; `problem` says all there is to say.
+    """The base class for user errors. `problem` has the details, and `problem.instead` the suggested fix.
 
-    Read `problem.instead` for the remedy.  `state` is the one in which a function of a spec went wrong, None for none.
+    `state` is the state in which a function of the spec failed, or None.
     """
 
     state: object = None
@@ -80,7 +79,7 @@ class QuorateError(Exception):
         super().__init__(self._plain())
 
     def add(self, note: str) -> None:
-        """Say one thing more."""
+        """Append a note to the error."""
         self.problem = evolve(self.problem, notes=(*self.problem.notes, note))
         self.args = (self._plain(),)
 
@@ -92,22 +91,22 @@ class QuorateError(Exception):
 
 
 class SpecError(QuorateError):
-    """The spec is wrong: mend the source line that the message shows."""
+    """A mistake in the spec. Fix the source line that the message shows."""
 
 
 class CallError(QuorateError):
-    """The call is wrong (an unknown name, a value out of bounds): change the arguments."""
+    """An invalid call, such as an unknown name or a value out of bounds. Change the arguments."""
 
 
 class InternalError(Exception):
-    """A fault of Quorate's own.  Please report it, with the spec and the command."""
+    """A bug in Quorate. Please report it, with the spec and the command."""
 
     def __str__(self) -> str:
-        return f"this is a fault of Quorate, not of your spec: {super().__str__()}"
+        return f"this is a bug in Quorate, not in your spec: {super().__str__()}"
 
 
 def plural(noun: str) -> str:
-    """Several of what an English noun names."""
+    """Return the plural of a regular English noun."""
     if noun.endswith(("s", "x", "z", "ch", "sh")):
         return f"{noun}es"
     if noun.endswith("y") and noun[-2:-1] not in tuple("aeiou"):
@@ -116,12 +115,12 @@ def plural(noun: str) -> str:
 
 
 def counted(number: int, noun: str) -> str:
-    """So many of what a noun names: "1 process", "2,000 processes"."""
+    """Format a count with its noun: "1 process", "2,000 processes"."""
     return f"{number:,} {noun if number == 1 else plural(noun)}"
 
 
 def nearest(name: str, known: Iterable[str]) -> str:
-    """A hint that ends a sentence: "did you mean `x`?", or the list of known names."""
+    """Return the end of a sentence that suggests the closest known name ("did you mean `x`?"), or lists them all."""
     names = sorted(set(known))
     close = get_close_matches(name, names, n=1, cutoff=0.5)
     if close:
@@ -132,6 +131,6 @@ def nearest(name: str, known: Iterable[str]) -> str:
 
 
 def suggestion(name: str, known: Iterable[str]) -> str:
-    """`nearest` as a sentence of its own; names keep their capitals."""
+    """Return the hint from `nearest` as a full sentence."""
     hint = nearest(name, known)
     return hint[:1].upper() + hint[1:]

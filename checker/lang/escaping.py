@@ -22,7 +22,7 @@ _COLOUR = re.compile(r"(\x1b\[[0-9;]*m)")
 
 
 def escape(text: str) -> str:
-    """Return the text as one line that neither a terminal nor a CI runner interprets.  Escaping twice changes nothing more."""
+    """Return the text as one line that neither a terminal nor a CI runner interprets. Escaping twice changes nothing more."""
     return _COMMAND.sub(r"\1\\u003a", _UNSAFE.sub(_escape_character, text))
 
 

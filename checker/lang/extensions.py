@@ -1,8 +1,8 @@
-"""Resolves inherited annotations in a class that has extended the types of its bases.
+"""Resolves inherited annotations in a class that extends the types of its bases.
 
-A class may give another type for a type parameter than its bases do, if that extends theirs: a record that derives
-from the record, a union with more members.  What it inherits then speaks of the new type wherever it names the old
-one, so the same methods work on a larger state and with more messages.
+A subclass may pass a wider type argument than its bases do: a record derived from theirs, or a union with
+more members. Inherited annotations that mention the old type then mean the new one, so the same methods work
+with a larger state and more message types.
 """
 
 from __future__ import annotations
@@ -26,29 +26,34 @@ from checker.lang.hints import (
 from checker.lang.values import Sort
 
 FORMS = "__quorate_forms__"
-"""The attribute of a generic class with types that its heirs write, and that name its type parameters."""
+"""The attribute in which a generic class lists types built from its parameters, such as `Send[N, M]`, that
+subclasses use.
+"""
 
 
 @remembered
 def meaning(cls: type[Any], owner: type[Any]) -> Given:
-    """What type parameters, and types that the class has extended, stand for in the annotations of a base of it."""
-    found: dict[Any, Any] = dict(type_arguments(cls, owner))
-    for seen in reversed(cls.__mro__):
-        for old, new in _extended(cls, seen):
-            if issubclass(seen, owner) or is_larger_record(old, new):  # of such a record there are no others
-                found.setdefault(old, new)
-    return found
+    """Return the substitutions that apply to the annotations of the base `owner` when `cls` inherits them.
+
+    They cover both type parameters and the types that `cls` has extended.
+    """
+    substitutions: dict[Any, Any] = dict(type_arguments(cls, owner))
+    for base in reversed(cls.__mro__):
+        for old, new in _extended(cls, base):
+            if issubclass(base, owner) or is_larger_record(old, new):  # records are replaced everywhere
+                substitutions.setdefault(old, new)
+    return substitutions
 
 
 def is_larger_record(old: Any, new: Any) -> bool:
-    """Whether one type is a record, and the other a record that derives from it."""
+    """True if `old` and `new` are two different non-generic record classes."""
     return old != new and all(
-        isinstance(one, type) and attrs.has(one) and not get_args(one) for one in (old, new)
+        isinstance(hint, type) and attrs.has(hint) and not get_args(hint) for hint in (old, new)
     )
 
 
 def _extended(cls: type[Any], owner: type[Any]) -> Iterator[tuple[Any, Any]]:
-    """The types that a base of a class gives and the class has extended, with what it gives."""
+    """Yield (old, new) for each type argument of the base `owner` that `cls` has extended."""
     for generic in owner.__mro__:
         before, after = type_arguments(owner, generic), type_arguments(cls, generic)
         for parameter, old in before.items():
@@ -61,39 +66,45 @@ def _extended(cls: type[Any], owner: type[Any]) -> Iterator[tuple[Any, Any]]:
 
 
 def has_a_name(hint: Any) -> bool:
-    """Whether a type is the spec's own, so that an annotation that names it means this type.  A bool may be anything."""
+    """True if a type is specific enough to be replaced wherever it occurs. A `bool`, for example, could mean
+    anything.
+    """
     if isinstance(hint, type) and not get_args(hint):
         return attrs.has(hint) or issubclass(hint, Enum | Sort)
     return len(get_args(hint)) > 0 and get_origin(hint) is not Annotated
 
 
 def method_hints(cls: type[Any], function: Callable[..., Any]) -> dict[str, Any]:
-    """The annotations of a method as they are meant in a class that inherits it."""
-    owner = next((one for one in cls.__mro__ if function in vars(one).values()), None)
-    given = given_parameters(cls) if owner is None else meaning(cls, owner)
-    return {name: substitute(hint, given) for name, hint in function_hints(function).items()}
+    """Return a method's annotations as they apply in `cls`, which may have inherited it."""
+    owner = next((base for base in cls.__mro__ if function in vars(base).values()), None)
+    substitutions = given_parameters(cls) if owner is None else meaning(cls, owner)
+    return {name: substitute(hint, substitutions) for name, hint in function_hints(function).items()}
 
 
 @remembered
 def extended_types(cls: type[Any]) -> Given:
-    """The types of its bases that a class has extended, with those that it has in their place."""
+    """Map each type that `cls` has extended to the type that replaces it."""
     return {old: new for owner in cls.__mro__ for old, new in _extended(cls, owner)}
 
 
 def speaker(cls: type[Any], frame: FrameType) -> type[Any] | None:
-    """The class, of those that one is made of, whose method runs in a frame; None where a plain function does."""
+    """Return the class in the MRO of `cls` whose method is running in `frame`; None for a plain function."""
     module, name = frame.f_globals.get("__name__"), frame.f_code.co_qualname
     return next(
-        (one for one in cls.__mro__ if one.__module__ == module and name.startswith(f"{one.__qualname__}.")),
+        (
+            base
+            for base in cls.__mro__
+            if base.__module__ == module and name.startswith(f"{base.__qualname__}.")
+        ),
         None,
     )
 
 
 class Meanings:
-    """What types stand for in the fields of records, for one class.
+    """The type substitutions that apply to record fields in one model class.
 
-    A record speaks as the class does that was the first to give it for a type parameter.  So an extension may name a
-    type that it extends in records of its own.
+    A record's annotations are read in the context of the first class that used the record in a type argument.
+    This lets an extension use the original, unextended type in its own records.
     """
 
     def __init__(self, cls: type[Any]):
@@ -102,28 +113,30 @@ class Meanings:
         self._known: dict[type[Any], Given] = {}
 
     def inside(self, record: type[Any]) -> Given:
-        """What types stand for in the annotations of a record's own fields."""
+        """Return the substitutions for the fields that `record` itself declares."""
         if not self._levels:
             return {}
         if record not in self._known:
-            level = next((one for one in self._levels if record in records_in_type_arguments(one)), None)
-            beside = next((one for one in self._levels if one.__module__ == record.__module__), None)
-            speaks = level or beside
-            given = meaning(self._cls, speaks) if speaks is not None else {}
-            self._known[record] = {old: new for old, new in given.items() if not isinstance(old, TypeVar)}
+            level = next((base for base in self._levels if record in records_in_type_arguments(base)), None)
+            same_module = next((base for base in self._levels if base.__module__ == record.__module__), None)
+            context = level or same_module
+            substitutions = meaning(self._cls, context) if context is not None else {}
+            self._known[record] = {
+                old: new for old, new in substitutions.items() if not isinstance(old, TypeVar)
+            }
         return self._known[record]
 
 
 @remembered
 def records_in_type_arguments(owner: type[Any]) -> frozenset[type[Any]]:
-    """The records that a class gives for type parameters, and those in their fields."""
-    found: set[type[Any]] = set()
-    waiting = [hint for generic in owner.__mro__ for hint in type_arguments(owner, generic).values()]
-    while waiting:
-        hint = waiting.pop()
-        waiting.extend(part for part in get_args(hint) if part is not Ellipsis)
+    """Return the records in a class's type arguments, including those nested in their fields."""
+    records: set[type[Any]] = set()
+    pending = [hint for generic in owner.__mro__ for hint in type_arguments(owner, generic).values()]
+    while pending:
+        hint = pending.pop()
+        pending.extend(part for part in get_args(hint) if part is not Ellipsis)
         record = get_origin(hint) or hint
-        if isinstance(record, type) and attrs.has(record) and record not in found:
-            found.update(one for one in record.__mro__ if attrs.has(one))
-            waiting.extend(field_hints(record).values())
-    return frozenset(found)
+        if isinstance(record, type) and attrs.has(record) and record not in records:
+            records.update(base for base in record.__mro__ if attrs.has(base))
+            pending.extend(field_hints(record).values())
+    return frozenset(records)

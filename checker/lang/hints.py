@@ -1,6 +1,7 @@
-"""Evaluates annotations: strings and `type` aliases are replaced, type parameters of generic classes filled in.
+"""Evaluates annotations: resolves strings and `type` aliases, and substitutes the type parameters of generic
+classes.
 
-What an annotation means is in `checker.lang.resolve`.
+`checker.lang.resolve` converts the result to a finite type.
 """
 
 from __future__ import annotations
@@ -45,28 +46,32 @@ from checker.lang.introspection import (
 from checker.lang.values import Sort
 
 Given = Mapping[Any, Any]
-"""What type parameters stand for, and types that have been extended."""
+"""A substitution: maps type parameters, and types that were extended, to their replacements."""
 
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 
 def remembered(function: Function) -> Function:
-    """The same function, which remembers its answers; all callers share them."""
+    """Cache a function's results without losing its signature. Callers share the results, so they must not
+    mutate them.
+    """
     return cast(Function, lru_cache(maxsize=8192)(function))
 
 
 @frozen
 class Place:
-    """What an annotation belongs to ("field `log` of `Server`"), and where it stands."""
+    """The owner of an annotation, for error messages: a description ("field `log` of `Server`") and a source
+    location.
+    """
 
     what: str
     where: Callable[[], Location | None]
 
 
 def field_hints(cls: type[Any]) -> dict[str, Any]:
-    """The evaluated annotations of the fields of a class and its bases; bases first."""
-    found: dict[str, Any] = {}
+    """Return the evaluated field annotations of a class, inherited fields first."""
+    hints: dict[str, Any] = {}
     for owner in reversed(cls.__mro__):
         declared = own_annotations(owner)
         names = {**_module_names(owner), **_class_names(owner)} if declared else {}
@@ -74,31 +79,28 @@ def field_hints(cls: type[Any]) -> dict[str, Any]:
             place = Place(f"field `{name}` of `{owner.__name__}`", partial(source.at_field, owner, name))
             value = evaluate_hint(hint, place, names)
             if ClassVar not in (value, get_origin(value)):
-                found[name] = value
-    return found
+                hints[name] = value
+    return hints
 
 
 @lru_cache(maxsize=8192)
 def function_hints(function: Callable[..., Any]) -> dict[str, Any]:
-    """The evaluated annotations of a function; "return" is among them.
-
-    Those of a function in a wrapper are read where it was written.
-    """
+    """Return a function's evaluated annotations, including "return". A wrapped function is unwrapped first."""
     return {name: evaluate() for name, evaluate in _evaluators(inspect.unwrap(function))}
 
 
 @lru_cache(maxsize=8192)
 def readable_hints(function: Callable[..., Any]) -> dict[str, Any]:
-    """Like `function_hints`, for helpers, which need no types: annotations that cannot be evaluated are left out."""
-    found = {}
+    """Like `function_hints`, but skip annotations that cannot be evaluated. Helper functions need no types."""
+    hints = {}
     for name, evaluate in _evaluators(inspect.unwrap(function)):
         with suppress(SpecError):
-            found[name] = evaluate()
-    return found
+            hints[name] = evaluate()
+    return hints
 
 
 def _evaluators(function: Callable[..., Any]) -> Iterator[tuple[str, Callable[[], Any]]]:
-    """For each annotation of a function, a call that evaluates it or raises SpecError."""
+    """Yield the name of each annotation of a function, with a callable that evaluates it or raises SpecError."""
     names = dict(getattr(function, "__globals__", {}))
     for scope in enclosing_scopes(function)[-1:]:
         names.update(_class_names(scope) if isinstance(scope, type) else {})
@@ -123,13 +125,13 @@ def _module_names(owner: Any) -> Mapping[str, Any]:
 
 
 def _class_names(cls: type[Any]) -> dict[str, Any]:
-    """The names that a class adds for its annotations.  Methods and fields do not hide a type of the same name."""
+    """Return the names that a class brings into scope for its annotations. Methods and fields do not shadow types."""
     values = {name: value for name, value in vars(cls).items() if not hasattr(type(value), "__get__")}
     return {**type_parameters_in_scope(cls), **values}
 
 
 def evaluate_hint(hint: Any, place: Place, names: Mapping[str, Any] | None = None) -> Any:
-    """The type that an annotation denotes, without strings and `type` aliases.  Strings may use `names`."""
+    """Evaluate an annotation, resolving `type` aliases, and strings in the namespace `names`."""
     try:
         return _evaluate(hint, names or {}, ())
     except Exception as error:
@@ -138,7 +140,7 @@ def evaluate_hint(hint: Any, place: Place, names: Mapping[str, Any] | None = Non
                 "type/recursive",
                 f"the type of {place.what} uses the alias `{error}`, which contains itself",
                 why="Its values would have no bounded size.",
-                instead="Flatten it: a sequence with a maximal length, or a Map from identities.",
+                instead="Flatten it: a sequence with a maximum length, or a Map from identities.",
                 at=place.where(),
             ) from None
         raise SpecError(
@@ -152,7 +154,7 @@ def evaluate_hint(hint: Any, place: Place, names: Mapping[str, Any] | None = Non
 
 
 def _evaluate(hint: Any, names: Mapping[str, Any], expanding: tuple[Any, ...]) -> Any:
-    """`expanding` are the aliases whose definitions contain this annotation."""
+    """Evaluate an annotation. `expanding` holds the aliases that are being expanded, to detect recursion."""
     while isinstance(hint, str):
         hint = eval(hint, {**names})  # noqa: S307 - the spec's own annotation
     if _has_text(hint):
@@ -161,14 +163,14 @@ def _evaluate(hint: Any, names: Mapping[str, Any], expanding: tuple[Any, ...]) -
 
 
 def _arguments(hint: Any) -> tuple[Any, ...]:
-    """The arguments of a generic type that are types themselves."""
+    """Return those arguments of a generic type that are themselves types."""
     if get_origin(hint) is Annotated:
         return hint.__origin__, *(mark.sort for mark in hint.__metadata__ if isinstance(mark, SizeOf))
     return () if get_origin(hint) is Literal else get_args(hint)
 
 
 def _has_text(hint: Any) -> bool:
-    """Whether a part of an annotation is still text, as in Optional["State"] or frozenset["Node"]."""
+    """True if an annotation contains a forward reference, as in Optional["State"] or frozenset["Node"]."""
     return isinstance(hint, ForwardRef | str) or any(map(_has_text, _arguments(hint)))
 
 
@@ -181,21 +183,21 @@ _ALIAS_TYPES = (
 
 
 class _RecursiveAlias(Exception):
-    """An alias refers to itself.  The message is its name."""
+    """An alias refers to itself. The message is its name."""
 
 
 def is_alias(hint: Any) -> bool:
-    """Whether a value was defined by a `type` statement, or is such an alias with type arguments."""
+    """True for an alias defined by a `type` statement, with or without type arguments."""
     return isinstance(get_origin(hint) or hint, _ALIAS_TYPES)
 
 
 def _aliases_in(hint: Any) -> list[Any]:
-    """The outermost aliases in an annotation."""
+    """Return the outermost aliases in an annotation."""
     return [hint] if is_alias(hint) else [alias for part in _arguments(hint) for alias in _aliases_in(part)]
 
 
 def _expand(hint: Any, names: Mapping[str, Any], expanding: tuple[Any, ...]) -> Any:
-    """The value of an alias, with its type arguments filled in."""
+    """Return the value of an alias, with its type arguments substituted."""
     alias = get_origin(hint) or hint
     if alias in expanding:
         raise _RecursiveAlias(alias.__name__)
@@ -203,7 +205,7 @@ def _expand(hint: Any, names: Mapping[str, Any], expanding: tuple[Any, ...]) -> 
     required = sum(default_of(parameter) is parameter for parameter in parameters)
     if arguments and not required <= len(arguments) <= len(parameters):
         raise TypeError(
-            f"`{alias.__name__}` is given {len(arguments)} type arguments, and takes {len(parameters)}"
+            f"`{alias.__name__}` is given {len(arguments)} type arguments, but takes {len(parameters)}"
         )
     own_names = {**_module_names(alias), **type_parameters_in_scope(alias)}
     given = bind_parameters(
@@ -218,13 +220,13 @@ def _expand(hint: Any, names: Mapping[str, Any], expanding: tuple[Any, ...]) -> 
 _durable: dict[Any, dict[str, bool]] = {}
 
 
-# -- what type parameters stand for ------------------------------------------------------------------
+# -- type arguments --
 
 
 def bind_parameters(
     parameters: Sequence[Any], arguments: Sequence[Any], evaluate: Callable[[Any], Any]
 ) -> dict[Any, Any]:
-    """Pair type parameters with arguments.  The remaining ones get their defaults, which may name earlier ones."""
+    """Pair type parameters with arguments. The remaining ones get their defaults, which may name earlier ones."""
     given: dict[Any, Any] = {}
     for parameter, argument in zip_longest(parameters, arguments[: len(parameters)], fillvalue=_OMITTED):
         default = default_of(parameter)
@@ -240,7 +242,7 @@ _OMITTED = object()
 
 
 def own_arguments(hint: Any) -> dict[Any, Any]:
-    """What the type parameters of a class stand for in `Box[bool]`, or in `Box` alone."""
+    """Map a class's type parameters to their arguments in `Box[bool]`, or to their defaults in a bare `Box`."""
     cls = get_origin(hint) or hint
     place = Place(f"a type parameter of `{cls.__name__}`", partial(source.at_class, cls))
     evaluate = partial(evaluate_hint, place=place, names=_module_names(cls))
@@ -248,14 +250,14 @@ def own_arguments(hint: Any) -> dict[Any, Any]:
 
 
 def type_arguments_of(hint: Any, generic: type[Any]) -> dict[Any, Any]:
-    """What a class, with or without type arguments, gives for the type parameters of a base or of itself."""
+    """Map the type parameters of `generic` to their arguments in `hint`, a subclass that may be parameterised."""
     own = own_arguments(hint)
     inherited = type_arguments_in(get_origin(hint) or hint, generic)
     return {parameter: substitute(argument, own) for parameter, argument in inherited.items()}
 
 
 def field_hints_of(record: Any) -> dict[str, Any]:
-    """The types of the fields of a class, with or without type arguments, in which those are filled in."""
+    """Return the field types of a possibly parameterised class, with its type arguments substituted."""
     cls = get_origin(record) or record
     owners = {name: owner for owner in reversed(cls.__mro__) for name in own_annotations(owner)}
     return {
@@ -266,33 +268,33 @@ def field_hints_of(record: Any) -> dict[str, Any]:
 
 @remembered
 def type_arguments(cls: type[Any], generic: type[Any]) -> dict[Any, Any]:
-    """What a class gives for the type parameters of one of its generic bases, or of itself."""
+    """Map the type parameters of `generic` to their arguments in `cls`, which is `generic` or a subclass."""
     return type_arguments_of(cls, generic)
 
 
 @remembered
 def type_arguments_in(cls: type[Any], generic: type[Any]) -> dict[Any, Any]:
-    """The same, in terms of the type parameters that the class has itself.
+    """Like `type_arguments`, but leave the type parameters of `cls` itself unsubstituted.
 
-    Where its bases give different types, the one that extends the others counts.
+    If several bases pass different types, the type that extends the others wins.
     """
     if cls is generic:
         return {parameter: parameter for parameter in getattr(cls, "__parameters__", ())}
     own = getattr(cls, "__parameters__", ())
-    found: dict[Any, Any] = {}
+    arguments: dict[Any, Any] = {}
     for origin, given in given_to_bases(cls):
         if issubclass(origin, generic):
             for parameter, argument in type_arguments_in(origin, generic).items():
                 new = substitute(argument, given)
-                old = found.setdefault(parameter, new)
-                nothing = isinstance(old, TypeVar) and old not in own
-                if nothing or (extends(new, old) and not extends(old, new)):
-                    found[parameter] = new
-    return found
+                old = arguments.setdefault(parameter, new)
+                is_unbound = isinstance(old, TypeVar) and old not in own
+                if is_unbound or (extends(new, old) and not extends(old, new)):
+                    arguments[parameter] = new
+    return arguments
 
 
 def given_to_bases(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, Any]]]:
-    """The bases of a class, with what it gives for the type parameters of each."""
+    """Yield each direct base of a class, with the type arguments that the class passes to it."""
     for base in vars(cls).get("__orig_bases__", cls.__bases__):
         origin = get_origin(base) or base
         if isinstance(origin, type) and origin is not Generic:
@@ -302,24 +304,24 @@ def given_to_bases(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, Any]]]
 
 
 def given_parameters(cls: type[Any]) -> dict[Any, Any]:
-    """What a class gives for the type parameters of all its generic bases, those of derived ones first."""
-    found: dict[Any, Any] = {}
+    """Map the type parameters of all generic bases of `cls` to their arguments. The most derived base wins."""
+    arguments: dict[Any, Any] = {}
     for owner in cls.__mro__:
         for parameter, argument in type_arguments(cls, owner).items():
             if argument is not parameter:
-                found.setdefault(parameter, argument)
-    return found
+                arguments.setdefault(parameter, argument)
+    return arguments
 
 
 def members(hint: Any) -> tuple[Any, ...]:
-    """The members of a union; of any other type itself, and none of Never."""
+    """Return the members of a union. `Never` has none, and any other type is its own only member."""
     if hint is Never:
         return ()
     return get_args(hint) if get_origin(hint) in (Union, UnionType) else (hint,)
 
 
 def substitute(hint: Any, given: Given) -> Any:
-    """An annotation with other types for its type parameters, and for whatever else is given."""
+    """Apply the substitution `given` to an annotation, recursively."""
     if not given or isinstance(hint, list):
         return hint
     if hint in given:
@@ -335,29 +337,26 @@ def substitute(hint: Any, given: Given) -> Any:
     if get_origin(hint) in (Union, UnionType):
         return _union(hint, given)
     new = tuple(substitute(part, given) for part in parts)
-    if all(one is other for one, other in zip(new, parts, strict=True)):
+    if all(replaced is original for replaced, original in zip(new, parts, strict=True)):
         return hint
     return hint.copy_with(new) if hasattr(hint, "copy_with") else get_origin(hint)[new]
 
 
 def _union(hint: Any, given: Given) -> Any:
-    """A union, of which some members may be a union that is replaced as a whole."""
-    found = dict.fromkeys(get_args(hint))
+    """Apply a substitution to a union, in which a group of members may be replaced as a whole."""
+    options = dict.fromkeys(get_args(hint))
     for old, new in given.items():
-        whole = members(old)
-        if len(whole) > 1 and found.keys() >= set(whole):
-            found.update(dict.fromkeys(members(new)))
-    flat = dict.fromkeys(one for part in found for one in members(substitute(part, given)))
+        old_members = members(old)
+        if len(old_members) > 1 and options.keys() >= set(old_members):
+            options.update(dict.fromkeys(members(new)))
+    flat = dict.fromkeys(member for part in options for member in members(substitute(part, given)))
     if tuple(flat) == get_args(hint):
         return hint
     return Union[tuple(flat)] if flat else Never  # noqa: UP007 - a computed type
 
 
 def extends(new: Any, old: Any) -> bool:
-    """Whether what is done with values of one type can be done with those of another.
-
-    A union has more members, a record derives from the record.
-    """
+    """True if `new` equals or extends `old`: a union with more members, or a record derived from it."""
     if new == old or isinstance(new, TypeVar):
         return True
     if isinstance(old, TypeVar):
@@ -369,28 +368,32 @@ def extends(new: Any, old: Any) -> bool:
     if get_origin(new) is None or get_origin(new) is not get_origin(old) or len(members(new)) > 1:
         return False
     pairs = zip(get_args(new), get_args(old), strict=False)
-    return len(get_args(new)) == len(get_args(old)) and all(extends(one, other) for one, other in pairs)
+    return len(get_args(new)) == len(get_args(old)) and all(
+        extends(new_argument, old_argument) for new_argument, old_argument in pairs
+    )
 
 
-# -- what marks say ---------------------------------------------------------------------------------
+# -- markers in `Annotated` --
 
 
 def durability(cls: type[Any]) -> dict[str, bool]:
-    """Which fields of a node's state survive a crash; fields marked neither way are left out."""
+    """Map each field of a node's state to True if it is durable and False if it is volatile. Unmarked fields
+    are omitted.
+    """
     if cls in _durable:
         return _durable[cls]
-    found = {
+    is_durable = {
         name: mark.durable
         for name, hint in field_hints(cls).items()
         for mark in getattr(hint, "__metadata__", ())
         if isinstance(mark, Kept)
     }
-    _durable[cls] = found
-    return found
+    _durable[cls] = is_durable
+    return is_durable
 
 
 def sort_sizes(cls: type[Any], constants: Mapping[str, Any]) -> dict[type[Sort], int]:
-    """How many members each sort has, from the constants marked `Size[...]`."""
+    """Return the number of members of each sort, from the constants of type `Size[...]`."""
     sizes = {}
     for name, hint in field_hints(cls).items():
         for mark in getattr(hint, "__metadata__", ()):
@@ -398,16 +401,16 @@ def sort_sizes(cls: type[Any], constants: Mapping[str, Any]) -> dict[type[Sort],
                 if isinstance(mark.sort, type) and not issubclass(mark.sort, Sort):
                     raise SpecError(
                         "sort/not-a-sort",
-                        f"`{name}` of `{cls.__name__}` is the size of `{mark.sort.__name__}`, which is no sort",
-                        why="Only sorts have as many members as a constant says; an Enum has those that it lists.",
-                        instead=f"Derive `{mark.sort.__name__}` from Sort, or leave the constant out.",
+                        f"`{name}` of `{cls.__name__}` is the size of `{mark.sort.__name__}`, which is not a sort",
+                        why="Only a sort takes its size from a constant; an Enum lists its members.",
+                        instead=f"Derive `{mark.sort.__name__}` from Sort, or remove the constant.",
                         at=source.at_field(cls, name),
                     )
                 if mark.sort in sizes:
                     raise SpecError(
                         "sort/two-sizes",
                         f"`{name}` of `{cls.__name__}` is a second size of the sort `{mark.sort.__name__}`",
-                        why="A sort has one number of members.",
+                        why="A sort has exactly one size.",
                         instead="Keep one of the two constants.",
                         at=source.at_field(cls, name),
                     )

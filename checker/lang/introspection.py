@@ -4,7 +4,7 @@ Up to Python 3.13 annotations are evaluated at definition, or are strings under 
 From 3.14 on they are evaluated on first access (PEP 649): they are no longer in the `__dict__` of a class, a generated
 function is there instead, and any access, also by `inspect.signature`, may raise NameError.
 
-No other module may access annotations directly (tests/lang/test_introspection.py).  `checker.lang.hints` evaluates
+No other module may access annotations directly (tests/lang/test_introspection.py). `checker.lang.hints` evaluates
 what this module returns.
 """
 
@@ -22,7 +22,7 @@ if sys.version_info >= (3, 14):
     from annotationlib import Format, get_annotations
 
     def own_annotations(owner: Any) -> dict[str, Any]:
-        """The annotations that a class or function declares itself, without inherited ones.  They may be strings."""
+        """Return the annotations of a class or function, without inherited ones. They may be strings."""
         try:
             return get_annotations(owner)
         except Exception:
@@ -40,7 +40,7 @@ if sys.version_info >= (3, 14):
 else:
 
     def own_annotations(owner: Any) -> dict[str, Any]:
-        """The annotations that a class or function declares itself, without inherited ones.  They may be strings."""
+        """Return the annotations of a class or function, without inherited ones. They may be strings."""
         return inspect.get_annotations(owner)
 
     def signature(function: Callable[..., Any]) -> inspect.Signature:
@@ -66,7 +66,9 @@ def own_attributes(cls: type[Any]) -> dict[str, Any]:
 
 
 def enclosing_scopes(function: Callable[..., Any]) -> list[Any]:
-    """The classes and functions around a function, outermost first, as far as its module has names for them."""
+    """Return the classes and functions that enclose a function, outermost first, as far as they can be found
+    by name.
+    """
     scopes = []
     names = getattr(function, "__globals__", {})
     for name in getattr(function, "__qualname__", "").split(".")[:-1]:
@@ -78,16 +80,21 @@ def enclosing_scopes(function: Callable[..., Any]) -> list[Any]:
 
 
 def type_parameters_in_scope(owner: Any) -> dict[str, Any]:
-    """The PEP 695 type parameters that a class or function can refer to, by name.
+    """Return the PEP 695 type parameters that a class or function can refer to, by name.
 
-    Python keeps them in closures, but only those that running code uses: a string annotation has no access.
+    Python keeps them in closures, but only those that running code uses, so a string annotation cannot see
+    them.
     """
     scopes = (*enclosing_scopes(owner), owner)
-    return {one.__name__: one for scope in scopes for one in getattr(scope, "__type_params__", ())}
+    return {
+        parameter.__name__: parameter
+        for scope in scopes
+        for parameter in getattr(scope, "__type_params__", ())
+    }
 
 
 def default_of(parameter: Any) -> Any:
-    """The default of a type parameter, or the parameter itself if it has none."""
+    """Return the default of a type parameter, or the parameter itself if it has none."""
     default = getattr(parameter, "__default__", NoDefault)
     return parameter if default is NoDefault else default
 
@@ -98,7 +105,7 @@ def set_annotations(function: Any, hints: Mapping[str, Any]) -> None:
 
 
 def annotated_namespace(hints: Mapping[str, Any]) -> dict[str, Any]:
-    """The namespace of a generated class that has these annotations."""
+    """Return the namespace for a generated class with the given annotations."""
     return {"__annotations__": dict(hints)}
 
 

@@ -1,4 +1,4 @@
-"""The journal that a running node writes, so that its steps can be validated against its protocol afterwards.
+"""The entries of the journal that a running node writes, so that its steps can be validated against the protocol.
 
 The runtime that calls `step` writes the journal; `checker.traces` reads it.
 """
@@ -16,9 +16,10 @@ else:
 
 @frozen
 class Started:
-    """A node has started, with these states of its instances on stable storage.
+    """A journal entry for a node start, with the state of each protocol instance as read from stable storage.
 
-    `missing` are the numbers of lines before this one that are lost, and with them what the node did there.
+    `missing` holds the numbers of any lost journal lines before this one; the steps recorded in them are
+    unknown.
     """
 
     states: Mapping[str, Any]
@@ -27,11 +28,11 @@ class Started:
 
 @frozen
 class Stepped:
-    """A node has taken a step.
+    """A journal entry for one step of a protocol instance.
 
-    Steps of the same turn are written together, and what they send is sent after that.  `after` is the next state, or a
-    digest of it.  `forgotten` are instances whose records are deleted in this turn.  The messages of an `early` step have left before
-    the turn was written.
+    Steps with the same `turn` are written as one batch, and their messages are sent afterwards, unless the
+    step is `early`. `after` is the next state or its digest. `forgotten` lists the instances whose records
+    this batch deletes.
     """
 
     turn: int

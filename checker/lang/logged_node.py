@@ -1,14 +1,16 @@
-"""The base class for log mappings: a subclass translates the log lines of one node into steps of a protocol.
+"""The base class for log mappings: a subclass translates one node's log lines into steps of a protocol.
 
     class MyNode(LoggedNode[Node, Server]):
         def explain(self, event, following):
             match event["what"]:
                 case "timeout":
-                    self.take(Timeout(Timer.ELECTION))                    # the protocol's own step
-                    self.compare({"term": self.state.current_term}, event)    # what the log says of the state then
+                    self.take(Timeout(Timer.ELECTION))  # replay the step
+                    self.compare({"term": self.state.current_term}, event)  # check the logged state
 
-The protocol takes each step again.  `checker.traces.mapped` reads the logs, keeps the nodes in order, and reports.
-The rule it keeps: whatever a mapping does not compare is not checked, so a mapping compares all that a line says.
+The protocol replays each step. `checker.traces.mapped` reads the logs, interleaves the nodes, and reports the
+result.
+
+Only what a mapping compares is checked, so it should compare every field of a log line.
 """
 
 from __future__ import annotations
@@ -29,11 +31,11 @@ N = TypeVar("N")
 S = TypeVar("S")
 
 Event = Mapping[str, Any]
-"""What a line of a log says, as JSON has it."""
+"""A log line, parsed from JSON."""
 
 
 class NotExplained(Exception):
-    """The protocol does not do what a line says: a reason, and where the two differ what each has."""
+    """The protocol cannot reproduce a log line. `ours` and `logged` hold the values that differ, if any."""
 
     def __init__(self, why: str, ours: Event | None = None, logged: Event | None = None) -> None:
         super().__init__(why)
@@ -41,7 +43,7 @@ class NotExplained(Exception):
 
 
 class NotSent(Exception):
-    """A message is received that nobody has sent so far."""
+    """A node received a message that has not been sent yet."""
 
     def __init__(self, said: Event) -> None:
         super().__init__(said)
@@ -49,14 +51,14 @@ class NotSent(Exception):
 
 
 class Incomplete(Exception):
-    """The log lacks what a mapping needs, so that nobody can judge it."""
+    """The log lacks information that the mapping needs, so it cannot be validated."""
 
 
 @define(eq=False)
 class Sent:
-    """A message under way: what it means, its sender, and the sender's turn that sent it.
+    """A message in flight, with its sender and the number of the sender's batch (`turn`) that sent it.
 
-    A `promise` is sent only after the turn is written, as a vote is.
+    If `promise` is true, the message is sent only after the batch is durable, as a vote is.
     """
 
     message: Any
@@ -67,10 +69,10 @@ class Sent:
 
 @define(eq=False)
 class Together:
-    """What the nodes of one system have in common."""
+    """The state shared by all nodes of one logged system."""
 
     rules: Any
-    names: dict[str, Any]  # the nodes by the names that the log has for them
+    names: dict[str, Any]  # maps a node's name in the log to the protocol's node
     known_as: dict[Any, str]
     sent: dict[str, Sent] = field(factory=dict)
     agreed: dict[Any, tuple[Any, LoggedNode[Any, Any]]] = field(factory=dict)
@@ -78,90 +80,94 @@ class Together:
 
 @define(eq=False)
 class LoggedNode(Generic[N, S]):
-    """Derive a class for each kind of log, and say in `explain` which steps of the protocol a line speaks of."""
+    """One node of a logged system. Subclass it for each log format, and map log lines to steps in `explain`."""
 
     model: ClassVar[type[Model[Any]]]
-    """The spec whose rules the nodes follow."""
+    """The spec that the nodes should follow."""
     sort: ClassVar[type[Any]]
     """The sort of the nodes."""
     differences: ClassVar[tuple[str, ...]] = ()
-    """Where the system differs from the spec, and the rules follow the system; a report says so."""
+    """Known differences between the system and the spec, where the mapping follows the system. Reports list them."""
 
     name: str
     together: Together
     state: S = field(default=None)
-    effects: tuple[Any, ...] = ()  # of the last step, until what it sends is handed over
+    effects: tuple[Any, ...] = ()  # effects of the last step, until `turns` flushes them
     steps: int = 0
     timers: set[Any] = field(factory=set)
-    asked: Callable[[], Any] | None = None  # the last rule that was asked, to be asked again for its reasons
+    asked: Callable[[], Any] | None = None  # the last rule evaluated, rerun to explain a mismatch
     turn: int = 0
-    promised: int = 0  # the last turn of which somebody has seen that it was written
+    promised: int = 0  # the last batch known to be durable, because another node saw its effect
     lost: set[int] = field(factory=set)
     outbox: list[tuple[str, Any, bool]] = field(factory=list)
     written: list[tuple[int, S]] = field(factory=list)
 
-    # what a mapping says
+    # methods for a mapping to override
 
     @staticmethod
     def event_in(line: Event) -> Event | None:
-        """What a line of the log says of a node; None for a line of another program."""
+        """Extract a node's event from a log line; return None for a line from another program."""
         return line
 
     @staticmethod
     def names_in(event: Event) -> Iterator[str]:
-        """The names of all nodes that an event speaks of, first the one that wrote it."""
-        raise NotImplementedError("names_in says whose line it is")
+        """Yield the names of all nodes that an event mentions, starting with the node that logged it."""
+        raise NotImplementedError(
+            "a log mapping must define names_in, which yields the nodes that a line mentions"
+        )
 
     @staticmethod
     def protocol(nodes: int) -> NodeProtocol[Any, Any, Any, Any, Any, Any]:
-        """The protocol for so many nodes."""
-        raise NotImplementedError("protocol says which protocol takes the steps")
+        """Return the protocol for a cluster with the given number of nodes."""
+        raise NotImplementedError("a log mapping must define protocol, which returns the protocol to replay")
 
     def explain(self, event: Event, following: Event | None) -> None:
-        """Explain a line by steps of the protocol; `following` is the node's next line."""
-        raise NotImplementedError("explain says which steps a line speaks of")
+        """Replay the protocol steps that a log line describes. `following` is the node's next line."""
+        raise NotImplementedError("a log mapping must define explain, which replays the steps of a line")
 
     # steps
 
     @property
     def rules(self) -> Any:
-        """The protocol."""
+        """The protocol being replayed."""
         return self.together.rules
 
     @property
     def me(self) -> N:
-        """The node, as the protocol knows it."""
+        """This node, as a member of the protocol's node sort."""
         return self.node_of(self.name)
 
     def node_of(self, name: str) -> N:
-        """The node with a name."""
-        found: N = self.together.names[name]
-        return found
+        """Return the node that the log calls `name`."""
+        node: N = self.together.names[name]
+        return node
 
     def nodes_of(self, names: Iterable[str]) -> frozenset[N]:
-        """The nodes with these names."""
+        """Return the nodes that have the given names in the log."""
         return frozenset(map(self.node_of, names))
 
     def name_of(self, node: N) -> str:
-        """The name that the log has for a node."""
+        """Return a node's name in the log."""
         return self.together.known_as[node]
 
     @property
     def has_run(self) -> bool:
-        """Whether the node has begun before."""
+        """True if the node has started before."""
         return bool(self.written)
 
     def boots(self) -> None:
-        """The node begins for the first time."""
+        """Start the node for the first time."""
         self.state = self.rules.boot(self.me)
         self.written = [(self.turn, self.state)]
         self.take(Start())
 
     def take(self, event: Any) -> None:
-        """Let the protocol take a step.  Its timers fire only if they are set."""
+        """Replay the protocol's step for an event. Raises NotExplained for a timer that is not set, or a
+        refused request.
+        """
         if isinstance(event, Timeout):
             if event.timer not in self.timers:
-                raise NotExplained(f"the timer {event.timer.name} fires, and is not set")
+                raise NotExplained(f"the timer {event.timer.name} fires, but is not set")
             self.timers.remove(event.timer)
         self.effects = ()
         step = self.ask(self.rules.step, self.me, self.state, event)
@@ -170,7 +176,7 @@ class LoggedNode(Generic[N, S]):
         self.moves(step[0], step[1])
 
     def moves(self, state: S, effects: tuple[Any, ...] = ()) -> None:
-        """The node has another state by a rule that is no whole step; what it was to send it may still send."""
+        """Apply a state change that is only part of a step. Pending effects stay pending."""
         self.state = state
         self.effects += effects
         self.steps += 1
@@ -181,54 +187,64 @@ class LoggedNode(Generic[N, S]):
                 self.timers.discard(effect.timer)
 
     def ask(self, rule: Callable[..., Any], *arguments: Any) -> Any:
-        """What a rule of the protocol says.  A report names the conditions on which it depended."""
+        """Evaluate a rule of the protocol, and remember the call so that a report can show the conditions it
+        depended on.
+        """
         self.asked = partial(rule, *arguments)
         return self.asked()
 
     def must(self, rule: Callable[..., Any], *arguments: Any) -> Any:
-        """What a rule says, which must be something."""
-        found = self.ask(rule, *arguments)
-        if found is None or found is False:
+        """Like `ask`, but raise NotExplained if the rule returns None or False."""
+        result = self.ask(rule, *arguments)
+        if result is None or result is False:
             raise NotExplained(f"`{rule.__name__}` says no: {' '.join((rule.__doc__ or '').split())}")
-        return found
+        return result
 
-    # what the log says
+    # comparisons with the log
 
     def compare(self, ours: Event, logged: Event, what: str = "the state") -> None:
-        """See that the log says the same as the protocol, under each of these names."""
+        """Raise NotExplained unless `logged` has the same value as `ours` for every key of `ours`."""
         if any(name not in logged or logged[name] != value for name, value in ours.items()):
             wrong = [name for name, value in ours.items() if name not in logged or logged[name] != value]
             raise NotExplained(
-                f"{what} is another one by the rules",
+                f"{what} differs from what the protocol computes",
                 {name: ours[name] for name in wrong},
                 {name: logged.get(name) for name in wrong},
             )
 
     def agree(self, about: Any, value: Any, what: str) -> None:
-        """See that all nodes that say something about this say the same."""
-        known, first = self.together.agreed.setdefault(about, (value, self))
-        if known is not value and known != value:
+        """Raise NotExplained unless all nodes report the same value for the key `about`."""
+        expected, first = self.together.agreed.setdefault(about, (value, self))
+        if expected is not value and expected != value:
             raise NotExplained(
-                f"{what} differs from that of node {first.name}", {"there": str(known)}, {"here": str(value)}
+                f"{what} differs from that of node {first.name}",
+                {"there": str(expected)},
+                {"here": str(value)},
             )
 
     # messages
 
     def says(self, to: Any) -> Any:
-        """What the last step of the protocol says to a node; None for nothing."""
+        """Return the message that the last step sends to the node `to`, or None."""
         return next((out.message for out in self.effects if isinstance(out, Send) and out.to == to), None)
 
     def sends(self, said: Event, message: Any, *, promise: bool = False) -> None:
-        """Send a message, which the log has in these words, with the next turn; a promise only after that is written."""
+        """Queue a message, logged as `said`, for the next batch. With `promise`, it is sent only once the
+        batch is durable.
+        """
         self.outbox.append((json.dumps(said, sort_keys=True), message, promise))
 
     def was_sent(self, said: Event) -> Sent | None:
-        """The message that the log has in these words, if anybody has sent it."""
+        """Return the sent message that the log describes as `said`, or None."""
         sent = self.together.sent.get(json.dumps(said, sort_keys=True))
         return None if sent is None or (sent.promise and sent.turn in sent.sender.lost) else sent
 
     def hears(self, said: Event) -> Any:
-        """What a message means.  A node whose message is not sent yet is asked again later: so ask this before any step."""
+        """Return the protocol message that the log describes as `said`.
+
+        If it has not been sent yet, this raises NotSent and the line is retried later, so call it before
+        taking any step.
+        """
         sent = self.was_sent(said)
         if sent is None:
             raise NotSent(said)
@@ -239,24 +255,30 @@ class LoggedNode(Generic[N, S]):
     # storage
 
     def turns(self) -> None:
-        """The node hands over what it has to write and to send.  Of what it handed over before, all is written."""
+        """End the current batch: submit its state for writing, and send its messages. Earlier batches are now
+        durable.
+        """
         self.turn += 1
         self.written = [self.written[-1], (self.turn, self.state)]
         for said, message, promise in self.outbox:
-            known = self.together.sent.get(said)
-            if known is None or known.turn in known.sender.lost:
+            previous = self.together.sent.get(said)
+            if previous is None or previous.turn in previous.sender.lost:
                 self.together.sent[said] = Sent(message, self, self.turn, promise)
         self.outbox.clear()
         self.effects = ()
 
     def found(self) -> list[S]:
-        """What a restart may find: what was handed over last, or what was before if nobody has seen anything of the last."""
+        """Return the states that a restart may recover: the last batch's, or the previous one's if the last
+        may have been lost.
+        """
         return [state for turn, state in reversed(self.written) if turn >= self.promised]
 
     def restarts(self, state: S) -> None:
-        """The node begins again with a state, of which `found` has the durable part."""
-        kept = next((turn for turn, known in reversed(self.written) if known is state), self.turn)
-        self.lost.update(range(kept + 1, self.turn + 1))
+        """Restart the node from `state`, whose durable part comes from one of the states that `found` returns."""
+        last_durable = next(
+            (turn for turn, written_state in reversed(self.written) if written_state is state), self.turn
+        )
+        self.lost.update(range(last_durable + 1, self.turn + 1))
         self.outbox.clear()
         self.timers.clear()
         self.state = self.ask(self.rules.recover, self.me, state)

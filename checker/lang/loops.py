@@ -1,9 +1,9 @@
-"""Detects late binding: a function that was made in a finished loop sees only the last value of the loop variable.
+"""Detects late binding: a function created in a finished loop sees only the last value of the loop variable.
 
     tests = [lambda s: s.done[i] for i in range(3)]
 
-When this is done all three see the last `i`, and the others are gone.  What the source says of the loop is
-compared with where Python is now.
+After this statement, all three lambdas see the last `i`. To detect that, this module finds the loop in the
+source and checks whether it is still running on the call stack.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from checker.lang.errors import Location, SpecError
 
 Place = tuple[int, int]
 Span = tuple[Place, Place]
-"""A stretch of a file: from a line and column to another."""
+"""The start and end of a source range, each as a line and a column."""
 
 COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
 LOOPS = (ast.For, ast.AsyncFor, ast.While)
@@ -33,32 +33,32 @@ FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
 
 
 def last_round_of(function: FunctionType, name: str, cell: CellType) -> None:
-    """Raises SpecError if a function was made in a loop that is over, and sees what `name` was last."""
+    """Raise SpecError if `function` was created in a finished loop, and so sees only the last value of `name`."""
     span = _loops(function).get(name)
     if span is None or _runs(function.__code__.co_filename, span) or _waits(cell):
         return
     raise SpecError(
         "closure/last-round",
         f"this function sees only the last `{name}`: the loop that made it is over",
-        why=f"Python looks `{name}` up when the function is called, and not when it is made.",
-        instead=f"Give it to an operator inside the loop, as in all_of(*(now(lambda s: ...) for {name} in ...)), or "
-        f"keep the value: lambda s, {name}={name}: ... What is no lambda is made in a function that is given `{name}`.",
+        why=f"Python looks `{name}` up when the function is called, not when it is created.",
+        instead=f"Pass it to an operator inside the loop, as in all_of(*(now(lambda s: ...) for {name} in ...)), or "
+        f"capture the value: lambda s, {name}={name}: ... For a def, create it in a helper that takes `{name}`.",
         at=place_of(function),
     )
 
 
 def place_of(function: FunctionType) -> Location | None:
-    """Where a function or a lambda stands."""
+    """Return the source location of a function or lambda."""
     code = inspect.unwrap(function).__code__
     node = source.code_node(code)
     return None if node is None else source.at_node(code.co_filename, node)
 
 
-# -- where Python is ------------------------------------------------------------------------------
+# -- the call stack --
 
 
 def _runs(file: str, span: Span) -> bool:
-    """Whether a stretch of a file is being run, by the caller or one of its callers."""
+    """True if a frame on the current call stack is executing inside the given span of a file."""
     frame: FrameType | None = sys._getframe(1)
     while frame is not None:
         if frame.f_code.co_filename == file and _is_within(_running(frame), span):
@@ -68,9 +68,9 @@ def _runs(file: str, span: Span) -> bool:
 
 
 def _running(frame: FrameType) -> Span:
-    """What a frame is at."""
-    places = islice(frame.f_code.co_positions(), frame.f_lasti // 2, None)
-    line, end_line, column, end_column = next(places, (None, None, None, None))
+    """Return the source span of the instruction that a frame is executing."""
+    positions = islice(frame.f_code.co_positions(), frame.f_lasti // 2, None)
+    line, end_line, column, end_column = next(positions, (None, None, None, None))
     if line is None or end_line is None or column is None or end_column is None:
         return (frame.f_lineno, 0), (frame.f_lineno, 0)
     return (line, column), (end_line, end_column)
@@ -81,54 +81,53 @@ def _is_within(inner: Span, outer: Span) -> bool:
 
 
 def _waits(cell: CellType) -> bool:
-    """Whether a variable is that of a generator which waits for its next round."""
-    return any(isinstance(one, GeneratorType) for one in gc.get_referrers(cell))
+    """True if a closure variable belongs to a suspended generator."""
+    return any(isinstance(referrer, GeneratorType) for referrer in gc.get_referrers(cell))
 
 
-# -- what the source says -------------------------------------------------------------------------
+# -- the source --
 
 
 @frozen
 class _Code:
-    """The code of a function with its places: of two lambdas in one line Python says that they are equal."""
+    """A cache key of a code object and its source positions, since two lambdas on one line can have equal code."""
 
     code: CodeType
     places: tuple[Any, ...]
 
 
 def _loops(function: FunctionType) -> dict[str, Span]:
-    """The variables around a function that change from round to round of a loop in which the function is made,
-    each with the innermost such loop."""
+    """Map each free variable that an enclosing loop reassigns to the span of the innermost such loop."""
     code = function.__code__
     return _loops_around(code.co_filename, _Code(code, tuple(code.co_positions())))
 
 
 @lru_cache(maxsize=1024)
-def _loops_around(file: str, made: _Code) -> dict[str, Span]:
-    left = set(made.code.co_freevars)
-    node, tree = source.code_node(made.code), source.module_tree(file)
-    found: dict[str, Span] = {}
+def _loops_around(file: str, key: _Code) -> dict[str, Span]:
+    unresolved = set(key.code.co_freevars)
+    node, tree = source.code_node(key.code), source.module_tree(file)
+    loops: dict[str, Span] = {}
     if node is None or tree is None:
-        return found
+        return loops
     inner: ast.AST = node
-    ends = False
-    for up in _around(tree, inner):
-        ends, inner = ends or _leaves_after(up, inner), up
-        if isinstance(up, (*LOOPS, *COMPREHENSIONS)):
-            for name in set() if ends else left & _assigned(up):
-                found.setdefault(name, _span(up))
-            ends = False
-        if isinstance(up, (*FUNCTIONS, *COMPREHENSIONS)):
-            left -= _assigned(up)
-    return found
+    breaks = False
+    for ancestor in _around(tree, inner):
+        breaks, inner = breaks or _leaves_after(ancestor, inner), ancestor
+        if isinstance(ancestor, (*LOOPS, *COMPREHENSIONS)):
+            for name in set() if breaks else unresolved & _assigned(ancestor):
+                loops.setdefault(name, _span(ancestor))
+            breaks = False
+        if isinstance(ancestor, (*FUNCTIONS, *COMPREHENSIONS)):
+            unresolved -= _assigned(ancestor)
+    return loops
 
 
 def _leaves_after(block: ast.AST, statement: ast.AST) -> bool:
-    """Whether a loop is left once a statement in a block of it is done: no further round changes its variables."""
-    found = [
+    """True if `statement` is in a block that ends with `break`, so that no later iteration changes the variables."""
+    blocks = [
         part for part in (getattr(block, "body", ()), getattr(block, "orelse", ())) if isinstance(part, list)
     ]
-    return any(statement in part and isinstance(part[-1], ast.Break) for part in found)
+    return any(statement in part and isinstance(part[-1], ast.Break) for part in blocks)
 
 
 def _span(node: Any) -> Span:
@@ -136,11 +135,11 @@ def _span(node: Any) -> Span:
 
 
 def _around(tree: ast.Module, node: ast.AST) -> Iterator[ast.AST]:
-    """What a node stands in, innermost first."""
+    """Yield the ancestors of a syntax node, innermost first."""
     parents = _parents(tree)
-    while (up := parents.get(node)) is not None:
-        yield up
-        node = up
+    while (parent := parents.get(node)) is not None:
+        yield parent
+        node = parent
 
 
 @lru_cache(maxsize=64)
@@ -149,13 +148,15 @@ def _parents(tree: ast.Module) -> dict[ast.AST, ast.AST]:
 
 
 def _assigned(node: ast.AST) -> set[str]:
-    """The variables that a loop or function assigns: those of its own, not of functions inside."""
+    """Return the variables that a loop or function assigns, excluding those of nested functions."""
     if isinstance(node, COMPREHENSIONS):
-        return {name for one in node.generators for name in _stored(one.target)}
+        return {name for item in node.generators for name in _stored(item.target)}
     if isinstance(node, FUNCTIONS):
-        given = node.args
-        more = [one for one in (given.vararg, given.kwarg) if one is not None]
-        names = {one.arg for one in (*given.posonlyargs, *given.args, *given.kwonlyargs, *more)}
+        arguments = node.args
+        variadic = [item for item in (arguments.vararg, arguments.kwarg) if item is not None]
+        names = {
+            item.arg for item in (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs, *variadic)
+        }
         body: Any = node.body
         return names | {
             name for part in (body if isinstance(body, list) else [body]) for name in _stored(part)

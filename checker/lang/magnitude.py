@@ -17,32 +17,34 @@ from checker.lang.types import (
 )
 
 LARGEST = 300.0
-"""Powers of ten beyond which a float has no room."""
+"""The largest power of ten that safely fits in a float."""
 
 
 def magnitude(kind: FiniteType) -> float:
-    """The logarithm to base 10 of the number of values of a type; infinite where there is no bound or no room."""
+    """Return log10 of the number of values of a type; infinity if the type is unbounded or the result overflows."""
     match kind:
         case IntType(low=low, high=high):
             return inf if low is None or high is None else _log(high - low + 1)
         case RecordType(fields=fields):
-            return sum(magnitude(each) for _, each in fields)
+            return sum(magnitude(field_type) for _, field_type in fields)
         case TupleType(items=items):
             return sum(map(magnitude, items))
         case UnionType(options=options):
             sizes = [magnitude(option) for option in options]
-            most = max(sizes, default=-inf)
-            return most if isinf(most) else most + log10(sum(10 ** (size - most) for size in sizes))
+            largest = max(sizes, default=-inf)
+            return (
+                largest if isinf(largest) else largest + log10(sum(10 ** (size - largest) for size in sizes))
+            )
         case MapType(key=key, value=value):
             return _times(_number(key), magnitude(value))
         case SeqType(item=item, limit=limit):
             return inf if limit is None else _times(limit, max(magnitude(item), 0.0))
         case SetType(item=item, capacity=capacity):
-            every = _times(_number(item), log10(2))
-            return every if capacity is None else min(every, _choices(magnitude(item), capacity))
-        case BagType(item=item, capacity=capacity, max_count=most_of_each):
-            every = inf if most_of_each is None else _times(_number(item), log10(most_of_each + 1))
-            return every if capacity is None else min(every, _choices(magnitude(item), capacity))
+            uncapped = _times(_number(item), log10(2))
+            return uncapped if capacity is None else min(uncapped, _choices(magnitude(item), capacity))
+        case BagType(item=item, capacity=capacity, max_count=max_count):
+            uncapped = inf if max_count is None else _times(_number(item), log10(max_count + 1))
+            return uncapped if capacity is None else min(uncapped, _choices(magnitude(item), capacity))
         case _:
             return _log(kind.count())
 
@@ -60,9 +62,9 @@ def _times(number: float, size: float) -> float:
     return 0.0 if number == 0 or size == 0 else number * size
 
 
-def _choices(kinds: float, most: int) -> float:
-    """How many ways there are to take at most so many of 10 ** `kinds` things, of each as often as one likes."""
-    if kinds > 15:
-        return most * kinds - lgamma(most + 1) / log(10)
-    number = 10.0**kinds
-    return (lgamma(number + most + 1) - lgamma(number + 1) - lgamma(most + 1)) / log(10)
+def _choices(log_values: float, max_size: int) -> float:
+    """Return log10 of the number of multisets of at most `max_size` items drawn from 10 ** `log_values` values."""
+    if log_values > 15:
+        return max_size * log_values - lgamma(max_size + 1) / log(10)
+    number = 10.0**log_values
+    return (lgamma(number + max_size + 1) - lgamma(number + 1) - lgamma(max_size + 1)) / log(10)

@@ -1,21 +1,21 @@
-"""Models: a frozen class whose fields are constants and whose marked methods are the protocol.
+"""`Model` and its decorators. A model is a frozen class: its fields are constants, and its methods define the
+protocol.
 
-    @initial     (self, parameters…) -> State            one initial state for each witness
-    @action      (self, s, parameters…) -> State | None  one transition for each witness; None: disabled
-    @always      (self, s) -> bool                       holds in every reachable state
+    @initial     (self, parameters…) -> State            one initial state per choice of arguments
+    @action      (self, s, parameters…) -> State | None  one transition per choice; None if disabled
+    @always      (self, s) -> bool                       an invariant: holds in every reachable state
     @always      (self, before, after) -> bool           holds for every step that changes the state
     @sometimes   (self, s) -> bool                       some reachable state satisfies it
-    @lemma       (self, s) -> bool                       helps to prove the properties; no promise
-    @final       (self, s) -> bool                       where the protocol may end: no deadlock
-    @boundary    (self, s) -> bool                       states beyond it are not explored further
-    @temporal    (self, parameters…) -> Formula[State]   holds of every fair behaviour
-    @fairness    (self) -> Formula[State]                which behaviours are fair: no others count
-    @refines(M)  (self, s) -> state of M                 the refinement mapping to an abstract model
+    @lemma       (self, s) -> bool                       an auxiliary invariant, for proofs
+    @final       (self, s) -> bool                       stopping in this state is not a deadlock
+    @boundary    (self, s) -> bool                       states that violate it are not expanded
+    @temporal    (self, parameters…) -> Formula[State]   holds for every fair behaviour
+    @fairness    (self) -> Formula[State]                defines which behaviours are fair
+    @refines(M)  (self, s) -> state of M                 a refinement mapping to the abstract model M
 
-A parameter ranges over its type, or, with a default of `one_of(...)` or `subset_of(...)`, over a
-collection that the state holds.  The decorators only mark: a decorated method is still the plain
-function, to be called from tests, helpers and debuggers.  What the marks of a class come to is
-in `checker.lang.declarations`.
+A parameter ranges over its type or, with a default of `one_of(...)` or `subset_of(...)`, over a collection in
+the state. The decorators only mark a method: it remains a plain function that tests, helpers and debuggers
+can call. `checker.frontend.declarations` collects the marked methods.
 """
 
 from __future__ import annotations
@@ -47,17 +47,17 @@ Predicate = TypeVar("Predicate", bound=Callable[..., bool])
 Specified = TypeVar("Specified", bound=Callable[..., Formula[Any]])
 
 Label = str | tuple[Any, ...]
-"""What stands at a step in a lane: a text, or values and texts, one after the other."""
+"""The label of a step in a lane diagram: a string, or a tuple of strings and values to concatenate."""
 
 LaneEvent = tuple[Any, Label] | tuple[Any, Label, Any]
-"""Where a step shows in the lanes: the lane, a label, and the lane that a message is from, if there is one.
+"""A step's position in a lane diagram: its lane, its label and, for a message, the sender's lane.
 
-The lane is None where a step belongs to none, as when time passes.
+The lane is None for a step that belongs to no lane, such as the passing of time.
 """
 
 
 def labelled(event: LaneEvent, *more: Any) -> LaneEvent:
-    """The same step with more at the end of its label."""
+    """Return `event` with `more` appended to its label."""
     lane, label = event[0], event[1]
     longer = (*(label if isinstance(label, tuple) else (label,)), *more)
     return (lane, longer) if len(event) == 2 else (lane, longer, event[2])
@@ -79,12 +79,10 @@ Kind = Literal[
 
 @frozen
 class Role:
-    """What a marked method is.
+    """The role that a decorator gives a method, with the decorator's options.
 
-    `abstract` is the model that a refinement mapping leads to, and `given` says what its constants
-    are; `when` is the condition over constants under which an action exists at all; `fair` is how
-    fair behaviours are to an action, separately for each value of the parameters in `per`; `fault` says
-    that an action is a fault that befalls the protocol.
+    For `@refines`, `abstract` is the abstract model and `given` holds expressions for its constants. `when`,
+    `fair`, `per` and `fault` are the options of `@action`.
     """
 
     kind: Kind
@@ -103,9 +101,9 @@ def _mark(function: T, role: Role) -> T:
     if not callable(function) and inside(function) is function:
         raise SpecError(
             "model/mark-argument",
-            f"@{role.kind} is given {function!r}, where a method belongs",
-            why="A mark stands above a method, and what it should know has a name.",
-            instead='Write the mark alone above the method, or with names, as in @action(fair="weak").',
+            f"@{role.kind} is given {function!r}, which is not a method",
+            why="The decorator applies to a method, and its options are keyword arguments.",
+            instead='Write the decorator without arguments, or with keywords, as in @action(fair="weak").',
         )
     # Python 3.14 evaluates annotations on first access; by then a loop variable in a bound may have moved on.
     own_annotations(method_of(function))
@@ -114,15 +112,15 @@ def _mark(function: T, role: Role) -> T:
 
 
 VARIES = "__quorate_varies__"
-"""The attribute of a class that names the model it is a variant of."""
+"""The class attribute in which `variant_of` stores the original model."""
 
 ModelClass = TypeVar("ModelClass", bound="type[Model[Any]]")
 
 
 def variant_of(original: type[Model[Any]]) -> Callable[[ModelClass], ModelClass]:
-    """Mark a model as a variant of another one that it does not derive from.
+    """Mark a model as a variant of `original`, which it does not derive from.
 
-    A class that derives from a model is a variant of it without this.
+    A subclass of a model is a variant automatically.
     """
 
     def mark(cls: ModelClass) -> ModelClass:
@@ -133,7 +131,7 @@ def variant_of(original: type[Model[Any]]) -> Callable[[ModelClass], ModelClass]
 
 
 def initial(function: Transition) -> Transition:
-    """Mark a method as giving initial states, one for each witness of its parameters."""
+    """Mark a method that returns an initial state. The model has one for each combination of parameter values."""
     return _mark(function, Role("initial"))
 
 
@@ -151,19 +149,18 @@ def action(
     per: str = "",
     fault: bool = False,
 ) -> Any:
-    """Mark a method as an action: a pure function from a state to its successor, or None.
+    """Mark a method as an action: a pure function that returns the next state, or None if the action is disabled.
 
-    With `@action(when="lossy")` the action exists only under constants that satisfy the condition,
-    an expression as in bounds; without it, it is left out altogether and not reported as never
-    taken.
+    `when="lossy"` makes the action conditional on an expression over the constants, written like a bound. If
+    the expression is false, the action is omitted, and is not reported as never taken.
 
-    With `@action(fair="weak")` a behaviour that could take it for ever takes it again and again; with
-    "strong", one that could take it again and again.  `per="node"` asks that of each value of a
-    parameter by itself; `per="node, timer"` of each pair of values.  Temporal properties speak of fair
-    behaviours alone; nothing else looks at this.
+    `fair="weak"` assumes that the action is taken infinitely often if it stays enabled forever.
+    `fair="strong"` assumes so if it is enabled infinitely often. `per="node"` applies fairness separately to
+    each value of that parameter, and `per="node, timer"` to each pair of values. Fairness affects only
+    temporal properties.
 
-    With `@action(fault=True)` the action is a fault that befalls the protocol, as a crash is.  A fault that
-    the bounds of the model rule out is no way out of a deadlock.
+    `fault=True` marks the action as a failure, such as a crash. A fault that exceeds the model's bounds does
+    not count as a way out of a deadlock.
     """
     names = tuple(per.replace(",", " ").split())
     role = Role("action", when=when, fair=fair, per=names, fault=fault)
@@ -179,11 +176,12 @@ def always(what: Callable[[T], bool]) -> Formula[T]: ...
 @overload
 def always(what: Predicate) -> Predicate: ...
 def always(what: Any) -> Any:
-    """Mark a predicate that holds in every reachable state; over two, for every step.
+    """Mark an invariant: a predicate that must hold in every reachable state.
 
-    A step that changes nothing is none: it is always allowed, as in TLA+.
+    A predicate over two states must hold for every step. Stuttering steps, which change nothing, are always
+    allowed, as in TLA+.
 
-    Inside a temporal property it is an operator: `always(p)` is true where p is from now on.
+    Inside a temporal property, `always(p)` is the operator []p: `p` holds now and in every later state.
     """
     if in_class_body(inside(what)):
         return _mark(what, Role("always"))
@@ -191,52 +189,56 @@ def always(what: Any) -> Any:
 
 
 def temporal(function: Specified) -> Specified:
-    """Mark a method that returns a temporal formula: it holds of every fair behaviour.
+    """Mark a method that returns a temporal formula, which must hold for every fair behaviour.
 
-    Parameters range over their types: the formula holds for all their values.
+    The formula must hold for all values of the method's parameters, which range over their types.
     """
     return _mark(function, Role("temporal"))
 
 
 def fairness(function: Specified) -> Specified:
-    """Mark a method that returns which behaviours are fair: `weakly_fair(...)`, `strongly_fair(...)`,
-    or several of them joined by & or all_of."""
+    """Mark a method that returns the model's fairness assumptions.
+
+    Return `weakly_fair(...)` or `strongly_fair(...)`, or combine several with `&` or `all_of`.
+    """
     return _mark(function, Role("fairness"))
 
 
 def sometimes(function: Predicate) -> Predicate:
-    """Mark a predicate that some reachable state satisfies."""
+    """Mark a predicate that at least one reachable state must satisfy."""
     return _mark(function, Role("sometimes"))
 
 
 def lemma(function: Predicate) -> Predicate:
-    """Mark an auxiliary invariant: it holds in every reachable state, as a step of a proof.
+    """Mark an auxiliary invariant, which helps to prove the properties but is not itself a requirement.
 
-    It is no promise of the protocol.  A proof assumes it before each step and shows it after; a
-    search leaves it out unless it is asked for, and then judges it like an `always`.
+    A proof assumes the lemma before each step and proves it afterwards. A search skips it unless requested,
+    and then checks it like `@always`.
     """
     return _mark(function, Role("lemma"))
 
 
 def final(function: Predicate) -> Predicate:
-    """Mark a predicate of the states in which the protocol may end; elsewhere it is a deadlock."""
+    """Mark a predicate for the states in which the protocol may terminate. Stopping in any other state is a
+    deadlock.
+    """
     return _mark(function, Role("final"))
 
 
 def boundary(function: Predicate) -> Predicate:
-    """Mark a predicate that bounds the search, with the meaning of TLC's CONSTRAINT.
+    """Mark a predicate that bounds the search, like TLC's CONSTRAINT.
 
-    A state outside is generated and its properties are checked, but it is neither stored nor
-    counted as distinct nor expanded.
+    A state that violates it is still generated and checked against the properties, but it is not stored,
+    counted as distinct, or expanded.
     """
     return _mark(function, Role("boundary"))
 
 
 def refines(abstract: type[Model[T]], **constants: str) -> Callable[[Transition], Transition]:
-    """Mark a refinement mapping: a function from a state of this model to one of `abstract`.
+    """Mark a refinement mapping: a function from a state of this model to a state of `abstract`.
 
-    The abstract model gets the constants that it has in common with this one; others, or others of
-    that name, are given as expressions over this model's: `@refines(Voting, max_ballot="rounds - 1")`.
+    The abstract model inherits the values of constants with the same name. To set or override one, pass an
+    expression over this model's constants: `@refines(Voting, max_ballot="rounds - 1")`.
     """
     given = tuple(constants.items())
     return lambda function: _mark(function, Role("refines", abstract, given))
@@ -251,79 +253,82 @@ class Choice:
 
 
 def one_of(domain: Collection[T] | Callable[..., Collection[T]]) -> T:
-    """The parameter ranges over a collection: a set, bag, sequence or map that the state holds.
+    """As a parameter's default, make the parameter range over a set, bag, sequence or map in the state.
 
-    `domain` is a field of the state (`one_of(State.sent)`), or a method defined above the action,
-    which takes `self`, the state and any earlier parameters of the action by their names, and
-    returns the collection.  Each member of a set, each different member of a bag, each item of a
-    sequence, as often as it is there, and each key of a map is one witness.
+    `domain` is a field of the state (`one_of(State.sent)`), or a method defined above the action that returns
+    the collection. The method takes `self`, the state, and any earlier parameters of the action by name. The
+    parameter takes each member of a set, each distinct member of a bag, each item of a sequence (including
+    repeats), or each key of a map.
     """
     return cast(T, Choice(_kept(domain), subsets=False))
 
 
 def subset_of(domain: Collection[T] | Callable[..., Collection[T]]) -> frozenset[T]:
-    """The parameter ranges over all subsets of a collection, given as for `one_of`."""
+    """As a parameter's default, make the parameter range over all subsets of a collection, given as for `one_of`."""
     return cast(frozenset[T], Choice(_kept(domain), subsets=True))
 
 
 def _kept(domain: Any) -> Any:
-    """A domain over what it sees now; a method stays itself, for classes may override it."""
+    """Capture the free variables of a domain function. A method is left alone, because subclasses may override it."""
     return domain if in_class_body(domain) else kept(domain)
 
 
 def field_of_choice(choice: Choice) -> str | None:
-    """The name of the state's field that is the domain, or None where it is a function."""
+    """Return the name of the state field that a parameter ranges over; None if the domain is a function."""
     domain = choice.domain
     return domain.__name__ if isinstance(domain, MemberDescriptorType | FieldOfClass) else None
 
 
 class Universe:
-    """A frozen class whose fields are constants, among them the sizes of sorts."""
+    """The base of models and node protocols: a frozen class whose fields are constants, including the sizes
+    of sorts.
+    """
 
     @overload
     def every(self, kind: type[T]) -> frozenset[T]: ...
     @overload
     def every(self, kind: object) -> frozenset[Any]: ...
     def every(self, kind: Any) -> frozenset[Any]:
-        """The set of all values of a sort, an Enum, a finite record class, or another finite type.
+        """Return the set of all values of a finite type, such as a sort, an Enum or a record class.
 
-        A type parameter stands for what the model's class gives for it.
+        A type parameter resolves to the type argument of the model's class.
         """
-        known: dict[Any, frozenset[Any]] = self.__dict__.setdefault("_known", {})
-        found = known.get(kind)
-        if found is None:
-            asker = speaker(type(self), sys._getframe(1))
-            found = known.get((kind, asker))
-        if found is None:
+        cache: dict[Any, frozenset[Any]] = self.__dict__.setdefault("_known", {})
+        values = cache.get(kind)
+        if values is None:
+            caller = speaker(type(self), sys._getframe(1))
+            values = cache.get((kind, caller))
+        if values is None:
             place = Place(f"`every({getattr(kind, '__name__', kind)})`", lambda: None)
-            given = given_parameters(type(self)) if asker is None else meaning(type(self), asker)
-            hint = substitute(evaluate_hint(kind, place), given)
-            found = frozenset(resolver(self).resolve(hint, place).members())
+            substitutions = given_parameters(type(self)) if caller is None else meaning(type(self), caller)
+            hint = substitute(evaluate_hint(kind, place), substitutions)
+            values = frozenset(resolver(self).resolve(hint, place).members())
             same_for_all = (isinstance(kind, type) and issubclass(kind, Sort)) or (
                 hint is kind and not extended_types(type(self))
             )
-            known[kind if same_for_all else (kind, asker)] = found
-        return found
+            cache[kind if same_for_all else (kind, caller)] = values
+        return values
 
 
 class Model(Universe, Generic[S]):
-    """Derive a frozen class: its fields are the constants, its marked methods the protocol.
+    """The base class of a specification. Fields are the constants; decorated methods are the actions and properties.
 
         @frozen
         class TwoPhaseCommit(Model[State]):
             rms: Size[RM] = 3
 
-    A model is a value: `TwoPhaseCommit(rms=5)` is another instance to check.
+    A model is an immutable value: `TwoPhaseCommit(rms=5)` is another instance to check.
     """
 
     def lanes(self, s: S) -> tuple[Any, ...]:
-        """The identities that get a lane of their own in a trace; none for most models."""
+        """Return the identities that get their own lane in a trace diagram. By default there are none."""
         return ()
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: S) -> LaneEvent | None:
-        """Where a step shows in the lanes, given the state after it.
+        """Return the lane and label for a step, given the state after it; None to leave it out of the lanes.
 
-        By default in the lane of the first argument that has one, with the action and its other arguments.
+        By default, the step goes in the lane of the first argument that has one, labelled with the action and
+        its other arguments.
         """
         lanes = self.lanes(after)
         at = next((name for name, value in arguments.items() if value in lanes), None)
@@ -333,27 +338,27 @@ class Model(Universe, Generic[S]):
         return arguments[at], (action, *others)
 
     def lane_state(self, lane: Any, s: S) -> tuple[object, ...] | None:
-        """What matters of a lane in a state, most important first, as in `(role, "t3", log)`.
+        """Return a summary of a lane in state `s`, most important part first, such as `(role, "t3", log)`.
 
-        A text stands for itself, a sequence for a row of small boxes, other values are drawn by `label`.  None, the
-        default, is no hint: then a reader sees all that has changed.
+        A string is shown as it is, a sequence as a row of small boxes, and other values with `label`. With
+        None, the default, the trace shows everything that changed.
         """
         return None
 
     def label(self, value: Any) -> str | None:
-        """How a value is drawn where there is little room, as in `c1 t1` for an entry of a log; None for as it is."""
+        """Return a short label for a value, such as `c1 t1` for a log entry; None to use the normal format."""
         return None
 
 
 def constants_of(model: Universe) -> dict[str, Any]:
-    """The constants of a model with their values, in the order of their definition."""
+    """Return a model's constants and their values, in definition order."""
     cls = type(model)
     must_be_frozen(cls)
     return {a.name: getattr(model, a.name) for a in attrs.fields(cast(Any, cls))}
 
 
 def resolver(model: Universe) -> Resolver:
-    """What turns annotations into finite types under this model's constants."""
+    """Create the resolver that converts annotations to finite types under this model's constants."""
     constants = constants_of(model)
     cls = type(model)
     sizes: dict[type[Sort], int] = sort_sizes(cls, constants)
@@ -361,12 +366,12 @@ def resolver(model: Universe) -> Resolver:
 
 
 def identify(cls: type[Any]) -> str:
-    """The id of a model: its class name in lower case, words joined by hyphens."""
-    out = []
-    for place, letter in enumerate(cls.__name__):
-        before = cls.__name__[place - 1 : place]
-        after = cls.__name__[place + 1 : place + 2]
+    """Return a model's id: its class name in lower case, with hyphens between words."""
+    letters = []
+    for index, letter in enumerate(cls.__name__):
+        before = cls.__name__[index - 1 : index]
+        after = cls.__name__[index + 1 : index + 2]
         if letter.isupper() and before and (before.islower() or before.isdigit() or after.islower()):
-            out.append("-")
-        out.append(letter.lower())
-    return "".join(out).replace("_", "")
+            letters.append("-")
+        letters.append(letter.lower())
+    return "".join(letters).replace("_", "")

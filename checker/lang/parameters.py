@@ -1,7 +1,7 @@
-"""The parameters of actions: the type of each, and the collection that it ranges over.
+"""Reads the parameters of actions: the type of each, and the domain that it ranges over.
 
-A parameter ranges over its whole type, or over what `one_of` or `subset_of` name in its default: a
-field of the state, or a method that computes a collection from the state and earlier parameters.
+A parameter ranges over its whole type, unless its default is `one_of` or `subset_of`. These name a field of
+the state, or a method that computes a collection from the state and earlier parameters.
 """
 
 from __future__ import annotations
@@ -32,11 +32,11 @@ from checker.lang.types import (
 
 @frozen
 class Parameter:
-    """A parameter of an action: its type, and its domain unless that is the whole type.
+    """A parameter of an action, with its type and its domain.
 
-    `field` is the field of the state that is the domain; otherwise `function` computes it from the
-    arguments in `arguments` ("" stands for the state).  With `subsets`, the parameter ranges over
-    the subsets of that collection.
+    The domain is the state field `field`, or the result of calling `function` with `arguments` (where ""
+    means the state), or else the whole type. With `subsets`, the parameter ranges over the subsets of the
+    domain.
     """
 
     name: str
@@ -48,16 +48,16 @@ class Parameter:
 
     @property
     def over_type(self) -> bool:
-        """Whether the parameter ranges over all of its type."""
+        """True if the parameter ranges over its whole type."""
         return self.field is None and self.function is None
 
 
 @frozen
 class Signature:
-    """The method whose parameters are read.
+    """A method whose parameters are being read.
 
-    `cls` is the model, `owner` the class that defines the method, `initial` whether it makes initial
-    states, so that there is no state to range over yet.
+    `cls` is the model, and `owner` the class that defines the method. `initial` is true if the method takes
+    no state, so that its parameters cannot range over one.
     """
 
     cls: type[Any]
@@ -67,20 +67,20 @@ class Signature:
     initial: bool
 
     def describe(self, name: str) -> str:
-        """A parameter, for a message."""
+        """Describe a parameter for an error message."""
         return f"parameter `{name}` of `{self.function.__name__}`"
 
     def at(self, name: str) -> Location | None:
-        """Where a parameter stands."""
+        """Return the source location of a parameter."""
         return source.at_parameter(self.function, name)
 
 
 def parameters_of(signature: Signature, names: list[str], types: Resolver) -> tuple[Parameter, ...]:
-    """The parameters with these names; each may range over what earlier ones determine."""
+    """Read the named parameters of a method. The domain of each may depend on earlier ones."""
     hints = function_hints(signature.function)
-    given = meaning(signature.cls, signature.owner)
+    substitutions = meaning(signature.cls, signature.owner)
     defaults = introspection.signature(signature.function).parameters
-    found: list[Parameter] = []
+    parameters: list[Parameter] = []
     for name in names:
         if name not in hints:
             raise SpecError(
@@ -90,32 +90,32 @@ def parameters_of(signature: Signature, names: list[str], types: Resolver) -> tu
                 instead=f"Write {name}: Node, or whichever type it has.",
                 at=signature.at(name),
             )
-        hint = substitute(hints[name], given)
-        earlier = tuple(known.name for known in found)
-        found.append(_parameter(signature, name, hint, defaults[name].default, earlier, types))
-    return tuple(found)
+        hint = substitute(hints[name], substitutions)
+        earlier = tuple(parameter.name for parameter in parameters)
+        parameters.append(_parameter(signature, name, hint, defaults[name].default, earlier, types))
+    return tuple(parameters)
 
 
 def _parameter(
     signature: Signature, name: str, hint: Any, default: Any, earlier: tuple[str, ...], types: Resolver
 ) -> Parameter:
     place = Place(signature.describe(name), partial(source.at_parameter, signature.function, name))
-    chosen = isinstance(default, Choice)
-    if not chosen and default is not inspect.Parameter.empty:
+    has_domain = isinstance(default, Choice)
+    if not has_domain and default is not inspect.Parameter.empty:
         raise SpecError(
             "action/default",
             f"{signature.describe(name)} has a default that is neither one_of(...) nor subset_of(...)",
             why="A parameter takes every value of its domain in turn, so a default would never be used.",
-            instead=f"Write {name}: ... = one_of(State.field), or leave the default out to range over the whole type.",
+            instead=f"Write {name}: ... = one_of(State.field), or omit the default to range over the whole type.",
             at=signature.at(name),
         )
-    kind = types.resolve(hint, place, bounded=not chosen)
-    if not chosen:
+    kind = types.resolve(hint, place, bounded=not has_domain)
+    if not has_domain:
         return Parameter(name, kind)
     if default.subsets and not isinstance(kind, SetType):
         raise SpecError(
             "action/subset-type",
-            f"{signature.describe(name)} ranges over subsets, and its type is `{kind}`",
+            f"{signature.describe(name)} ranges over subsets, but its type is `{kind}`",
             why="A subset is a frozenset.",
             instead=f"Write {name}: frozenset[...] = subset_of(...).",
             at=signature.at(name),
@@ -134,9 +134,9 @@ def _choice(
         raise SpecError(
             "action/bad-domain",
             f"{signature.describe(name)} ranges over {choice.domain!r}, which is neither a field of the state nor a method",
-            why="The search asks in every state for the collection that the parameter ranges over.",
+            why="The search evaluates the parameter's domain in every state.",
             instead="Write one_of(State.sent) for a field of the state, or one_of(method) for a method defined "
-            "above that returns the collection; leave the default out to range over the whole type.",
+            "above that returns the collection; omit the default to range over the whole type.",
             at=signature.at(name),
         )
     arguments = _domain_arguments(signature, name, choice.domain, earlier)
@@ -160,7 +160,7 @@ def _must_be_domain(signature: Signature, name: str, descriptor: Any) -> None:
     if not isinstance(fields[field], SetType | BagType | SeqType | TupleType | MapType):
         raise SpecError(
             "action/bad-domain",
-            f"{signature.describe(name)} ranges over the field `{field}`, which is no collection: {fields[field]}",
+            f"{signature.describe(name)} ranges over the field `{field}`, which is not a collection: {fields[field]}",
             why="A parameter ranges over the members of a set or bag, the items of a sequence, or the keys "
             "of a map.",
             instead="Name a field that holds a collection, or a method that returns one.",
@@ -173,8 +173,8 @@ def _must_have_state(signature: Signature, name: str) -> None:
     if signature.initial:
         raise SpecError(
             "action/bad-domain",
-            f"{signature.describe(name)} ranges over what a state holds, and there is no state yet",
-            why="A method marked @initial makes the first states.",
+            f"{signature.describe(name)} ranges over a collection in the state, but there is no state yet",
+            why="A method marked @initial creates the initial states.",
             instead="Let it range over its type, or over a method that takes only self.",
             at=signature.at(name),
         )
@@ -183,35 +183,35 @@ def _must_have_state(signature: Signature, name: str) -> None:
 def _domain_arguments(
     signature: Signature, name: str, domain: Callable[..., Any], earlier: tuple[str, ...]
 ) -> tuple[str, ...]:
-    """Which values a domain's parameters after `self` take: "" for the state, or a name."""
+    """Return the arguments to pass to a domain function after `self`: "" for the state, or a parameter name."""
     hints = method_hints(signature.cls, domain)
-    places, state = (
+    names, state = (
         list(introspection.signature(domain).parameters),
         list(introspection.signature(signature.function).parameters)[1:2],
     )
-    if places[:1] == state and not signature.initial:
+    if names[:1] == state and not signature.initial:
         raise SpecError(
             "action/domain-parameter",
-            f"{signature.describe(name)} ranges over a function that takes `{places[0]}` first",
-            why="The first parameter is the model, as of a method, and the state is the second.",
-            instead=f"Write self before it: lambda self, {places[0]}: ...",
+            f"{signature.describe(name)} ranges over a function that takes `{names[0]}` first",
+            why="As in a method, the first parameter is the model and the second is the state.",
+            instead=f"Write self before it: lambda self, {names[0]}: ...",
             at=signature.at(name),
         )
-    found = []
-    for place, parameter in enumerate(list(introspection.signature(domain).parameters)[1:]):
+    arguments = []
+    for index, parameter in enumerate(list(introspection.signature(domain).parameters)[1:]):
         hint = hints.get(parameter)
-        if (get_origin(hint) or hint) is signature.state.cls or (hint is None and place == 0):
+        if (get_origin(hint) or hint) is signature.state.cls or (hint is None and index == 0):
             _must_have_state(signature, name)
-            found.append("")
+            arguments.append("")
         elif parameter in earlier:
-            found.append(parameter)
+            arguments.append(parameter)
         else:
             raise SpecError(
                 "action/domain-parameter",
                 f"`{domain.__name__}`, the domain of `{name}` in `{signature.function.__name__}`, takes "
-                f"`{parameter}`, which is no earlier parameter of the action",
+                f"`{parameter}`, which is not an earlier parameter of the action",
                 why="A domain may use the state and the parameters to the left of its own.",
                 instead=suggestion(parameter, earlier),
                 at=source.at_parameter(domain, parameter),
             )
-    return tuple(found)
+    return tuple(arguments)

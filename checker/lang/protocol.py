@@ -1,13 +1,13 @@
-"""Node protocols: what one node does, as a pure function of its state and an event.
+"""Node protocols: the behaviour of one node, as a pure function of its state and an event.
 
     step(me, node, event) -> (node, effects)
 
-Time is an event, randomness is a choice that an event carries, and effects are data.  The same
-`step` is explored in an environment (`checker.lang.cluster`) and run on real sockets and disks.
+Time and randomness arrive as events, and effects are data. So the same `step` can be model-checked in an
+environment (`checker.lang.cluster`) and run on real sockets and disks.
 
-The order of effects is a contract.  After a step, the runtime first writes the durable fields of the new
-state to stable storage, and only then sends and answers, in the order of the effects.  So a message
-never says what a crash could make untrue.
+The order of effects is part of the contract. After a step, the runtime first writes the durable fields of the
+new state to stable storage, and only then sends messages and replies, in order. A crash therefore cannot undo
+anything that a message has announced.
 """
 
 from __future__ import annotations
@@ -49,12 +49,12 @@ else:
 
 @frozen
 class Start:
-    """The node begins to run, for the first time or after a crash."""
+    """Event: the node starts, for the first time or after a crash."""
 
 
 @frozen
 class Receive(Generic[Node, Content]):
-    """A message arrives."""
+    """Event: a message arrives from `sender`."""
 
     sender: Node
     message: Content
@@ -62,14 +62,14 @@ class Receive(Generic[Node, Content]):
 
 @frozen
 class Timeout(Generic[Content]):
-    """A timer fires; it is no longer set, until the node sets it again."""
+    """Event: a timer fires. It does not fire again until the node sets it again."""
 
     timer: Content
 
 
 @frozen
 class Request(Generic[Content]):
-    """A client asks for something."""
+    """Event: a client submits a command."""
 
     command: Content
 
@@ -79,7 +79,7 @@ class Request(Generic[Content]):
 
 @frozen
 class Send(Generic[Node, Content]):
-    """Give a message to the network."""
+    """Effect: send a message to the node `to`."""
 
     shown_as: ClassVar[str] = "→{to} {message}"
     to: Node
@@ -88,21 +88,21 @@ class Send(Generic[Node, Content]):
 
 @frozen
 class SetTimer(Generic[Content]):
-    """Set a timer, or set it anew."""
+    """Effect: start a timer, or restart it if it is already set."""
 
     timer: Content
 
 
 @frozen
 class CancelTimer(Generic[Content]):
-    """Make a timer not fire."""
+    """Effect: cancel a timer."""
 
     timer: Content
 
 
 @frozen
 class Reply(Generic[Content]):
-    """Answer a client."""
+    """Effect: send a reply to a client."""
 
     value: Content
 
@@ -113,7 +113,10 @@ if TYPE_CHECKING:
 else:
 
     class Step:
-        """`Step[State, Node, Message, Timer, Answer]`: what a step returns; the last two may be left out."""
+        """The return type of a handler: the next state and a tuple of effects.
+
+        Write `Step[State, Node, Message, Timer, Answer]`; the last two arguments are optional.
+        """
 
         def __class_getitem__(cls, given: Any) -> Any:
             state, node, message, timer, answer = padded(given, (S, N, M, T, R))
@@ -122,21 +125,22 @@ else:
 
 
 class OpenAlias(GenericAlias):
-    """A type whose last type parameters may be left out where they have defaults: `Next[Server]`."""
+    """A generic alias whose trailing type arguments may be omitted if they have defaults, as in `Next[Server]`."""
 
     def __getitem__(self, given: Any) -> Any:
-        listed = given if isinstance(given, tuple) else (given,)
-        return super().__getitem__((*listed, *map(default_of, self.__parameters__[len(listed) :])))
+        arguments = given if isinstance(given, tuple) else (given,)
+        return super().__getitem__((*arguments, *map(default_of, self.__parameters__[len(arguments) :])))
 
 
 def padded(given: Any, parameters: Any) -> tuple[Any, ...]:
-    """A type argument for each parameter: `Never` where it is None, for there are none; the default where it was left out.
+    """Return one type argument per parameter, filling in defaults and replacing None with the empty type `Never`.
 
-    Only for the history (H) does None mean None: nothing is remembered.
+    The history parameter `H` is the exception: there, None stays None and means that there is no history
+    variable.
     """
-    listed = given if isinstance(given, tuple) else (given,)
-    left_out = (default_of(parameter) for parameter in parameters[len(listed) :])
-    filled = (*listed, *(None if isinstance(default, TypeVar) else default for default in left_out))
+    arguments = given if isinstance(given, tuple) else (given,)
+    defaults = (default_of(parameter) for parameter in parameters[len(arguments) :])
+    filled = (*arguments, *(None if isinstance(default, TypeVar) else default for default in defaults))
     return tuple(
         Never if parameter is not H and _means_none(argument) else argument
         for argument, parameter in zip(filled, parameters, strict=True)
@@ -144,7 +148,7 @@ def padded(given: Any, parameters: Any) -> tuple[Any, ...]:
 
 
 def _means_none(argument: Any) -> bool:
-    """Whether a type argument is None, or a `type` alias of it."""
+    """True if a type argument is None, or a `type` alias of None."""
     try:
         return _means_none(argument.__value__) if is_alias(argument) else argument is None
     except (NameError, RecursionError):  # it names a later class, or itself
@@ -159,18 +163,18 @@ HANDLERS: dict[str, tuple[Any, ...]] = {
     "request": (N, S, C),
     "recover": (N, S),
 }
-"""The handlers of a node protocol, with the types of what each takes after self."""
+"""Maps each handler of a node protocol to the types of its parameters after `self`."""
 
 
 class NodeProtocol(Universe, Generic[N, S, M, T, C, R]):
-    """Derive a frozen class whose fields are the protocol's constants, and say what each event does.
+    """The base class for the code of one node. Derive a frozen class, with the constants as fields, and
+    define handlers.
 
-    Type parameters: the sort of the nodes, a node's state, the union of the messages; and, where
-    there are any, the Enum of the timers, the type of a client's commands and that of the replies;
-    None, or nothing, where there are none.
+    The type parameters are the sort of the nodes, the node state, and the union of the message types. Three
+    optional ones follow: the Enum of timers, the type of client commands, and the type of replies. Pass None
+    for one that the protocol does not use, or omit it.
 
-    Each handler returns the node's next state and its effects.  Those that a protocol does not
-    define ignore their event.
+    Each handler returns the node's next state and its effects. The default handlers ignore their event.
     """
 
     if not TYPE_CHECKING:
@@ -179,34 +183,34 @@ class NodeProtocol(Universe, Generic[N, S, M, T, C, R]):
         def __class_getitem__(cls, given: Any) -> Any:
             return super().__class_getitem__(padded(given, cls.__parameters__))
 
-    def boot(self, me: N, /) -> Any:  # what extends a protocol may let it begin with less, and add to that
-        """The state of a node that has never run."""
+    def boot(self, me: N, /) -> Any:  # Any: an extension's state has more fields than its base's
+        """Return the state of a node that has never run."""
         raise NotImplementedError(f"{type(self).__name__} does not define boot(me)")
 
     def start(self, me: N, node: S, /) -> Step[S, N, M, T, R]:
-        """The node begins to run: from `boot`, or from what a crash has left."""
+        """Handle the start of the node, with the state from `boot` or, after a crash, from `recover`."""
         return node, ()
 
     def receive(self, me: N, node: S, sender: N, message: M, /) -> Step[S, N, M, T, R]:
-        """A message arrives."""
+        """Handle a message from `sender`."""
         return node, ()
 
     def timeout(self, me: N, node: S, timer: T, /) -> Step[S, N, M, T, R]:
-        """A timer fires."""
+        """Handle a timer that has fired."""
         return node, ()
 
     def request(self, me: N, node: S, command: C, /) -> Step[S, N, M, T, R] | None:
-        """A client asks for something; None where this node cannot take it now."""
+        """Handle a client's command. Return None if this node cannot accept it now."""
         return None
 
     def recover(self, me: N, node: S, /) -> S:
-        """What a crash leaves of a node: durable fields as they were, volatile ones as `boot` has them."""
+        """Return the node's state after a crash: durable fields are kept, and volatile ones are reset as in `boot`."""
         return kept(node, self.boot(me))
 
     def step(
         self, me: N, node: S, event: Start | Receive[N, M] | Timeout[T] | Request[C]
     ) -> Step[S, N, M, T, R] | None:
-        """What one node does on one event.  None only for a request that it cannot take now."""
+        """Dispatch an event to its handler. Returns None only for a request that the node cannot accept now."""
         match event:
             case Start():
                 return self.start(me, node)
@@ -219,7 +223,7 @@ class NodeProtocol(Universe, Generic[N, S, M, T, C, R]):
 
 
 def kept(node: S, booted: S) -> S:
-    """The state of a booting node with the durable fields of the state before the crash."""
+    """Return `booted` with the durable fields of `node`, the state before the crash."""
     marks = durability(type(node))
     changes = {
         attribute.name: getattr(node, attribute.name)

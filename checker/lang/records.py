@@ -1,8 +1,8 @@
-"""`frozen` and `evolve` of attrs, as the specs use them; type checkers see attrs' own.
+"""The versions of attrs' `frozen` and `evolve` that specs use. Type checkers see the originals.
 
-`frozen` also remembers a record's hash, which a search asks for again and again, and gives an inherited
-field the value that a derived class sets without repeating its type.  `evolve` is attrs' with a message
-that names the nearest field.
+This `frozen` also caches a record's hash, which a search needs often, and lets a subclass change the default
+of an inherited field without repeating its type. This `evolve` is faster, and suggests the closest field for
+a misspelt name.
 """
 
 from __future__ import annotations
@@ -19,35 +19,37 @@ from checker.lang.introspection import own_annotations, signature
 
 
 def _with_new_defaults(cls: type[Any], fields: Iterable[Any]) -> list[Any]:
-    """The fields of a class, where `limit = 5` is another default of the inherited `limit`; attrs would ignore it.
+    """Apply overrides such as `limit = 5` to the defaults of inherited fields; attrs would ignore them.
 
-    What is inherited with a default stands after fields without one.
+    Inherited fields with a default are moved after the fields without one.
     """
-    kept: list[Any] = []
+    in_place: list[Any] = []
     moved: list[Any] = []
     for field in fields:
         value = _set_anew(cls, field.name) if field.inherited else attrs.NOTHING
         if value is attrs.NOTHING:
-            kept.append(field)
+            in_place.append(field)
             continue
         if hasattr(value, "__get__"):
             raise _computed(cls, field.name, value)
-        place = moved if field.default is attrs.NOTHING else kept  # a default stands after fields without one
-        place.append(field.evolve(default=value, inherited=False))
-    late = _before_others([*kept, *moved])
-    return [one for one in (*kept, *moved) if one not in late] + late
+        target = moved if field.default is attrs.NOTHING else in_place  # defaults must come last
+        target.append(field.evolve(default=value, inherited=False))
+    late = _before_others([*in_place, *moved])
+    return [attribute for attribute in (*in_place, *moved) if attribute not in late] + late
 
 
 def _before_others(fields: list[Any]) -> list[Any]:
-    """Inherited fields with a default that stand before a field without one."""
-    last = max((place for place, one in enumerate(fields) if one.default is attrs.NOTHING), default=0)
-    return [one for one in fields[:last] if one.inherited and one.default is not attrs.NOTHING]
+    """Return the inherited fields with a default that precede a field without one."""
+    last = max((index for index, field in enumerate(fields) if field.default is attrs.NOTHING), default=0)
+    return [field for field in fields[:last] if field.inherited and field.default is not attrs.NOTHING]
 
 
 def _set_anew(cls: type[Any], name: str) -> Any:
-    """What a class, or one between it and the owner of a field, sets the field to without a type."""
+    """Return the unannotated value with which a subclass overrides an inherited field, or `attrs.NOTHING`."""
     for owner in cls.__mro__:
-        if any(one.name == name and not one.inherited for one in vars(owner).get("__attrs_attrs__", ())):
+        if any(
+            field.name == name and not field.inherited for field in vars(owner).get("__attrs_attrs__", ())
+        ):
             break
         if name in vars(owner):
             return vars(owner)[name]
@@ -59,14 +61,14 @@ def _computed(cls: type[Any], name: str, value: Any) -> SpecError:
     return SpecError(
         "type/field-and-method",
         f"`{name}` of `{cls.__name__}` is a method, and a field of the class that it derives from",
-        why="A field is a value that is given when the record or model is made, so the method would never run.",
+        why="A field gets its value when the record or model is created, so the method would never run.",
         instead=f"Give the method another name, or write {name} = ... with a value.",
         at=source.at_function(function) or source.at_class(cls),
     )
 
 
 class FieldOfClass:
-    """What a class has under the name of a field that its instances keep in their `__dict__`."""
+    """A class attribute that represents a field of a class without slots, so that `one_of(State.sent)` works."""
 
     __slots__ = ("__name__", "__objclass__")
 
@@ -81,38 +83,40 @@ class FieldOfClass:
 
 
 def frozen(maybe_cls: type[Any] | None = None, **options: Any) -> Any:
-    """Make a class of a record, a model or a node protocol, whose fields are those that it declares."""
+    """Class decorator for a record, model or node protocol: makes it immutable and hashable, with annotations
+    as fields.
+    """
     if maybe_cls is None:
         return partial(frozen, **options)
-    open_ = not options.get("slots", not _extends(maybe_cls))
-    return _open(maybe_cls, options) if open_ else _made(maybe_cls, options)
+    without_slots = not options.get("slots", not _extends(maybe_cls))
+    return _open(maybe_cls, options) if without_slots else _made(maybe_cls, options)
 
 
 frozen.__signature__ = signature(attrs.frozen)  # type: ignore[attr-defined]  # it takes the same options
 
 
 def _extends(cls: type[Any]) -> bool:
-    """Whether a class adds to another.  Python combines two of those only if neither has slots of its own."""
+    """True if a class has a real base. Such classes get no slots, because two slotted classes cannot be combined."""
     return any(base not in (object, Generic) for base in cls.__bases__)
 
 
 def _made(cls: type[Any], options: dict[str, Any]) -> type[Any]:
-    made: type[Any] = attrs.frozen(
+    result: type[Any] = attrs.frozen(
         cls, **{"cache_hash": True, "field_transformer": _with_new_defaults, **options}
     )
-    return made
+    return result
 
 
 def _open(cls: type[Any], options: dict[str, Any]) -> type[Any]:
-    """A class without slots that is otherwise as one with slots."""
-    made = _made(cls, {"getstate_setstate": True, **options, "slots": False})
-    own = [field.name for field in attrs.fields(made) if not field.inherited]
+    """Build a frozen class without slots that otherwise behaves like a slotted one."""
+    result = _made(cls, {"getstate_setstate": True, **options, "slots": False})
+    own = [field.name for field in attrs.fields(result) if not field.inherited]
     for name in (
         *own,
         "_attrs_cached_hash",
-    ):  # else a default would be left, or a slot of a base that has it too
-        setattr(made, name, FieldOfClass(made, name))
-    return made
+    ):  # otherwise a default, or a base's slot of the same name, would show through
+        setattr(result, name, FieldOfClass(result, name))
+    return result
 
 
 Wider = TypeVar("Wider")
@@ -121,7 +125,7 @@ _evolvers: dict[type[Any], Callable[..., Any]] = {}
 
 
 def evolve(record: Any, /, **changes: Any) -> Any:
-    """The record with other values in some of its fields; TypeError for an unknown field."""
+    """Return a copy of `record` with the given fields changed. Raises TypeError for an unknown field."""
     cls = type(record)
     try:
         evolver = _evolvers[cls]
@@ -134,16 +138,20 @@ def evolve(record: Any, /, **changes: Any) -> Any:
         for name in changes:
             if name not in names:
                 untyped = f"write {name}: ... in the class, with its type" if hasattr(cls, name) else ""
-                known = untyped or nearest(name, names)
-                raise TypeError(f"`{cls.__name__}` has no field `{name}`: {known}") from None
+                hint = untyped or nearest(name, names)
+                error = TypeError(f"`{cls.__name__}` has no field `{name}`: {hint}")
+                # An attribute and not a subclass, which would change the type name in the report.
+                vars(error)["unknown_field"] = cls.__name__, name
+                raise error from None
         raise
 
 
 def extend(record: Any, cls: type[Wider], /, **added: Any) -> Wider:
-    """A record of a class that has all fields of this one and more, with values for those; others have their defaults.
+    """Convert `record` to `cls`, a record class with more fields. New fields take their values from `added`,
+    or their defaults.
 
-    If the record has fields that the class has not, as where two extensions are combined, the result has them as well:
-    it is of a class that derives from both.
+    If `record` has fields that `cls` lacks, as when two extensions are combined, the result keeps them: its
+    class derives from both.
     """
     wider = combined(type(record), cls)
     values = {a.alias or a.name: getattr(record, a.name) for a in attrs.fields(type(record))}
@@ -153,28 +161,30 @@ def extend(record: Any, cls: type[Wider], /, **added: Any) -> Wider:
 _combined: dict[tuple[type[Any], type[Any]], type[Any]] = {}
 
 
-def combined(one: type[Any], other: type[Any]) -> type[Any]:
-    """The larger of two record classes; a class that derives from both where neither has all fields of the other."""
-    if issubclass(one, other):
-        return one
-    if {field.name for field in attrs.fields(one)} <= {field.name for field in attrs.fields(other)}:
-        return other
-    if (one, other) not in _combined:
-        made = type(f"{other.__name__}_{one.__name__}", (other, one), {"__module__": other.__module__})
-        _combined[one, other] = frozen(made)
-    return _combined[one, other]
+def combined(first: type[Any], second: type[Any]) -> type[Any]:
+    """Return the record class that has all fields of both classes, deriving a new one from both if necessary."""
+    if issubclass(first, second):
+        return first
+    if {field.name for field in attrs.fields(first)} <= {field.name for field in attrs.fields(second)}:
+        return second
+    if (first, second) not in _combined:
+        merged = type(
+            f"{second.__name__}_{first.__name__}", (second, first), {"__module__": second.__module__}
+        )
+        _combined[first, second] = frozen(merged)
+    return _combined[first, second]
 
 
 def _evolver(cls: type[Any]) -> Callable[..., Any]:
-    """The function that `evolve` would be for this class alone; searches call it at every step."""
+    """Generate a version of `evolve` that is specialised to one class, because searches call it on every step."""
     fields = [(a.name, a.alias or a.name) for a in attrs.fields(cls)]
-    parameters = "".join(f", {given}=__same__" for _, given in fields)
+    parameters = "".join(f", {alias}=__same__" for _, alias in fields)
     in_order = _takes_in_order(
-        cls, [given for _, given in fields]
+        cls, [alias for _, alias in fields]
     )  # a call with keywords takes a third longer
     values = ", ".join(
-        f"{'' if in_order else f'{given}='}__record__.{name} if {given} is __same__ else {given}"
-        for name, given in fields
+        f"{'' if in_order else f'{alias}='}__record__.{name} if {alias} is __same__ else {alias}"
+        for name, alias in fields
     )
     scope: dict[str, Any] = {"__cls__": cls, "__same__": object()}
     code = f"def evolver(__record__, /{parameters}): return __cls__({values})"
@@ -183,21 +193,23 @@ def _evolver(cls: type[Any]) -> Callable[..., Any]:
 
 
 def _takes_in_order(cls: type[Any], names: list[str]) -> bool:
-    """Whether a class is made of these arguments, in this order, without keywords."""
+    """True if the constructor takes exactly these positional parameters, in this order."""
     code = getattr(cls.__init__, "__code__", None)
     return code is not None and [*code.co_varnames[1 : code.co_argcount]] == names
 
 
 def is_frozen(cls: type[Any]) -> bool:
-    """Whether attrs made this very class frozen, and all that it and its bases declare is a field."""
+    """True if the class is a frozen attrs class, and every field that it or a base declares was processed by attrs."""
     return getattr(cls.__setattr__, "__name__", "") == "_frozen_setattrs" and undecorated(cls) is None
 
 
 def undecorated(cls: type[Any]) -> type[Any] | None:
-    """The class, of one and its bases, that declares or sets fields and lacks the decorator which would make them so."""
-    fields = {one.name for one in getattr(cls, "__attrs_attrs__", ())}
+    """Return the first class in the MRO that declares or overrides fields but lacks `@frozen`; None if there
+    is none.
+    """
+    fields = {field.name for field in getattr(cls, "__attrs_attrs__", ())}
     if "__attrs_attrs__" not in vars(cls):
-        inherited = {one.name for base in cls.__mro__ for one in vars(base).get("__attrs_attrs__", ())}
+        inherited = {field.name for base in cls.__mro__ for field in vars(base).get("__attrs_attrs__", ())}
         if own_annotations(cls) or inherited != fields or not fields.isdisjoint(vars(cls)):
             return cls
     for owner in cls.__mro__:
@@ -208,7 +220,7 @@ def undecorated(cls: type[Any]) -> type[Any] | None:
 
 
 def must_be_frozen(cls: type[Any]) -> None:
-    """Raise SpecError for a model whose constants are not all fields of a frozen class."""
+    """Raise SpecError unless the model is a frozen class with all its constants as fields."""
     if not is_frozen(cls):
         culprit = undecorated(cls) or cls
         raise SpecError(

@@ -1,4 +1,4 @@
-"""Which constants of a model are assumptions: those marked `Relaxed`, with what that mark says."""
+"""Finds the constants of a model that are assumptions, which are those marked `Relaxed`."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ M = TypeVar("M")
 
 @frozen
 class Marked:
-    """A constant that is an assumption: its value without the assumption, and which way is worse."""
+    """An assumption: the options of its `Relaxed` marker, and whether smaller values are more hostile (`falls`)."""
 
     value: Any
     words: str
@@ -26,14 +26,14 @@ class Marked:
     falls: bool
 
     def is_relaxed(self, value: Any) -> bool:
-        """Whether a value is at least as bad as the one without the assumption."""
+        """True if `value` drops the assumption: it is at least as hostile as the marker's value."""
         if isinstance(self.value, bool):
             return bool(value) == self.value
         return bool(value <= self.value) if self.falls else bool(value >= self.value)
 
 
 def marks_of_constants(cls: type[Model[Any]], kind: type[M]) -> Iterator[tuple[type[Any], str, M]]:
-    """The marks of one kind, each with its class and the constant; those of derived classes come last."""
+    """Yield (class, constant name, marker) for each marker of the given type, base classes first."""
     for owner in reversed(cls.__mro__):
         if not own_annotations(owner) or not issubclass(owner, Model):
             continue
@@ -44,13 +44,14 @@ def marks_of_constants(cls: type[Model[Any]], kind: type[M]) -> Iterator[tuple[t
 
 
 def relaxed_constants(cls: type[Model[Any]]) -> dict[str, Marked]:
-    """The constants that are assumptions; a class that gives another default need not mark it again.
+    """Return the assumptions by constant name. A subclass that changes a default need not repeat the marker.
 
-    Smaller numbers are worse where the default of the class that has the mark is above the mark's value.
+    Smaller numbers count as more hostile if the default in the class with the marker is above the marker's
+    value.
     """
-    found: dict[str, Marked] = {}
+    assumptions: dict[str, Marked] = {}
     for owner, name, mark in marks_of_constants(cls, Relaxed):
         default = attrs.fields_dict(cast(Any, owner))[name].default
         falls = isinstance(default, int) and default > mark.value
-        found[name] = Marked(mark.value, mark.words, mark.along, falls)
-    return found
+        assumptions[name] = Marked(mark.value, mark.words, mark.along, falls)
+    return assumptions

@@ -1,7 +1,7 @@
-"""From annotations to finite types, for one model with its constants.
+"""Converts annotations to finite types, under the constants of one model.
 
-The pipeline is `hints` (evaluate what is written) → `Resolver.resolve` (give it a meaning).  Every
-annotation that has no finite meaning gets a located error that says what to write instead.
+`hints` evaluates an annotation, and `Resolver.resolve` interprets the result. An annotation that is not a
+finite type raises an error with its source location and a suggested fix.
 """
 
 from __future__ import annotations
@@ -59,7 +59,9 @@ class Resolver:
         self._open: list[Any] = []
 
     def resolve(self, hint: Any, place: Place, *, bounded: bool = True) -> FiniteType:
-        """The finite type of an annotation; `bounded=False` lets integers and sequences be open."""
+        """Return the finite type of an annotation. With `bounded=False`, integers, sequences and bags may be
+        unbounded.
+        """
         marks: tuple[Any, ...] = ()
         while get_origin(hint) is Annotated:
             marks = (*hint.__metadata__, *marks)
@@ -123,7 +125,7 @@ class Resolver:
                     "bound/empty",
                     f"{place.what} lies between {low} and {high}, where there is no integer",
                     why="A field without a possible value makes every state impossible.",
-                    instead="Exchange the bounds, or widen them.",
+                    instead="Swap the bounds, or widen them.",
                     at=place.where(),
                 )
             return IntType(low, high, _written(bounds))
@@ -146,7 +148,7 @@ class Resolver:
             if limit is None and bounded:
                 raise SpecError(
                     "type/unbounded-sequence",
-                    f"{place.what} is a sequence without a maximal length",
+                    f"{place.what} is a sequence without a maximum length",
                     why="Every type of a model is finite: the search stores its values in a few bits.",
                     instead="Write Annotated[tuple[Entry, ...], MaxLen(4)]; the length may name a "
                     'constant: MaxLen("max_log").',
@@ -161,17 +163,17 @@ class Resolver:
     def _bag(self, hint: Any, marks: tuple[Any, ...], place: Place, bounded: bool) -> BagType:
         (item,) = self._arguments(hint, 1, "Bag[Message]", place)
         capacity, text = self._limit(Capacity, marks, place)
-        most, more = self._limit(MaxCount, marks, place)
-        if capacity is None and most is None and bounded:
+        max_count, count_text = self._limit(MaxCount, marks, place)
+        if capacity is None and max_count is None and bounded:
             raise SpecError(
                 "type/unbounded-bag",
                 f"{place.what} is a bag without a bound",
                 why="Every type of a model is finite, and a bag may hold any number of copies.",
-                instead="Write Annotated[Bag[Message], Capacity(4)] for so many copies in all, or "
-                "MaxCount(2) for so many of each member.",
+                instead="Write Annotated[Bag[Message], Capacity(4)] to limit the total size, or "
+                "MaxCount(2) to limit the copies of each member.",
                 at=place.where(),
             )
-        return BagType(self.resolve(item, place, bounded=bounded), capacity, most, text or more)
+        return BagType(self.resolve(item, place, bounded=bounded), capacity, max_count, text or count_text)
 
     def _union(self, options: tuple[Any, ...], place: Place, bounded: bool) -> FiniteType:
         flat: list[FiniteType] = []
@@ -186,7 +188,7 @@ class Resolver:
                 raise SpecError(
                     "type/ambiguous-union",
                     f"{place.what} is a union of `{seen[shape]}` and `{kind}`, whose values cannot be told apart",
-                    why="The type of a value must say which member of the union it is.",
+                    why="The Python type of a value must determine which member of the union it belongs to.",
                     instead="Wrap each in a frozen record of its own.",
                     at=place.where(),
                 )
@@ -203,7 +205,7 @@ class Resolver:
                 "type/recursive",
                 f"the record `{cls.__name__}` contains itself",
                 why="Its values would have no bounded size.",
-                instead="Flatten it: a sequence with a maximal length, or a Map from identities.",
+                instead="Flatten it: a sequence with a maximum length, or a Map from identities.",
                 at=source.at_class(cls),
             )
         require_frozen(cls)
@@ -213,21 +215,21 @@ class Resolver:
         for attribute in attrs.fields(cls):
             name = attribute.name
             hint = hints.get(name)
-            here = Place(f"field `{name}` of `{cls.__name__}`", partial(source.at_field, cls, name))
+            field_place = Place(f"field `{name}` of `{cls.__name__}`", partial(source.at_field, cls, name))
             if hint is None:
                 raise SpecError(
                     "type/no-annotation",
-                    f"{here.what} has no type",
+                    f"{field_place.what} has no type",
                     why="Every field needs one, so that the search knows its values.",
                     instead=f"Write {name}: bool, or whichever type it has.",
                     at=source.at_class(cls),
                 )
             owner = next(o for o in cls.__mro__ if name in own_annotations(o))
-            given = {**self._meanings.inside(owner), **type_arguments_of(record, owner)}
-            fields.append((name, self.resolve(substitute(hint, given), here)))
+            substitutions = {**self._meanings.inside(owner), **type_arguments_of(record, owner)}
+            fields.append((name, self.resolve(substitute(hint, substitutions), field_place)))
         self._open.pop()
-        made = self._records[key] = RecordType(cls, tuple(fields))
-        return made
+        record_type = self._records[key] = RecordType(cls, tuple(fields))
+        return record_type
 
     def _limit(self, kind: type[Any], marks: tuple[Any, ...], place: Place) -> tuple[int | None, str]:
         limits = []
@@ -238,16 +240,16 @@ class Resolver:
                     raise SpecError(
                         "bound/negative",
                         f"{place.what} holds at most {value}: {kind.__name__}({mark.limit!r})",
-                        why="Nothing can hold fewer than none.",
-                        instead="Write a limit of 0 or more; max(0, ...) may be part of it.",
+                        why="A size limit cannot be negative.",
+                        instead="Write a limit of 0 or more; you can use max(0, ...) in the expression.",
                         at=place.where(),
                     )
                 limits.append((value, mark.limit if isinstance(mark.limit, str) else ""))
         return min(limits, default=(None, ""))
 
     def _arguments(self, hint: Any, number: int, example: str, place: Place) -> tuple[Any, ...]:
-        found = get_args(hint)
-        if len(found) != number:
+        arguments = get_args(hint)
+        if len(arguments) != number:
             raise SpecError(
                 "type/no-arguments",
                 f"{place.what} is a bare `{getattr(hint, '__name__', hint)}`",
@@ -255,7 +257,7 @@ class Resolver:
                 instead=f"Say what it holds, as in {example}.",
                 at=place.where(),
             )
-        return found
+        return arguments
 
     def _unsupported(self, hint: Any, place: Place) -> SpecError:
         name = getattr(hint, "__name__", None) or str(hint)
@@ -269,12 +271,12 @@ class Resolver:
         if isinstance(hint, _BOUNDS):
             advice = f"Write Annotated[int, {hint}]: the type first, then its bounds."
         elif isinstance(hint, TypeVar):
-            advice = f"Say what `{name}` stands for where the class is used: Box[bool], not Box alone."
+            advice = f"Pass a type argument for `{name}` where the class is used: Box[bool], not Box alone."
         elif advice is None and isinstance(hint, type) and hint is not Any:
             advice = f"If `{name}` is yours, make it a frozen record (@frozen), an Enum or a Sort."
         return SpecError(
             "type/unsupported",
-            f"{place.what} has the type `{name}`, which is not one of the language",
+            f"{place.what} has the type `{name}`, which specs do not support",
             why="Values are bool, int with bounds, Enum, Sort, None, frozen records, tuples, "
             "frozenset, Map and Bag.",
             instead=advice or 'See docs/writing-a-spec.md, "Types".',
@@ -283,7 +285,7 @@ class Resolver:
 
 
 def _written(marks: list[Between]) -> str:
-    """How a spec wrote the bounds of an integer, if any of them names a constant.  Proofs for any size need them all."""
+    """Return the source text of an integer's bounds if any mentions a constant. Any-size proofs need all of them."""
     if all(isinstance(mark.low, int) and isinstance(mark.high, int) for mark in marks):
         return ""
     return ", ".join(f"{mark.low} .. {mark.high}" for mark in marks)
@@ -299,15 +301,15 @@ _FITS: dict[Any, tuple[type[Any], ...]] = {
 
 
 def _must_fit(marks: tuple[Any, ...], origin: Any, place: Place) -> None:
-    """Check that every bound is one that its type knows, so that none is without effect."""
+    """Raise SpecError for a bound that does not apply to the annotated type, since it would be ignored."""
     for mark in marks:
         kind = type(mark)
         misplaced = kind in _BOUNDS and kind not in _FITS.get(origin, ())
         if misplaced or mark in _BOUNDS or isinstance(mark, int | range):
             raise SpecError(
                 "bound/misplaced",
-                f"{place.what} has {kind.__name__ if misplaced else getattr(mark, '__name__', mark)}, which says nothing about its type",
-                why="A bound without effect would look like one that holds.",
+                f"{place.what} has {kind.__name__ if misplaced else getattr(mark, '__name__', mark)}, which does not apply to its type",
+                why="The bound would be silently ignored.",
                 instead="Between(0, 5) is for int, MaxLen(4) for sequences, Capacity(4) for sets and bags, "
                 "MaxCount(2) for bags.",
                 at=place.where(),
@@ -315,10 +317,9 @@ def _must_fit(marks: tuple[Any, ...], origin: Any, place: Place) -> None:
 
 
 def shape_of(kind: FiniteType) -> Any:
-    """What a value's Python type alone tells of its finite type.
+    """Return the key by which values of a type can be distinguished at run time from other members of a union.
 
-    True == 1, and a member of an IntEnum is a number too: where Python calls values of two types
-    equal, a state could not tell them apart, so they have one shape.
+    Types whose values can compare equal share a key: True == 1, and a member of an IntEnum equals an integer.
     """
     match kind:
         case BoolType() | IntType():
@@ -335,13 +336,13 @@ def shape_of(kind: FiniteType) -> Any:
 
 
 def require_frozen(cls: type[Any]) -> None:
-    """Check that a class is a record whose values cannot change, and are equal if all their fields are."""
+    """Raise SpecError unless a record class is immutable and compares by all of its fields."""
     if not is_frozen(cls):
         raise SpecError(
             "type/mutable-record",
             f"the record `{cls.__name__}` is not frozen",
-            why="A state that can be changed in place would be changed behind the search's back.",
-            instead="Write @frozen (from checker.lang) above the class, and no other decorator.",
+            why="Changing a state in place would corrupt the states that the search has stored.",
+            instead="Write @frozen (from quorate) above the class, and no other decorator.",
             at=source.at_class(cls),
         )
     for attribute in attrs.fields(cls):
@@ -349,9 +350,8 @@ def require_frozen(cls: type[Any]) -> None:
             raise SpecError(
                 "type/special-field",
                 f"field `{attribute.name}` of `{cls.__name__}` is not given to the constructor, "
-                "or takes no part in comparisons",
+                "or is excluded from comparisons",
                 why="Two states are the same exactly when all their fields are equal.",
-                instead="Leave out init=False and eq=False; compute what follows from other fields "
-                "in a method.",
+                instead="Remove init=False and eq=False; compute derived values in a method.",
                 at=source.at_field(cls, attribute.name),
             )

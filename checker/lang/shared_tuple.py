@@ -1,7 +1,8 @@
-"""A sequence that behaves as a tuple, and shares its items with those that it grew from.
+"""An immutable sequence that behaves like a tuple but shares storage with the sequences it was derived from.
 
-A protocol says `log + (entry,)`, and a tuple copies the whole log for that.  Code that follows a long run passes
-this sequence instead: appending to the longest one of a family, and taking a part, cost the same whatever the length.
+A protocol writes `log + (entry,)`, which copies the whole log if it is a tuple. Code that replays a long
+trace passes a `SharedTuple` instead: slicing, and appending to the longest of the sequences that share
+storage, take time independent of the length.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ T = TypeVar("T")
 
 
 class SharedTuple(Sequence[T], Generic[T]):
-    """The items of a list from one place to another.  The list only ever grows, so that nobody sees a change."""
+    """A view of a range of a shared list. The list is append-only, so the view never changes."""
 
     __slots__ = ("_items", "_start", "_stop")
 
@@ -23,35 +24,35 @@ class SharedTuple(Sequence[T], Generic[T]):
 
     @classmethod
     def _part(cls, items: list[T], start: int, stop: int) -> SharedTuple[T]:
-        made = cls.__new__(cls)
-        made._items, made._start, made._stop = items, start, max(start, stop)
-        return made
+        view = cls.__new__(cls)
+        view._items, view._start, view._stop = items, start, max(start, stop)
+        return view
 
     def __len__(self) -> int:
         return self._stop - self._start
 
     def __iter__(self) -> Iterator[T]:
-        return (self._items[place] for place in range(self._start, self._stop))
+        return (self._items[index] for index in range(self._start, self._stop))
 
     @overload
-    def __getitem__(self, place: SupportsIndex) -> T: ...
+    def __getitem__(self, index: SupportsIndex) -> T: ...
     @overload
-    def __getitem__(self, place: slice[Any, Any, Any]) -> SharedTuple[T]: ...
-    def __getitem__(self, place: Any) -> Any:
-        if isinstance(place, slice):
-            start, stop, step = place.indices(len(self))
+    def __getitem__(self, index: slice[Any, Any, Any]) -> SharedTuple[T]: ...
+    def __getitem__(self, index: Any) -> Any:
+        if isinstance(index, slice):
+            start, stop, step = index.indices(len(self))
             if step != 1:
-                return type(self)(self._items[self._start : self._stop][place])
+                return type(self)(self._items[self._start : self._stop][index])
             return self._part(self._items, self._start + start, self._start + stop)
-        return self._items[self._start + range(len(self))[place]]
+        return self._items[self._start + range(len(self))[index]]
 
     def __add__(self, other: Sequence[T]) -> SharedTuple[T]:
-        """The items of both; they are copied only if the list has gone on with others."""
+        """Concatenate. The items are copied only if the shared list already continues with different ones."""
         end = self._stop + len(other)
-        known = self._items[self._stop : end]
-        if known != list(other[: len(known)]):
+        existing = self._items[self._stop : end]
+        if existing != list(other[: len(existing)]):
             return type(self)([*self, *other])
-        self._items.extend(other[len(known) :])
+        self._items.extend(other[len(existing) :])
         return self._part(self._items, self._start, end)
 
     def __eq__(self, other: object) -> bool:

@@ -1,7 +1,7 @@
-"""Where things stand in the source of a spec, for messages that point at them.
+"""Finds the source locations of a spec's classes, functions and fields, for error messages.
 
-Everything here is best effort: a class that was made without a source file has no location, and a
-message about it shows none.  The compiler asks it of every function, so files are gone through once.
+Everything here is best effort: a class created without a source file has no location. The compiler looks up
+every function, so each file is parsed and indexed only once.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from checker.lang.introspection import own_annotations
 Node = ast.stmt | ast.expr | ast.arg
 
 _BODIES = ("body", "handlers", "orelse", "finalbody", "cases")
-"""Where a node of a syntax tree holds statements."""
+"""The attributes in which a syntax node holds statements."""
 
 
 @lru_cache(maxsize=256)
@@ -30,12 +30,12 @@ def _tree(file: str, text: str) -> ast.Module:
 
 
 def module_text(file: str) -> str:
-    """The text of a source file, or "" where it cannot be read."""
+    """Return the text of a source file, or "" if it cannot be read."""
     return "".join(linecache.getlines(file))
 
 
 def module_tree(file: str) -> ast.Module | None:
-    """The syntax tree of a source file, or None where it cannot be read or parsed."""
+    """Return the syntax tree of a source file, or None if it cannot be read or parsed."""
     text = module_text(file)
     try:
         return _tree(file, text) if text else None
@@ -44,7 +44,7 @@ def module_tree(file: str) -> ast.Module | None:
 
 
 def at_node(file: str, node: Node) -> Location:
-    """The first line of a node."""
+    """Return the location of a syntax node, limited to its first line."""
     same_line = node.end_lineno == node.lineno
     line = linecache.getline(file, node.lineno)
     end = node.end_col_offset if same_line else len(line.rstrip())
@@ -57,12 +57,12 @@ def at_node(file: str, node: Node) -> Location:
 
 
 def _characters(line: str, offset: int) -> int:
-    """A column in characters, from one in UTF-8 bytes."""
+    """Convert a column from UTF-8 bytes to characters."""
     return len(line.encode()[:offset].decode(errors="replace"))
 
 
 def function_node(function: Callable[..., Any]) -> tuple[str, ast.FunctionDef] | None:
-    """The file and the definition of a function."""
+    """Return the file and the `def` of a function; None for a lambda, or if there is no source."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     if not isinstance(code, CodeType) or code.co_name == "<lambda>":
         return None
@@ -86,7 +86,7 @@ def code_node(code: CodeType) -> ast.FunctionDef | ast.Lambda | None:
 
 
 def statements(body: Iterable[ast.AST]) -> Iterator[ast.stmt]:
-    """All statements in some, those in functions and classes too; expressions are not gone through."""
+    """Yield all statements in `body` recursively, including those in nested functions and classes."""
     for node in body:
         if isinstance(node, ast.stmt):
             yield node
@@ -96,24 +96,26 @@ def statements(body: Iterable[ast.AST]) -> Iterator[ast.stmt]:
 
 @lru_cache(maxsize=64)
 def definitions(tree: ast.Module) -> dict[tuple[str, int], ast.FunctionDef]:
-    """The functions of a file by name and first line, as code objects have it: that of a decorator."""
-    found: dict[tuple[str, int], ast.FunctionDef] = {}
+    """Index a file's functions by name and first line. As in code objects, the first line includes decorators."""
+    index: dict[tuple[str, int], ast.FunctionDef] = {}
     for node in statements(tree.body):
         if isinstance(node, ast.FunctionDef):
             first = min([node.lineno, *[decorator.lineno for decorator in node.decorator_list]])
-            found.setdefault((node.name, first), node)
-    return found
+            index.setdefault((node.name, first), node)
+    return index
 
 
 def lambda_node(function: FunctionType) -> tuple[str, ast.Lambda] | None:
-    """The file and the expression of a lambda; None where several of them could be meant."""
+    """Return the file and the syntax node of a lambda; None if it is missing or ambiguous."""
     node = code_node(function.__code__)
     return (function.__code__.co_filename, node) if isinstance(node, ast.Lambda) else None
 
 
 def _named(node: ast.Lambda) -> tuple[str, ...]:
     arguments = node.args
-    return tuple(one.arg for one in (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs))
+    return tuple(
+        argument.arg for argument in (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs)
+    )
 
 
 def _parameters_of(code: CodeType) -> tuple[str, ...]:
@@ -121,23 +123,27 @@ def _parameters_of(code: CodeType) -> tuple[str, ...]:
 
 
 def _around(nodes: list[ast.Lambda], code: CodeType) -> list[ast.Lambda]:
-    """The innermost of some lambdas whose body holds every place that the code was made from."""
-    places = [
+    """Return the innermost lambdas among `nodes` whose body contains every source position of `code`."""
+    positions = [
         ((line, column), (end_line, end_column))
         for line, end_line, column, end_column in code.co_positions()
         if None not in (line, end_line, column, end_column) and (column, end_column) != (0, 0)
     ]
-    holding = [
+    candidates = [
         node
         for node in nodes
-        if places
+        if positions
         and all(
             (node.body.lineno, node.body.col_offset) <= start
             and end <= (node.body.end_lineno, node.body.end_col_offset)
-            for start, end in places
+            for start, end in positions
         )
     ]
-    return [one for one in holding if not any(_within(other, one) for other in holding if other is not one)]
+    return [
+        candidate
+        for candidate in candidates
+        if not any(_within(other, candidate) for other in candidates if other is not candidate)
+    ]
 
 
 def _within(inner: ast.Lambda, outer: ast.Lambda) -> bool:
@@ -145,7 +151,7 @@ def _within(inner: ast.Lambda, outer: ast.Lambda) -> bool:
 
 
 def class_node(cls: type[Any]) -> tuple[str, ast.ClassDef] | None:
-    """The file and the definition of a class."""
+    """Return the file and the definition of a class, or None if there is no source."""
     file = getattr(sys.modules.get(cls.__module__), "__file__", None)
     if file is None:
         file = next(
@@ -159,14 +165,14 @@ def class_node(cls: type[Any]) -> tuple[str, ast.ClassDef] | None:
     tree = module_tree(file) if file else None
     if file is None or tree is None:
         return None
-    found = _classes(tree).get(cls.__qualname__.replace("<locals>.", ""))
-    return None if found is None else (file, found)
+    definition = _classes(tree).get(cls.__qualname__.replace("<locals>.", ""))
+    return None if definition is None else (file, definition)
 
 
 @lru_cache(maxsize=64)
 def _classes(tree: ast.Module) -> dict[str, ast.ClassDef]:
-    """The classes of a file by their qualified names, without "<locals>"; the last one of each."""
-    found: dict[str, ast.ClassDef] = {}
+    """Index a file's classes by qualified name, without "<locals>". The last definition of a name wins."""
+    index: dict[str, ast.ClassDef] = {}
 
     def collect(body: Iterable[ast.AST], prefix: str) -> None:
         for node in body:
@@ -174,38 +180,38 @@ def _classes(tree: ast.Module) -> dict[str, ast.ClassDef]:
             if isinstance(node, ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
                 inner = f"{prefix}{node.name}."
             if isinstance(node, ast.ClassDef):
-                found[prefix + node.name] = node
+                index[prefix + node.name] = node
             for part in _BODIES:
                 collect(getattr(node, part, ()), inner)
 
     collect(tree.body, "")
-    return found
+    return index
 
 
 def at_class(cls: type[Any]) -> Location | None:
-    """The name of a class in its definition."""
-    found = class_node(cls)
-    if found is None:
+    """Return the location of a class's name in its definition."""
+    definition = class_node(cls)
+    if definition is None:
         return None
-    file, node = found
+    file, node = definition
     line = linecache.getline(file, node.lineno)
     start = line.find(cls.__name__, line.find("class")) + 1
     return Location(file, node.lineno, max(start, 1), max(start, 1) + len(cls.__name__))
 
 
 def at_field(cls: type[Any], name: str) -> Location | None:
-    """The definition of a field in the class, or base class, that declares it."""
+    """Return the location of a field in the class, or the base class, that declares it."""
     for owner in cls.__mro__:
-        found = class_node(owner) if name in own_annotations(owner) else None
-        if found is not None:
-            for node in found[1].body:
+        definition = class_node(owner) if name in own_annotations(owner) else None
+        if definition is not None:
+            for node in definition[1].body:
                 if isinstance(node, ast.AnnAssign) and getattr(node.target, "id", None) == name:
-                    return at_node(found[0], node)
+                    return at_node(definition[0], node)
     return None
 
 
 def at_name(file: str, node: ast.stmt, name: str) -> Location:
-    """The name that a statement defines, in its first line."""
+    """Return the location of `name` in the first line of the statement that defines it."""
     line = linecache.getline(file, node.lineno)
     keyword = 3 if isinstance(node, ast.FunctionDef | ast.ClassDef) else 0
     start = line.find(name, node.col_offset + keyword) + 1
@@ -213,17 +219,17 @@ def at_name(file: str, node: ast.stmt, name: str) -> Location:
 
 
 def at_function(function: Callable[..., Any]) -> Location | None:
-    """The name of a function in its definition."""
-    found = function_node(function)
-    return None if found is None else at_name(*found, found[1].name)
+    """Return the location of a function's name in its definition."""
+    definition = function_node(function)
+    return None if definition is None else at_name(*definition, definition[1].name)
 
 
 def at_parameter(function: Callable[..., Any], name: str) -> Location | None:
-    """A parameter in the definition of a function."""
-    found = function_node(function)
-    if found is None:
+    """Return the location of a parameter in a function's definition."""
+    definition = function_node(function)
+    if definition is None:
         return None
-    file, node = found
+    file, node = definition
     for argument in (*node.args.posonlyargs, *node.args.args, *node.args.kwonlyargs):
         if argument.arg == name:
             return at_node(file, argument)
@@ -231,27 +237,27 @@ def at_parameter(function: Callable[..., Any], name: str) -> Location | None:
 
 
 def at_returns(function: Callable[..., Any]) -> Location | None:
-    """The return annotation of a function, or its name where it has none."""
-    found = function_node(function)
-    if found is not None and found[1].returns is not None:
-        return at_node(found[0], found[1].returns)
+    """Return the location of a function's return annotation, or of its name if it has none."""
+    definition = function_node(function)
+    if definition is not None and definition[1].returns is not None:
+        return at_node(definition[0], definition[1].returns)
     return at_function(function)
 
 
 def at_raise(error: BaseException, within: Callable[[str], bool]) -> Location | None:
-    """The innermost place in a traceback whose file satisfies `within`."""
-    found: Location | None = None
-    step: TracebackType | None = error.__traceback__
-    while step is not None:
-        code = step.tb_frame.f_code
+    """Return the innermost location in an exception's traceback whose file satisfies `within`."""
+    location: Location | None = None
+    entry: TracebackType | None = error.__traceback__
+    while entry is not None:
+        code = entry.tb_frame.f_code
         if within(code.co_filename):
-            found = at_instruction(code, step.tb_lasti, step.tb_lineno)
-        step = step.tb_next
-    return found
+            location = at_instruction(code, entry.tb_lasti, entry.tb_lineno)
+        entry = entry.tb_next
+    return location
 
 
 def at_instruction(code: CodeType, instruction: int, line: int) -> Location:
-    """The place of one instruction, with columns where the compiler kept them."""
+    """Return the source location of a bytecode instruction, with exact columns if they are available."""
     positions = list(code.co_positions())
     index = instruction // 2
     if index < len(positions):
@@ -270,9 +276,9 @@ def at_instruction(code: CodeType, instruction: int, line: int) -> Location:
 def at_last_line(
     function: Callable[..., Any], *arguments: Any, of: Callable[..., Any] | None = None
 ) -> Location | None:
-    """The `return` that a function leaves through, found by running it once more; the body of a lambda.
+    """Rerun a function and return the location of the `return` that it exits through, or of a lambda's body.
 
-    With `of` it is that of another function, which the first one calls.
+    With `of`, locate the exit of that function instead, which `function` calls.
     """
     inner = inspect.unwrap(of or function)
     inner = getattr(inner, "__func__", inner)
@@ -287,12 +293,12 @@ def at_last_line(
             last.append(at_instruction(code, frame.f_lasti, frame.f_lineno))
         return watch if frame.f_code is code else None
 
-    before = sys.gettrace()
+    previous_tracer = sys.gettrace()
     sys.settrace(watch)
     try:
         function(*arguments)
     except Exception:
         return at_function(inner)
     finally:
-        sys.settrace(before)
+        sys.settrace(previous_tracer)
     return last[-1] if last else at_function(inner)

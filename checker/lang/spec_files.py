@@ -35,7 +35,7 @@ INSTALLED = ("site-packages", "dist-packages")
 """Folders of installed packages, wherever they are."""
 
 FOUNDATIONS = ("attr", "attrs", "typing_extensions.py")
-"""Installed packages that the language is built on.  They count as part of Python."""
+"""Installed packages that the language is built on. They count as part of Python."""
 
 _OURS = {
     os.path.join(root, name): owner
@@ -56,7 +56,7 @@ def is_within(path: str, folder: str) -> bool:
 
 @lru_cache(maxsize=8192)
 def owner_of(path: str) -> Owner:
-    """The owner of a file or folder."""
+    """Return the owner of a file or folder."""
     path = os.path.normpath(path)
     for folder, owner in _OURS.items():
         if is_within(path, folder):
@@ -74,7 +74,7 @@ def owner_of(path: str) -> Owner:
 
 
 def location_of(module: object) -> str | None:
-    """The file of a module or the first folder of a namespace package; None for a built-in module."""
+    """Return the file of a module, or the first folder of a namespace package; None for a built-in module."""
     names = vars(module) if isinstance(module, ModuleType) else {}
     try:
         return names.get("__file__") or next(iter(names.get("__path__") or ()), None)
@@ -83,7 +83,7 @@ def location_of(module: object) -> str | None:
 
 
 def owner_of_module(module: object) -> Owner:
-    """The owner of a module's file."""
+    """Return the owner of a module's file."""
     location = location_of(module)
     return Owner.PYTHON if location is None else owner_of(location)
 
@@ -100,7 +100,7 @@ def is_spec_code(file: str) -> bool:
 
 
 def file_of(frame: FrameType) -> str:
-    """The file of a frame.  Generated code belongs to the module whose globals it uses."""
+    """The file of a frame. Generated code belongs to the module whose globals it uses."""
     file = frame.f_code.co_filename
     if file.startswith("<") and not file.startswith("<frozen "):
         return str(frame.f_globals.get("__file__") or file)

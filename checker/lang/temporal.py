@@ -1,21 +1,20 @@
-"""Temporal formulas: what is to hold of whole behaviours, and which of them are fair.
+"""Temporal formulas: properties of whole behaviours, and fairness assumptions.
 
     @temporal
-    def whoever_tries_gets_in(self, p: Process) -> Formula[State]:
+    def starvation_free(self, p: Process) -> Formula[State]:
         return leads_to(lambda s: s.at[p] is TRYING, lambda s: s.at[p] is CRITICAL)
 
-A formula is data.  It is made of predicates over a state (a bound method or a lambda), of steps that
-are `taken` or `enabled`, of `&`, `|`, `~` and `implies`, and of the operators of linear temporal logic
-(Pnueli 1977; Lamport, "The Temporal Logic of Actions", 1994).
+A formula is data. It is built from state predicates (bound methods or lambdas), from `taken` and `enabled`,
+from `&`, `|`, `~` and `implies`, and from the operators of linear temporal logic (Pnueli 1977; Lamport, "The
+Temporal Logic of Actions", 1994).
 
-What a behaviour is.  A sequence of states, each of which follows from the one before it by a step that
-changes it; it goes on for ever, or it stops, and then its last state stays for ever.  It may stop
-anywhere, unless fairness forbids it.  A step that changes nothing is no step: it is neither taken nor
-does it make an action enabled, as in TLA+'s <<A>>_v.  `next_state` looks one step ahead; where the
-behaviour has stopped, at the same state again.
+A behaviour is a sequence of states in which every step changes the state. It either continues forever, or
+stops and stutters in its last state forever. It may stop anywhere, unless fairness forbids that. A step that
+changes nothing counts as neither taken nor enabled, like <<A>>_v in TLA+. `next_state` looks one step ahead,
+or at the same state if the behaviour has stopped.
 
-A predicate is asked later than its formula is made.  What it sees around it is kept as it is when an operator
-is called: see `checker.lang.closures`.  Nothing here knows how a formula is checked.
+Predicates are evaluated long after the formula is built, so each operator captures their free variables when
+it is called (see `checker.lang.closures`). `checker.temporal` checks formulas.
 """
 
 from __future__ import annotations
@@ -35,7 +34,7 @@ S = TypeVar("S")
 
 @frozen
 class Formula(Generic[S]):
-    """A statement about behaviours over states of type S."""
+    """A temporal formula over behaviours with states of type S. Combine formulas with `&`, `|` and `~`."""
 
     def __and__(self, other: Claim[S]) -> Formula[S]:
         return all_of(self, other)
@@ -55,48 +54,48 @@ class Formula(Generic[S]):
     def __bool__(self) -> NoReturn:
         raise SpecError(
             "temporal/truth-value",
-            "a temporal formula was used where Python wants True or False",
+            "a temporal formula was used where Python expects True or False",
             why="Whether a formula holds depends on a whole behaviour, so `and`, `or`, `not` and `if` cannot "
-            "look at it.",
-            instead="Join formulas with &, | and ~, or with all_of, any_of and implies.",
+            "evaluate it.",
+            instead="Combine formulas with &, | and ~, or with all_of, any_of and implies.",
         )
 
 
 Claim: TypeAlias = Formula[S] | Callable[[S], bool]
-"""A formula, or a predicate over a state: that it is true now."""
+"""A formula, or a state predicate, which is evaluated in the current state."""
 
 
 @frozen
 class Now(Formula[S]):
-    """A predicate is true of the present state."""
+    """A state predicate holds in the current state."""
 
     predicate: Callable[[S], bool]
 
 
 @frozen
 class Negation(Formula[S]):
-    """Something is false."""
+    """The operand is false."""
 
     operand: Formula[S]
 
 
 @frozen
 class Conjunction(Formula[S]):
-    """All of these are true; with no parts, true."""
+    """All parts hold. The empty conjunction is true."""
 
     parts: tuple[Formula[S], ...]
 
 
 @frozen
 class Disjunction(Formula[S]):
-    """One of these is true; with no parts, false."""
+    """At least one part holds. The empty disjunction is false."""
 
     parts: tuple[Formula[S], ...]
 
 
 @frozen
 class Implication(Formula[S]):
-    """If the first is true, the second is."""
+    """If the premise holds, so does the conclusion."""
 
     premise: Formula[S]
     conclusion: Formula[S]
@@ -104,28 +103,30 @@ class Implication(Formula[S]):
 
 @frozen
 class NextState(Formula[S]):
-    """Something is true after the next step; where the behaviour has stopped, now."""
+    """The operand holds after the next step, or now if the behaviour has stopped."""
 
     operand: Formula[S]
 
 
 @frozen
 class Always(Formula[S]):
-    """Something is true from now on."""
+    """The operand holds now and in every later state."""
 
     operand: Formula[S]
 
 
 @frozen
 class Eventually(Formula[S]):
-    """Something is true now or at some time later."""
+    """The operand holds now or in some later state."""
 
     operand: Formula[S]
 
 
 @frozen
 class Until(Formula[S]):
-    """`goal` is true at some time, and `meanwhile` at all times before; `weak`: or `meanwhile` for ever."""
+    """`meanwhile` holds until `goal` does. If `weak`, `goal` need never hold, provided that `meanwhile` holds
+    forever.
+    """
 
     meanwhile: Formula[S]
     goal: Formula[S]
@@ -134,7 +135,7 @@ class Until(Formula[S]):
 
 @frozen
 class LeadsTo(Formula[S]):
-    """Whenever `cause` is true, `effect` is true then or later."""
+    """Whenever `cause` holds, `effect` holds then or later."""
 
     cause: Formula[S]
     effect: Formula[S]
@@ -145,9 +146,9 @@ class LeadsTo(Formula[S]):
 
 @frozen
 class Pattern:
-    """Some steps: those of an action (None: of any) with these arguments, of which `where` is true.
+    """Matches the steps of `action` (of any action, if None) that have the given arguments and satisfy `where`.
 
-    `where` takes the state before the step and, by their names, parameters of the action, or `after`.
+    `where` takes the state before the step and, by name, any parameters of the action and `after`.
     """
 
     action: str | None
@@ -158,7 +159,7 @@ class Pattern:
 
 @frozen
 class Taken(Formula[S]):
-    """The next step is one of these; false where the behaviour has stopped."""
+    """The next step matches one of the patterns. False if the behaviour has stopped."""
 
     patterns: tuple[Pattern, ...]
 
@@ -170,7 +171,7 @@ class Taken(Formula[S]):
 
 @frozen
 class Enabled(Formula[S]):
-    """One of these steps could be taken now, and would change the state."""
+    """A matching step that changes the state is possible in the current state."""
 
     steps: Taken[S]
 
@@ -180,10 +181,10 @@ Strength = Literal["weak", "strong"]
 
 @frozen
 class Fair(Formula[S]):
-    """Weak fairness: what is enabled for ever is taken again and again.  Strong fairness: what is
-    enabled again and again is.
+    """A fairness condition: matching steps are taken infinitely often if they are enabled forever (weak) or
+    infinitely often (strong).
 
-    `title` says which steps, in the words of the spec; empty where the patterns say it.
+    `title` describes the steps in the spec's own terms; if it is empty, the patterns describe them.
     """
 
     strength: Strength
@@ -207,12 +208,13 @@ def taken(
     where: Callable[..., bool] | None = None,
     **named: Any,
 ) -> Taken[Any]:
-    """The next step is by this action: with these arguments, and such that `where` is true of it.
+    """Return a formula that holds if the next step is an `action` step with the given arguments that
+    satisfies `where`.
 
-    Arguments are given in order or by name; the others are free.  `where` takes the state, and by their
-    names any parameters of the action and `after`, the state after the step: `taken(self.receive,
-    where=lambda s, m: m.to == p)`.  Without an action, `taken(where=lambda s, after: ...)` are steps of
-    any.  `taken(a) | taken(b)` is a step by one of two actions.
+    Pass arguments by position or by name; omitted ones match anything. `where` takes the state and, by name,
+    any parameters of the action and `after`, the next state: `taken(self.receive, where=lambda s, m: m.to ==
+    p)`. Without an action, `taken(where=lambda s, after: ...)` matches steps of any action. `taken(a) |
+    taken(b)` matches a step of either action.
     """
     name = None if action is None else action.__name__
     return Taken((Pattern(name, tuple(named.items()), None if where is None else kept(where), arguments),))
@@ -223,7 +225,7 @@ def enabled(steps: Taken[S], /) -> Formula[S]: ...
 @overload
 def enabled(steps: Action[S], /, *arguments: Any, **named: Any) -> Formula[S]: ...
 def enabled(steps: Any, /, *arguments: Any, **named: Any) -> Formula[Any]:
-    """One of these steps could be taken now, and would change the state."""
+    """Return a formula that holds if a matching step that changes the state is possible now, like ENABLED in TLA+."""
     return Enabled(_steps(steps, arguments, named))
 
 
@@ -232,9 +234,10 @@ def weakly_fair(steps: Taken[S], /) -> Formula[S]: ...
 @overload
 def weakly_fair(steps: Action[S], /, *arguments: Any, **named: Any) -> Formula[S]: ...
 def weakly_fair(steps: Any, /, *arguments: Any, **named: Any) -> Formula[Any]:
-    """If such a step is enabled from some time on for ever, one is taken again and again.
+    """Return weak fairness (WF in TLA+): if the steps are eventually always enabled, they are taken
+    infinitely often.
 
-    `steps` is an action with arguments as for `taken`, or what `taken` gives.
+    `steps` is an action, with arguments as for `taken`, or the result of `taken`.
     """
     return Fair("weak", _steps(steps, arguments, named))
 
@@ -244,7 +247,9 @@ def strongly_fair(steps: Taken[S], /) -> Formula[S]: ...
 @overload
 def strongly_fair(steps: Action[S], /, *arguments: Any, **named: Any) -> Formula[S]: ...
 def strongly_fair(steps: Any, /, *arguments: Any, **named: Any) -> Formula[Any]:
-    """If such a step is enabled again and again, one is taken again and again."""
+    """Return strong fairness (SF in TLA+): if the steps are enabled infinitely often, they are taken
+    infinitely often.
+    """
     return Fair("strong", _steps(steps, arguments, named))
 
 
@@ -254,8 +259,8 @@ def _steps(steps: Any, arguments: tuple[Any, ...], named: dict[str, Any]) -> Tak
     if arguments or named:
         raise SpecError(
             "temporal/arguments",
-            "arguments are given for steps that are already chosen",
-            instead="Give them to taken(...), or give the action itself: weakly_fair(self.act, p).",
+            "arguments cannot be added to the result of taken(...)",
+            instead="Pass them to taken(...), or pass the action itself: weakly_fair(self.act, p).",
         )
     return steps
 
@@ -264,10 +269,7 @@ def _steps(steps: Any, arguments: tuple[Any, ...], named: dict[str, Any]) -> Tak
 
 
 def claim(what: object) -> Formula[Any]:
-    """A formula as it is, or a predicate as the formula that it is true now.
-
-    Raises SpecError for anything else.
-    """
+    """Convert a state predicate to a formula; return a formula unchanged. Raises SpecError for anything else."""
     if isinstance(what, Formula):
         return what
     if callable(what) and not isinstance(what, type):
@@ -283,73 +285,73 @@ def claim(what: object) -> Formula[Any]:
 
 
 def now(predicate: Callable[[S], bool]) -> Formula[S]:
-    """A predicate is true of the present state; for formulas that begin with one: now(p) & ..."""
+    """Convert a state predicate to a formula about the current state, so that it can be used as in `now(p) & ...`."""
     return claim(predicate)
 
 
 def all_of(*claims: Claim[S]) -> Formula[S]:
-    """All of these are true."""
-    return Conjunction(tuple(claim(one) for one in claims))
+    """Return the conjunction of formulas or state predicates."""
+    return Conjunction(tuple(claim(part) for part in claims))
 
 
 def any_of(*claims: Claim[S]) -> Formula[S]:
-    """At least one of these is true."""
-    return Disjunction(tuple(claim(one) for one in claims))
+    """Return the disjunction of formulas or state predicates."""
+    return Disjunction(tuple(claim(part) for part in claims))
 
 
 def implies(premise: Claim[S], conclusion: Claim[S]) -> Formula[S]:
-    """If the premise is true, so is the conclusion: also how a property is given assumptions."""
+    """Return the formula `premise => conclusion`. Use it to give a property its own assumptions."""
     return Implication(claim(premise), claim(conclusion))
 
 
 def next_state(what: Claim[S]) -> Formula[S]:
-    """True after the next step; where the behaviour has stopped, now."""
+    """Return a formula that holds if `what` holds after the next step, or now if the behaviour has stopped."""
     return NextState(claim(what))
 
 
 def eventually(what: Claim[S]) -> Formula[S]:
-    """True now or at some time later."""
+    """Return a formula that holds if `what` holds now or in some later state (<> in TLA+)."""
     return Eventually(claim(what))
 
 
 def until(meanwhile: Claim[S], goal: Claim[S]) -> Formula[S]:
-    """The goal is true at some time, and at all times before it the first is."""
+    """Return a formula that holds if `goal` eventually holds, and `meanwhile` holds in every state before that."""
     return Until(claim(meanwhile), claim(goal))
 
 
 def weak_until(meanwhile: Claim[S], goal: Claim[S]) -> Formula[S]:
-    """At all times before the goal is true, the first is; the goal need never be."""
+    """Like `until`, but the formula also holds if `goal` never does and `meanwhile` holds forever."""
     return Until(claim(meanwhile), claim(goal), weak=True)
 
 
 def leads_to(cause: Claim[S], effect: Claim[S]) -> Formula[S]:
-    """Whenever the cause is true, the effect is true then or later."""
+    """Return a formula that holds if, whenever `cause` holds, `effect` holds then or later (~> in TLA+)."""
     return LeadsTo(claim(cause), claim(effect))
 
 
 def infinitely_often(what: Claim[S]) -> Formula[S]:
-    """True again and again, for ever."""
+    """Return a formula that holds if `what` holds infinitely often ([]<> in TLA+)."""
     return Always(Eventually(claim(what)))
 
 
 def eventually_always(what: Claim[S]) -> Formula[S]:
-    """True from some time on, for ever."""
+    """Return a formula that holds if `what` holds forever from some point on (<>[] in TLA+)."""
     return Eventually(Always(claim(what)))
 
 
-# -- marks ----------------------------------------------------------------------------------------
+# -- helpers --
 
 
 def in_class_body(function: object) -> bool:
-    """Whether a function was defined in the body of a class: a decorator is meant, not an operator."""
+    """True if a function was defined in a class body, where `always` is a decorator and not an operator."""
     if not isinstance(function, types.FunctionType) or function.__name__ == "<lambda>":
         return False
-    around = function.__qualname__.rpartition(".")[0]
-    return bool(around) and not around.endswith("<locals>")
+    scope = function.__qualname__.rpartition(".")[0]
+    return bool(scope) and not scope.endswith("<locals>")
 
 
 def conjuncts(formula: Formula[S]) -> Iterable[Formula[S]]:
-    """The parts of which a formula is the conjunction."""
+    """Yield the conjuncts of a formula, flattening nested conjunctions."""
     if isinstance(formula, Conjunction):
         for part in formula.parts:
             yield from conjuncts(part)
@@ -358,7 +360,7 @@ def conjuncts(formula: Formula[S]) -> Iterable[Formula[S]]:
 
 
 def located(error: SpecError, function: Callable[..., Any]) -> SpecError:
-    """An error in a formula, at the method that made it unless it says where it is."""
+    """Return `error` with the location of the method that built the formula, unless it already has a location."""
     problem = error.problem
     if problem.at is not None:
         return error

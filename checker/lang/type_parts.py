@@ -1,6 +1,6 @@
-"""The types inside a type: which values are held by the values of it.
+"""Traverses the types nested inside a finite type.
 
-The rule it keeps: each type that holds others has a case in `direct_parts`, and all code that walks types asks here.
+Invariant: every compound type has a case in `direct_parts`, and all code that traverses types uses it.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from checker.lang.types import (
 
 
 def direct_parts(kind: FiniteType) -> tuple[FiniteType, ...]:
-    """The types of what a value of this type holds, in order; of a union its options."""
+    """Return the immediate component types in order: fields, items, key and value, or the options of a union."""
     match kind:
         case RecordType(fields=fields):
             return tuple(part for _, part in fields)
@@ -35,12 +35,12 @@ def direct_parts(kind: FiniteType) -> tuple[FiniteType, ...]:
 
 
 def all_parts(*kinds: FiniteType) -> Iterator[FiniteType]:
-    """Some types and all those inside them, outermost first; what several of them share comes once."""
+    """Yield the given types and all types nested in them, outermost first. A shared type object is yielded once."""
     seen: set[int] = set()
-    left = list(reversed(kinds))
-    while left:
-        kind = left.pop()
+    pending = list(reversed(kinds))
+    while pending:
+        kind = pending.pop()
         if id(kind) not in seen:
             seen.add(id(kind))
             yield kind
-            left.extend(reversed(direct_parts(kind)))
+            pending.extend(reversed(direct_parts(kind)))

@@ -1,9 +1,8 @@
-"""The finite types: what an annotation means once the constants of a model are known.
+"""The finite types that annotations resolve to once a model's constants are known.
 
-A closed union of frozen classes, one per kind of value.  Each knows which values belong to it
-(`fault`), how many there are (`count`), all of them in canonical order (`members`), and a name to
-print.  They are the types of the specs, of the IR and of every encoding.  How an annotation becomes
-one of them is in `checker.lang.resolve`; nothing here reads source or knows a model.
+They form a closed union of frozen classes. Each can test a value for membership (`fault`), count its values
+(`count`), enumerate them in canonical order (`members`), and print itself. Specs, the IR and all encodings
+share these types. `checker.lang.resolve` builds them from annotations.
 """
 
 from __future__ import annotations
@@ -22,11 +21,11 @@ from checker.lang.values import Bag, Map, Sort, number_of, order
 
 @frozen
 class Fault:
-    """Why a value does not belong to a type.
+    """The reason why a value does not belong to a type.
 
-    `bound` names the bound that a value of the right shape exceeds; it is None where the value is
-    of the wrong type altogether.  `path` leads to the culprit inside the value.  `partial` is true of a map that
-    is right as far as it goes, and lacks keys.
+    `path` leads to the offending part of the value. `bound` describes the bound that was exceeded, and is
+    None if the value has the wrong type altogether. `partial` is true for a map that is valid except for
+    missing keys.
     """
 
     path: str
@@ -36,13 +35,13 @@ class Fault:
     partial: bool = False
 
     def under(self, prefix: str) -> Fault:
-        """The same fault, seen from a value that holds the faulty one."""
+        """Return this fault with `prefix` added to its path, for use by the enclosing value."""
         return evolve(self, path=prefix + self.path)
 
 
 @frozen
 class BoolType:
-    """The truth values."""
+    """The Boolean type."""
 
     def fault(self, value: Any) -> Fault | None:
         return None if type(value) is bool else Fault("", value, str(self))
@@ -59,10 +58,10 @@ class BoolType:
 
 @frozen(cache_hash=True)
 class IntType:
-    """The integers from `low` to `high`, both included; `None` where a side has no bound.
+    """The integers from `low` to `high` inclusive; None means unbounded on that side.
 
-    Only a parameter that ranges over a collection may lack bounds: a field of a state may not.
-    `text` is how the spec wrote the bounds.
+    A parameter that ranges over a collection may be unbounded, but a state field may not. `text` is the
+    source text of the bounds.
     """
 
     low: int | None
@@ -78,7 +77,7 @@ class IntType:
 
     def count(self) -> int:
         if self.low is None or self.high is None:
-            raise OverflowError("an integer without bounds has no number of values")
+            raise OverflowError("cannot count the values of an unbounded integer")
         return max(0, self.high - self.low + 1)
 
     def members(self) -> Iterator[Any]:
@@ -162,9 +161,9 @@ class RecordType:
         if type(value) is not self.cls:
             return Fault("", value, str(self))
         for name, kind in self.fields:
-            found = kind.fault(getattr(value, name))
-            if found is not None:
-                return found.under(f".{name}")
+            fault = kind.fault(getattr(value, name))
+            if fault is not None:
+                return fault.under(f".{name}")
         return None
 
     def count(self) -> int:
@@ -184,22 +183,22 @@ class RecordType:
 
 @frozen(cache_hash=True)
 class UnionType:
-    """One of several types that no value shares; at most one member of each kind, in order."""
+    """A union of disjoint types, in order. The Python type of a value determines its option."""
 
     options: tuple[FiniteType, ...]
 
     def fault(self, value: Any) -> Fault | None:
         nearest: Fault | None = None
         for option in self.options:
-            found = option.fault(value)
-            if found is None:
+            fault = option.fault(value)
+            if fault is None:
                 return None
-            if found.path or found.bound:
-                nearest = found
+            if fault.path or fault.bound:
+                nearest = fault
         return nearest or Fault("", value, str(self))
 
     def option_of(self, value: Any) -> FiniteType:
-        """The option that a value of this union belongs to."""
+        """Return the option of this union that a value belongs to."""
         return next(option for option in self.options if option.fault(value) is None)
 
     def count(self) -> int:
@@ -222,10 +221,10 @@ class TupleType:
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not tuple or len(value) != len(self.items):
             return Fault("", value, str(self))
-        for place, (kind, item) in enumerate(zip(self.items, value, strict=True)):
-            found = kind.fault(item)
-            if found is not None:
-                return found.under(f"[{place}]")
+        for index, (kind, item) in enumerate(zip(self.items, value, strict=True)):
+            fault = kind.fault(item)
+            if fault is not None:
+                return fault.under(f"[{index}]")
         return None
 
     def count(self) -> int:
@@ -252,17 +251,17 @@ class SeqType:
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not tuple:
             return Fault("", value, str(self))
-        for place, item in enumerate(value):
-            found = self.item.fault(item)
-            if found is not None:
-                return found.under(f"[{place}]")
+        for index, item in enumerate(value):
+            fault = self.item.fault(item)
+            if fault is not None:
+                return fault.under(f"[{index}]")
         if self.limit is not None and len(value) > self.limit:
             return Fault("", value, str(self), bound=f"length <= {self.limit}{_by(self.text)}")
         return None
 
     def count(self) -> int:
-        each = self.item.count()
-        return sum(each**length for length in range(_limit(self.limit) + 1))
+        item_count = self.item.count()
+        return sum(item_count**length for length in range(_limit(self.limit) + 1))
 
     def members(self) -> Iterator[Any]:
         items = list(self.item.members())
@@ -275,7 +274,7 @@ class SeqType:
 
 @frozen(cache_hash=True)
 class SetType:
-    """A frozenset; `capacity` is the most members it may have, None for no such bound."""
+    """A frozenset with at most `capacity` members, or any number if `capacity` is None."""
 
     item: FiniteType
     capacity: int | None = None
@@ -291,15 +290,15 @@ class SetType:
         return None
 
     def count(self) -> int:
-        each = self.item.count()
-        if self.capacity is None or self.capacity >= each:
-            return int(2**each)
-        return sum(comb(each, size) for size in range(self.capacity + 1))
+        item_count = self.item.count()
+        if self.capacity is None or self.capacity >= item_count:
+            return int(2**item_count)
+        return sum(comb(item_count, size) for size in range(self.capacity + 1))
 
     def members(self) -> Iterator[Any]:
         items = list(self.item.members())
-        most = len(items) if self.capacity is None else min(self.capacity, len(items))
-        for size in range(most + 1):
+        max_size = len(items) if self.capacity is None else min(self.capacity, len(items))
+        for size in range(max_size + 1):
             for chosen in combinations(items, size):
                 yield frozenset(chosen)
 
@@ -309,7 +308,7 @@ class SetType:
 
 @frozen(cache_hash=True)
 class MapType:
-    """A `Map` that has every value of `key` as a key."""
+    """A total `Map`: it has an entry for every value of the type `key`."""
 
     key: FiniteType
     value: FiniteType
@@ -318,12 +317,12 @@ class MapType:
         if type(value) is not Map:
             return Fault("", value, str(self))
         for key, item in value.items():
-            found = self.key.fault(key)
-            if found is not None:
-                return found.under(f"[key {key!r}]")
-            found = self.value.fault(item)
-            if found is not None:
-                return found.under(f"[{key!r}]")
+            fault = self.key.fault(key)
+            if fault is not None:
+                return fault.under(f"[key {key!r}]")
+            fault = self.value.fault(item)
+            if fault is not None:
+                return fault.under(f"[{key!r}]")
         if len(value) != self.key.count():
             missing = [key for key in self.key.members() if key not in value]
             return Fault("", value, f"{self} (no value for {', '.join(map(repr, missing))})", partial=True)
@@ -343,7 +342,7 @@ class MapType:
 
 @frozen(cache_hash=True)
 class BagType:
-    """A `Bag` of at most `capacity` copies in all and `max_count` of each member."""
+    """A `Bag` with at most `capacity` items in total, and at most `max_count` copies of each member."""
 
     item: FiniteType
     capacity: int | None
@@ -358,7 +357,7 @@ class BagType:
         return self.excess(value)
 
     def excess(self, value: Bag[Any]) -> Fault | None:
-        """Why a bag of valid members has too many of them, or None."""
+        """Return the fault for a bag that exceeds `capacity` or `max_count`, or None. Its members must be valid."""
         if self.capacity is not None and value.total() > self.capacity:
             return Fault("", value, str(self), bound=f"size <= {self.capacity}{_by(self.text)}")
         if self.max_count is not None:
@@ -370,15 +369,17 @@ class BagType:
         return None
 
     def count(self) -> int:
-        """By inclusion and exclusion over the members that have too many copies."""
-        kinds, most, each = self.item.count(), self.capacity, self.max_count
-        if most is None:
-            return int((_limit(each) + 1) ** kinds)
-        if each is None:
-            return comb(most + kinds, kinds) if most >= 0 else 0
+        """Count the bags, by inclusion-exclusion over the members that have too many copies."""
+        item_count, capacity, max_count = self.item.count(), self.capacity, self.max_count
+        if capacity is None:
+            return int((_limit(max_count) + 1) ** item_count)
+        if max_count is None:
+            return comb(capacity + item_count, item_count) if capacity >= 0 else 0
         return sum(
-            (-1) ** over * comb(kinds, over) * comb(most - over * (each + 1) + kinds, kinds)
-            for over in range(min(kinds, most // (each + 1)) + 1)
+            (-1) ** over
+            * comb(item_count, over)
+            * comb(capacity - over * (max_count + 1) + item_count, item_count)
+            for over in range(min(item_count, capacity // (max_count + 1)) + 1)
         )
 
     def members(self) -> Iterator[Any]:
@@ -387,41 +388,41 @@ class BagType:
             yield Bag.of_counts(dict(zip(items, counts, strict=True)))
 
     def _counts(self, length: int) -> Iterator[tuple[int, ...]]:
-        """Every way to give each of so many members a number of copies within the bounds."""
-        most = self.capacity if self.capacity is not None else _limit(self.max_count) * length
+        """Yield every tuple of copy counts for `length` members that respects the bounds."""
+        capacity = self.capacity if self.capacity is not None else _limit(self.max_count) * length
         if length == 0:
             yield ()
             return
 
-        def extend(places: int, left: int) -> Iterator[tuple[int, ...]]:
-            if places == 0:
+        def extend(remaining: int, left: int) -> Iterator[tuple[int, ...]]:
+            if remaining == 0:
                 yield ()
                 return
-            each = left if self.max_count is None else min(left, self.max_count)
-            for copies in range(each + 1):
-                for rest in extend(places - 1, left - copies):
+            max_copies = left if self.max_count is None else min(left, self.max_count)
+            for copies in range(max_copies + 1):
+                for rest in extend(remaining - 1, left - copies):
                     yield (copies, *rest)
 
-        yield from extend(length, most)
+        yield from extend(length, capacity)
 
     def __str__(self) -> str:
         return f"bag of {self.item}" + _most(self.capacity)
 
 
 def sorted_members(values: frozenset[Any]) -> tuple[Any, ...]:
-    """The members of a set in canonical order."""
+    """Return the members of a set in canonical order."""
     return tuple(sorted(values, key=order))
 
 
 def _first_fault(kind: FiniteType, values: Iterable[Any]) -> Fault | None:
-    """The first fault among the members of a collection, in an order that does not depend on hashes."""
+    """Return the first fault among a collection's members, in an order that does not depend on hashes."""
     faults = [kind.fault(value) for value in sorted(values, key=order)]
     return next((fault.under("{}") for fault in faults if fault is not None), None)
 
 
 def _limit(limit: int | None) -> int:
     if limit is None:
-        raise OverflowError("a collection without a bound has no number of values")
+        raise OverflowError("cannot count the values of an unbounded collection")
     return limit
 
 
@@ -450,4 +451,4 @@ FiniteType = (
 
 
 NOTHING = UnionType(())
-"""The type without values: what `Never` means."""
+"""The empty type, which `Never` resolves to."""

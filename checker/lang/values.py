@@ -1,8 +1,7 @@
-"""The values that Python lacks: opaque identities, immutable maps and immutable bags.
+"""The value types that Python lacks: opaque identities, immutable maps and immutable bags.
 
-Every value of the language is immutable, hashable and compared by what it contains.  The rest of
-them are Python's own: `bool`, `int`, `Enum`, `None`, tuples, `frozenset` and frozen attrs records.
-Nothing here knows about types, models or engines.
+Every value in a spec is immutable, hashable and compared by content. The other value types are Python's own:
+`bool`, `int`, `Enum`, `None`, tuples, `frozenset` and frozen attrs records.
 """
 
 from __future__ import annotations
@@ -20,12 +19,11 @@ T = TypeVar("T")
 
 
 class Sort:
-    """An opaque identity: a node, a client, a value that is proposed.
+    """The base class for a type of opaque identities, such as nodes, clients or proposed values.
 
-    Derive a class for each sort.  Its members can be compared for equality and nothing else, so
-    that no spec can depend on which of them is which: exchanging two members everywhere turns a
-    behaviour into a behaviour.  How many there are is a constant of the model (`Size[Node]`);
-    `model.every(Node)` is the set of them.
+    Derive one class per sort. Members can only be compared for equality, so a spec cannot depend on which is
+    which: swapping two members throughout a behaviour gives another valid behaviour. A constant of type
+    `Size[Node]` sets the number of members, and `model.every(Node)` returns them.
 
         class Node(Sort, label="n"):
             '''A server.'''          # its members print as n1, n2, n3
@@ -42,11 +40,11 @@ class Sort:
         cls._members = {}
 
     def __new__(cls, number: int) -> Self:
-        """The member with this number, counted from 1; always the same object."""
+        """Return the member with this number, counting from 1. Members are interned."""
         member = cls._members.get(number)
         if member is None:
             if cls is Sort or type(number) is not int or number < 1:
-                raise ValueError(f"no member {number!r} of {cls.__name__}: they count from 1")
+                raise ValueError(f"no member {number!r} of {cls.__name__}: members are numbered from 1")
             member = object.__new__(cls)
             object.__setattr__(member, "_number", number)
             cls._members[number] = member
@@ -66,13 +64,13 @@ class Sort:
 
 
 def number_of(member: Sort) -> int:
-    """The number of a member of a sort, for engines and reports; a spec has no use for it."""
+    """Return the number of a member of a sort. This is for engines and reports; specs should not use it."""
     return member._number
 
 
 @final
 class _Domain:
-    """The keys that several maps share, in canonical order, with their places."""
+    """An interned set of map keys in canonical order, with the index of each key."""
 
     __slots__ = ("keys", "places")
     _known: ClassVar[dict[tuple[frozenset[Any], Any], _Domain]] = {}
@@ -80,29 +78,29 @@ class _Domain:
 
     def __init__(self, keys: tuple[Any, ...]) -> None:
         self.keys = keys
-        self.places = {key: place for place, key in enumerate(keys)}
+        self.places = {key: index for index, key in enumerate(keys)}
 
     @classmethod
     def of(cls, keys: tuple[Any, ...]) -> _Domain:
         # False == 0 and True == 1, yet a map over truth values is not one over integers.
-        kinds = _kinds(keys)
-        found = cls._by_tuple.get((keys, kinds))
-        if found is None:
+        key_types = _kinds(keys)
+        domain = cls._by_tuple.get((keys, key_types))
+        if domain is None:
             in_order = tuple(sorted(keys, key=order))
             name = (frozenset(keys), _kinds(in_order))
-            found = cls._known.get(name)
-            if found is None:
-                found = cls._known[name] = cls(in_order)
-            cls._by_tuple[keys, kinds] = found
-        return found
+            domain = cls._known.get(name)
+            if domain is None:
+                domain = cls._known[name] = cls(in_order)
+            cls._by_tuple[keys, key_types] = domain
+        return domain
 
 
 def _kinds(keys: tuple[Any, ...]) -> tuple[Any, ...]:
-    """The types of some keys, of tuples item by item."""
-    kinds = tuple(map(type, keys))
-    if tuple in kinds:
+    """Return the Python types of the keys, descending into tuples."""
+    key_types = tuple(map(type, keys))
+    if tuple in key_types:
         return tuple([_kinds(key) if type(key) is tuple else type(key) for key in keys])
-    return kinds
+    return key_types
 
 
 @final
@@ -127,66 +125,66 @@ class Map(Generic[K, V]):
 
     @classmethod
     def _make(cls, domain: _Domain, values: tuple[V, ...]) -> Map[K, V]:
-        made = cls.__new__(cls)
-        made._domain = domain
-        made._values = values
-        made._hash = None
-        return made
+        result = cls.__new__(cls)
+        result._domain = domain
+        result._values = values
+        result._hash = None
+        return result
 
     @staticmethod
     def fill(keys: Iterable[T], value: W) -> Map[T, W]:
-        """The map that takes every key to the same value."""
+        """Return a map in which every key has the same value."""
         domain = _Domain.of(tuple(dict.fromkeys(keys)))
         return Map._make(domain, (value,) * len(domain.keys))
 
     def __getitem__(self, key: K) -> V:
-        """The value of a key; KeyError where the map has no such key."""
+        """Return the value for a key. Raises KeyError if the map has no such key."""
         return self._values[self._domain.places[key]]
 
     def get(self, key: K, default: W) -> V | W:
-        """The value of a key, or the default where the map has no such key."""
-        place = self._domain.places.get(key)
-        return default if place is None else self._values[place]
+        """Return the value for a key, or `default` if the map has no such key."""
+        index = self._domain.places.get(key)
+        return default if index is None else self._values[index]
 
     def set(self, key: K, value: V) -> Map[K, V]:
-        """This map with another value for one of its keys; KeyError where it has no such key."""
-        place = self._domain.places[key]
+        """Return a copy with a new value for an existing key. Raises KeyError if the map has no such key."""
+        index = self._domain.places[key]
         values = self._values
-        return self._make(self._domain, (*values[:place], value, *values[place + 1 :]))
+        return self._make(self._domain, (*values[:index], value, *values[index + 1 :]))
 
     def update(self, changes: Mapping[K, V]) -> Map[K, V]:
-        """This map with other values for some of its keys; KeyError for a key it has not."""
+        """Return a copy with new values for several existing keys. Raises KeyError for an unknown key."""
         values = list(self._values)
         for key, value in changes.items():
             values[self._domain.places[key]] = value
         return self._make(self._domain, tuple(values))
 
     def map(self, change: Callable[[V], W]) -> Map[K, W]:
-        """The map with the same keys and every value changed by a function."""
+        """Return a map with the same keys, and `change` applied to every value."""
         return Map._make(self._domain, tuple([change(value) for value in self._values]))
 
     def keys(self) -> frozenset[K]:
-        """The set of keys."""
+        """Return the set of keys."""
         return frozenset(self._domain.keys)
 
     def values(self) -> ValuesView[V]:
-        """The values, in the canonical order of their keys."""
+        """Return the values, in the canonical order of their keys."""
         return self.as_dict().values()
 
     def items(self) -> ItemsView[K, V]:
-        """The pairs of key and value, in the canonical order of the keys."""
+        """Return the (key, value) pairs, in the canonical order of the keys."""
         return self.as_dict().items()
 
     def pairs(self) -> Iterator[tuple[K, V]]:
-        """The pairs of key and value one by one, in the canonical order of the keys."""
+        """Iterate over the (key, value) pairs in canonical order, without building a dict as `items` does."""
         return zip(self._domain.keys, self._values, strict=True)
 
     def has_keys_of(self, other: Map[Any, Any]) -> bool:
-        """Whether two maps have the same keys; as quick as can be."""
+        """True if both maps have the same keys. Takes constant time."""
         return self._domain is other._domain
 
     def as_dict(self) -> dict[K, V]:
-        """A new `dict` with the same content."""
+        """Return a new `dict` with the same entries."""
         return dict(zip(self._domain.keys, self._values, strict=True))
 
     def __iter__(self) -> Iterator[K]:
@@ -206,10 +204,10 @@ class Map(Generic[K, V]):
         return self._domain is other._domain and self._values == other._values
 
     def __hash__(self) -> int:
-        known = self._hash
-        if known is None:
-            known = self._hash = hash(self._values)
-        return known
+        cached = self._hash
+        if cached is None:
+            cached = self._hash = hash(self._values)
+        return cached
 
     def __reduce__(self) -> tuple[type[Map[K, V]], tuple[dict[K, V]]]:
         return Map, (self.as_dict(),)
@@ -220,10 +218,10 @@ class Map(Generic[K, V]):
 
 @final
 class Bag(Generic[T]):
-    """An immutable bag (multiset), with the reading of `collections.Counter`.
+    """An immutable bag (multiset), which is read like a `collections.Counter`.
 
-    `bag[x]` is how many copies of x it holds (0 for none), `len(bag)` how many different members,
-    `bag.total()` how many copies in all.  Iteration gives every different member once.
+    `bag[x]` is the number of copies of x (0 if absent), `len(bag)` the number of distinct members, and
+    `bag.total()` the total number of copies. Iteration yields each distinct member once.
     """
 
     __slots__ = ("_counts", "_hash")
@@ -239,33 +237,33 @@ class Bag(Generic[T]):
 
     @classmethod
     def _make(cls, counts: dict[T, int]) -> Bag[T]:
-        made = cls.__new__(cls)
-        made._counts = counts
-        made._hash = None
-        return made
+        result = cls.__new__(cls)
+        result._counts = counts
+        result._hash = None
+        return result
 
     @classmethod
     def of_counts(cls, counts: Mapping[T, int]) -> Bag[T]:
-        """The bag with so many copies of each; ValueError for a negative number."""
+        """Create a bag from a mapping of members to counts. Raises ValueError for a negative count."""
         if any(count < 0 for count in counts.values()):
-            raise ValueError("a bag cannot hold fewer than no copies")
+            raise ValueError("a bag cannot hold a negative number of copies")
         return cls._make({member: count for member, count in counts.items() if count})
 
     def __getitem__(self, member: T) -> int:
         return self._counts.get(member, 0)
 
     def add(self, member: T, copies: int = 1) -> Bag[T]:
-        """This bag with so many more copies of a member."""
+        """Return a new bag with `copies` more copies of `member`."""
         if copies < 0:
-            raise ValueError("a bag cannot gain fewer than no copies")
+            raise ValueError("cannot add a negative number of copies to a bag")
         return self._make({**self._counts, member: self[member] + copies}) if copies else self
 
     def remove(self, member: T, copies: int = 1) -> Bag[T]:
-        """This bag with so many fewer copies of a member; KeyError where it has not so many."""
-        left = self[member] - copies
-        if left < 0:
+        """Return a new bag with `copies` fewer copies of `member`. Raises KeyError if there are too few."""
+        remaining = self[member] - copies
+        if remaining < 0:
             raise KeyError(member)
-        return self.of_counts({**self._counts, member: left})
+        return self.of_counts({**self._counts, member: remaining})
 
     def __add__(self, other: Bag[T]) -> Bag[T]:
         counts = dict(self._counts)
@@ -274,30 +272,30 @@ class Bag(Generic[T]):
         return self._make(counts)
 
     def __le__(self, other: Bag[T]) -> bool:
-        """Whether the other bag has at least as many copies of everything."""
+        """True if `other` has at least as many copies of every member."""
         return all(count <= other[member] for member, count in self._counts.items())
 
     def __sub__(self, other: Bag[T]) -> Bag[T]:
-        """The copies of this bag beyond those of the other; never fewer than none."""
+        """Return the multiset difference. Counts stop at zero."""
         return self._make(
             {member: count - other[member] for member, count in self._counts.items()
              if count > other[member]}
         )  # fmt: skip
 
     def total(self) -> int:
-        """How many copies it holds in all."""
+        """Return the total number of copies."""
         return sum(self._counts.values())
 
     def support(self) -> frozenset[T]:
-        """The set of different members."""
+        """Return the set of distinct members."""
         return frozenset(self._counts)
 
     def items(self) -> ItemsView[T, int]:
-        """The pairs of a member and how many copies there are."""
+        """Return the (member, count) pairs."""
         return dict(self._counts).items()
 
     def elements(self) -> Iterator[T]:
-        """Every copy of every member."""
+        """Yield each member as many times as it occurs."""
         for member, count in self._counts.items():
             for _ in range(count):
                 yield member
@@ -317,10 +315,10 @@ class Bag(Generic[T]):
         return self._counts == other._counts
 
     def __hash__(self) -> int:
-        known = self._hash
-        if known is None:
-            known = self._hash = hash(frozenset(self._counts.items()))
-        return known
+        cached = self._hash
+        if cached is None:
+            cached = self._hash = hash(frozenset(self._counts.items()))
+        return cached
 
     def __reduce__(self) -> tuple[Callable[[Mapping[T, int]], Bag[T]], tuple[dict[T, int]]]:
         return Bag.of_counts, (dict(self._counts),)
@@ -331,34 +329,34 @@ class Bag(Generic[T]):
 
 
 def order(value: Any) -> tuple[Any, ...]:
-    """A sort key that puts any values of the language into one canonical order.
+    """Return a sort key that puts all spec values into one canonical order.
 
-    Specs have no use for it (a sort has no order there); engines and reports use it so that the
-    same search finds the same trace in every run, whatever the hash seed.
+    Engines and reports use it so that a search finds the same trace on every run, whatever the hash seed.
+    Specs should not use it, because the members of a sort are unordered.
     """
     if value is None:
         return (0,)
-    kind = type(value)
-    if kind is bool or kind is int:
+    cls = type(value)
+    if cls is bool or cls is int:
         return (1, value)
     if isinstance(value, Sort):
-        return (2, kind.__name__, number_of(value), _home(kind))
+        return (2, cls.__name__, number_of(value), _home(cls))
     if isinstance(value, Enum):
-        return (3, kind.__name__, kind._member_names_.index(value.name), _home(kind))
-    if kind is tuple:
+        return (3, cls.__name__, cls._member_names_.index(value.name), _home(cls))
+    if cls is tuple:
         return (4, len(value), *[order(item) for item in value])
-    if kind is frozenset:
+    if cls is frozenset:
         return (5, len(value), *sorted([order(item) for item in value]))
-    if kind is Map:
+    if cls is Map:
         return (6, *[(order(key), order(item)) for key, item in value.items()])
-    if kind is Bag:
+    if cls is Bag:
         return (7, value.total(), *sorted([(order(m), count) for m, count in value.items()]))
-    if attrs.has(kind):
-        fields = [order(getattr(value, a.name)) for a in attrs.fields(kind)]
-        return (8, kind.__name__, _home(kind), *fields)
-    return (9, kind.__name__, repr(value))
+    if attrs.has(cls):
+        fields = [order(getattr(value, a.name)) for a in attrs.fields(cls)]
+        return (8, cls.__name__, _home(cls), *fields)
+    return (9, cls.__name__, repr(value))
 
 
-def _home(kind: type[Any]) -> tuple[str, str]:
-    """What tells classes of one name apart."""
-    return kind.__module__, kind.__qualname__
+def _home(cls: type[Any]) -> tuple[str, str]:
+    """Return a key that distinguishes classes with the same name."""
+    return cls.__module__, cls.__qualname__

@@ -1,4 +1,4 @@
-"""The state of a cluster, and what can happen in it: the records of `checker.lang.cluster`."""
+"""The records that `Cluster` uses: its state, and the events that can occur in it."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ else:
 
 @frozen
 class Packet(Generic[N, M]):
-    """A message under way."""
+    """A message in flight, with its sender and its receiver."""
 
     shown_as: ClassVar[str] = "{sender}→{to} {message}"
     sender: N
@@ -26,7 +26,7 @@ class Packet(Generic[N, M]):
 
 @frozen
 class Copy(Generic[N, M]):
-    """A message that arrives and will arrive again."""
+    """The delivery of a message that also stays in the network, to be delivered again."""
 
     shown_as: ClassVar[str] = "a copy of {packet}"
     packet: Packet[N, M]
@@ -34,7 +34,7 @@ class Copy(Generic[N, M]):
 
 @frozen
 class Unwritten(Generic[N, M]):
-    """A message that arrives, and whose receiver stops before it has written anything."""
+    """The delivery of a message whose receiver crashes before writing anything."""
 
     shown_as: ClassVar[str] = "{packet}, of which nothing is written"
     packet: Packet[N, M]
@@ -42,7 +42,7 @@ class Unwritten(Generic[N, M]):
 
 @frozen
 class Firing(Generic[N, T]):
-    """A timer that fires."""
+    """The firing of a timer at a node."""
 
     shown_as: ClassVar[str] = "{node} {timer}"
     node: N
@@ -51,7 +51,7 @@ class Firing(Generic[N, T]):
 
 @frozen
 class Asking(Generic[N, C]):
-    """A request that reaches a node."""
+    """The arrival of a client request at a node."""
 
     shown_as: ClassVar[str] = "{node} {command}"
     node: N
@@ -60,23 +60,23 @@ class Asking(Generic[N, C]):
 
 @frozen
 class Starting(Generic[N]):
-    """A node that runs again after a crash."""
+    """The restart of a node after a crash."""
 
     shown_as: ClassVar[str] = "{node} starts"
     node: N
 
 
 Occurrence = Packet[N, M] | Copy[N, M] | Unwritten[N, M] | Firing[N, T] | Asking[N, C] | Starting[N]
-"""What makes a node take a step."""
+"""An event that makes a node take a step."""
 
 
 Place = Annotated[int, Between(0, 99)]
-"""The place of an effect among those of a step."""
+"""The index of an effect within a step's effects."""
 
 
 @frozen
 class Outgoing(Generic[N]):
-    """A message that a step sends: the one at this place among its effects."""
+    """Identifies a message that a step sends, by its index (`place`) among the step's effects."""
 
     shown_as: ClassVar[str] = "to {to}"
     sender: N
@@ -86,7 +86,7 @@ class Outgoing(Generic[N]):
 
 @frozen
 class Answer(Generic[N]):
-    """A reply that a step gives to a client: the one at this place among its effects."""
+    """Identifies a reply that a step sends to a client, by its index (`place`) among the step's effects."""
 
     shown_as: ClassVar[str] = "the reply"
     sender: N
@@ -94,22 +94,22 @@ class Answer(Generic[N]):
 
 
 Given = Outgoing[N] | Answer[N]
-"""What a step gives out, and what may be lost of it."""
+"""An output of a step that can be lost: a message or a reply."""
 
 
 @frozen
 class World(Generic[N, S, M, T, R, H]):
-    """The whole cluster: what every node holds, and what lies between them."""
+    """The state of a whole cluster: the nodes, the network, the timers and the replies to clients."""
 
     nodes: Map[N, S]
     in_flight: Annotated[Bag[Packet[N, M]], Capacity("0 if fifo else max_in_flight")]
     links: Map[tuple[N, N], Annotated[tuple[M, ...], MaxLen("max_in_flight if fifo else 0")]]
-    timers: Map[N, frozenset[T]]  # those that are set
+    timers: Map[N, frozenset[T]]  # the timers that are set
     down: frozenset[N]
-    crashes: Annotated[int, Between(0, "crashes")]  # so many so far
+    crashes: Annotated[int, Between(0, "crashes")]  # number of crashes so far
     requests: Annotated[int, Between(0, "requests")]
-    replies: frozenset[R]  # every answer ever given to a client
-    history: H  # what properties remember of the past; no node knows it
+    replies: frozenset[R]  # every reply ever sent to a client
+    history: H  # history variable: properties can read it, nodes cannot
 
     if not TYPE_CHECKING:
 

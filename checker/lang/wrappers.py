@@ -1,6 +1,7 @@
-"""What may stand around a method in the body of a class: `staticmethod`, `property`, `functools.cache`, ….
+"""Looks through standard wrappers around methods, such as `staticmethod`, `property` and `functools.cache`.
 
-A mark above or below such a wrapper is found, and then works or is refused; it is never without effect.
+A decorator such as @action is found whether it is above or below the wrapper. The combination then works or
+is rejected; it is never silently ignored.
 """
 
 from __future__ import annotations
@@ -24,34 +25,34 @@ _INSIDE: dict[type[Any], str] = {
     functools.partial: "func",
     _CACHE: "__wrapped__",
 }
-"""Where each wrapper of the standard library keeps what it was put around."""
+"""The attribute in which each standard wrapper stores the wrapped function."""
 
 
 def inside(value: Any) -> Any:
-    """What one or several wrappers were put around; any other value is returned as it is."""
+    """Strip all standard wrappers from a value. An unwrapped value is returned unchanged."""
     while type(value) in _INSIDE:
         value = getattr(value, _INSIDE[type(value)])
     return value
 
 
 def method_of(value: Any) -> FunctionType:
-    """The function to call with the model, for a marked value of a class.
+    """Return the plain function behind a marked class attribute.
 
-    A cache remembers answers and changes none, so that the function inside is as good.  Raises SpecError for
-    what cannot be called that way.
+    A cache does not change results, so it is stripped. Raises SpecError for any other wrapper, or for a value
+    that is not a function.
     """
     function = inside(value) if type(value) is _CACHE else value
     if isinstance(function, FunctionType):
         return function
-    known = inside(value)
-    name = getattr(known, "__name__", None) or repr(value)
+    wrapped = inside(value)
+    name = getattr(wrapped, "__name__", None) or repr(value)
     wrapper = type(value).__name__
     raise SpecError(
         "model/wrapped-method",
-        f"`{name}` has a mark of the language, and is a {wrapper}",
+        f"`{name}` has a Quorate decorator, but is a {wrapper}",
         why="The search calls a marked method with the model and a state.",
-        instead=f"Leave @{wrapper} out, and let the method take self first."
-        if isinstance(known, FunctionType)
-        else "Write the method with def, and the mark above it.",
-        at=source.at_function(known) if isinstance(known, FunctionType) else None,
+        instead=f"Remove @{wrapper}, and make self the first parameter."
+        if isinstance(wrapped, FunctionType)
+        else "Define the method with def, and put the decorator above it.",
+        at=source.at_function(wrapped) if isinstance(wrapped, FunctionType) else None,
     )

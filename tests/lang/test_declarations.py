@@ -721,5 +721,5 @@ def test_a_method_that_lacks_its_mark_is_named() -> None:
         declare(Unmarked())
     assert (raised.value.problem.code, raised.value.problem.instead) == (
         "model/no-action",
-        "Write @action above `goes_on`, if that is what it is.",
+        "Write @action above `goes_on`, if that is what you meant.",
     )

@@ -35,7 +35,7 @@ def test_an_error_may_know_no_place_and_no_remedy() -> None:
 
 def test_a_fault_of_ours_is_no_fault_of_the_spec() -> None:
     """It says so, and nothing that catches mistakes of users catches it."""
-    assert str(InternalError("impossible")) == "this is a fault of Quorate, not of your spec: impossible"
+    assert str(InternalError("impossible")) == "this is a bug in Quorate, not in your spec: impossible"
     assert not issubclass(InternalError, QuorateError)
     assert issubclass(SpecError, QuorateError)
     assert issubclass(CallError, QuorateError)

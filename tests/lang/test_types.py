@@ -121,7 +121,7 @@ def test_counting_does_not_list(kind: FiniteType, count: int) -> None:
 )
 def test_a_type_without_bounds_has_no_count(kind: FiniteType) -> None:
     """It still knows which values belong to it."""
-    with pytest.raises(OverflowError, match="without"):
+    with pytest.raises(OverflowError, match="unbounded"):
         kind.count()
 
 

@@ -33,7 +33,7 @@ PROPERTY = "looks like a property, and nothing calls it: is @always missing?"
         ),
         (
             "@typing.final\ndef over(self, s: State) -> bool:\n    return s.x == 3",
-            "`over` is marked with `final` of typing, which says nothing here: import final from checker.lang",
+            "`over` is marked with `final` of typing, which has no effect here: import final from quorate",
         ),
         (
             "def may_fal(self, s: State) -> bool:\n    return False",
@@ -126,7 +126,7 @@ class Made(Model[Holding]):
 def test_classes_of_values_are_looked_at_deep_inside(tmp_path: Path) -> None:
     """Two names of one member, and a value without a type: neither is what it looks like."""
     assert declared(tmp_path, COUNTER + VALUES).notes == (
-        "`owner` of `Holder` has no type, so it is no field and always None: write owner: ... = None, or "
+        "`owner` of `Holder` has no type, so it is not a field and is always None: write owner: ... = None, or "
         "owner: ClassVar[...] if that is meant",
         "`Phase.DRAINING` and `Phase.BUSY` are one member, since both have the value 1: give each a value of its own",
     )
@@ -180,9 +180,7 @@ def test_messages_without_a_handler_are_noted(tmp_path: Path) -> None:
     text = cluster()
     start, end = text.index("    def receive("), text.index("    def timeout(")
     (note,) = declared(tmp_path, text[:start] + text[end:]).notes
-    assert note.startswith(
-        "`Made` has messages (`Ping`) and no handler `receive`, so nothing ever comes of them"
-    )
+    assert note.startswith("`Made` has messages (`Ping`) and no handler `receive`, so they are ignored")
 
 
 @pytest.mark.slow

@@ -171,9 +171,9 @@ def test_adding_and_removing_copies(members: list[int], member: int, copies: int
 
 def test_a_bag_has_no_negative_counts() -> None:
     """Neither when made nor when added to."""
-    with pytest.raises(ValueError, match="fewer than no copies"):
+    with pytest.raises(ValueError, match="negative number of copies"):
         Bag.of_counts({1: -1})
-    with pytest.raises(ValueError, match="fewer than no copies"):
+    with pytest.raises(ValueError, match="negative number of copies"):
         Bag([1]).add(1, -2)
     assert Bag.of_counts({1: 0, 2: 1}) == Bag([2])
 
@@ -193,13 +193,13 @@ def test_a_member_of_a_sort_is_always_the_same_object() -> None:
 @pytest.mark.parametrize("number", [0, -1, True, "1", 1.0])
 def test_members_count_from_one(number: Any) -> None:
     """Nothing else is a member."""
-    with pytest.raises(ValueError, match="count from 1"):
+    with pytest.raises(ValueError, match="numbered from 1"):
         type("Fresh", (Sort,), {})(number)
 
 
 def test_the_sort_of_all_sorts_has_no_members() -> None:
     """Only derived classes have."""
-    with pytest.raises(ValueError, match="count from 1"):
+    with pytest.raises(ValueError, match="numbered from 1"):
         Sort(1)
 
 
