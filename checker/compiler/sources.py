@@ -1,7 +1,7 @@
-"""The functions of a spec as syntax: where each stands, and what the names around it stand for.
+"""Gives the compiler the syntax tree of a spec's function, with its source locations and its outer names.
 
-A function is compiled from its source only if that is surely what Python runs: a plain function,
-changed by no decorator that puts another one in its place.
+A function is compiled only if its source is certain to be what Python runs, so no decorator may have replaced
+it.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ from checker.lang.introspection import type_parameters_in_scope
 
 @frozen(eq=False)
 class Source:
-    """A function: its definition, the class that it belongs to, and what type parameters stand for."""
+    """A function to compile: its definition, its class, and the substitution for its type parameters."""
 
-    function: Any  # a FunctionType, which type checkers take for a method of this class
+    function: Any  # a FunctionType, which type checkers would treat as a method
     file: str
     node: ast.FunctionDef
     owner: type[Any] | None
@@ -39,17 +39,17 @@ class Source:
 
     @property
     def title(self) -> str:
-        """The function's name, with that of its class."""
+        """The function's name, qualified by its class."""
         name = self.function.__name__
         return f"{self.owner.__name__}.{name}" if self.owner is not None else name
 
     def at(self, node: Any) -> Location:
-        """Where a node of this function's file stands."""
+        """Return the source location of a syntax node in this function's file."""
         key = (node.lineno, node.col_offset, node.end_col_offset)
-        found = self.places.get(key)
-        if found is None:
-            found = self.places[key] = source.at_node(self.file, node)
-        return found
+        location = self.places.get(key)
+        if location is None:
+            location = self.places[key] = source.at_node(self.file, node)
+        return location
 
     def lookup(self, name: str) -> Any:
         """Return the value of an outer name, or MISSING. Annotations can also name type parameters."""
@@ -63,7 +63,7 @@ class Source:
         return static_value(node, lambda name: MISSING if name in locals else self.lookup(name))
 
     def evaluated(self, node: ast.expr) -> Any:
-        """What an expression for a type stands for; the names are those outside the function."""
+        """Evaluate a type expression in the scope that encloses the function."""
         code = compile(ast.Expression(node), self.file, "eval")
         names = {name: self.lookup(name) for name in code.co_names}
         missing = next((name for name, value in names.items() if value is MISSING), None)
@@ -77,7 +77,7 @@ class Source:
 
 
 def plain(function: Any) -> FunctionType | None:
-    """The function that a call runs: the thing itself, or what a cache stands before."""
+    """Return the plain function behind a value, looking through a cache; None if another decorator has wrapped it."""
     if type(function).__name__ == "_lru_cache_wrapper":
         function = function.__wrapped__
     if isinstance(function, FunctionType) and not hasattr(function, "__wrapped__"):
@@ -86,30 +86,30 @@ def plain(function: Any) -> FunctionType | None:
 
 
 def read(function: Callable[..., Any], owner: type[Any] | None, given: Given, at: Location | None) -> Source:
-    """The source of a function; an error, at the place that uses it, where there is none."""
-    found = plain(function)
+    """Return the source of a function. If it cannot be compiled, raise an error at `at`, where it is used."""
+    target = plain(function)
     name = getattr(function, "__name__", repr(function))
-    if found is None:
+    if target is None:
         raise outside(
             "subset/decorated",
             f"`{name}` is not a plain function",
-            "A decorator has put something else in its place, whose source says nothing about it.",
-            "Leave the decorator out, or call the plain function.",
+            "A decorator has replaced it, so its source does not show what runs.",
+            "Remove the decorator, or call the plain function.",
             at,
         )
-    if inspect.isgeneratorfunction(found):
+    if inspect.isgeneratorfunction(target):
         raise outside(
             "subset/call",
             f"`{name}` is a generator",
-            "It gives its items one by one while it runs; a function of a spec returns a value.",
+            "A generator yields items lazily, but a compiled function must return a single value.",
             "Return a tuple or a frozenset of all items.",
             at,
         )
     node: ast.AST | None
-    if found.__name__ == "<lambda>":
-        node = lambda_definition(found, at)[1]
+    if target.__name__ == "<lambda>":
+        node = lambda_definition(target, at)[1]
     else:
-        node = definition(found) if matches_file(found.__code__) else None
+        node = definition(target) if matches_file(target.__code__) else None
     if not isinstance(node, ast.FunctionDef):
         raise outside(
             "subset/no-source",
@@ -120,4 +120,4 @@ def read(function: Callable[..., Any], owner: type[Any] | None, given: Given, at
             "the file has changed since.",
             at,
         )
-    return Source(found, found.__code__.co_filename, node, owner, given)
+    return Source(target, target.__code__.co_filename, node, owner, given)

@@ -29,7 +29,9 @@ def modules_of(cls: type[Any]) -> tuple[ModuleType, ...]:
 
 
 def declared_attributes(cls: type[Any]) -> Iterator[tuple[str, Any]]:
-    """The methods and values that a class itself has, without fields and what Python, attrs and `Sort` add."""
+    """Yield the methods and values that a class itself defines, excluding fields and anything Python, attrs
+    or `Sort` adds.
+    """
     for name, value in own_attributes(cls).items():
         function = inside(value)
         if isinstance(function, FunctionType):
@@ -46,7 +48,7 @@ def declared_attributes(cls: type[Any]) -> Iterator[tuple[str, Any]]:
 
 
 def functions_in(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
-    """The functions that a class defines itself, also those in wrappers."""
+    """Yield the functions that a class itself defines, with standard wrappers stripped."""
     for name, value in declared_attributes(cls):
         if isinstance(inside(value), FunctionType):
             yield name, inside(value)
@@ -64,6 +66,6 @@ def methods_in(cls: type[Any]) -> dict[str, FunctionType]:
 
 
 def domains_of(function: FunctionType) -> list[FunctionType]:
-    """The functions that compute what the parameters of an action range over."""
-    chosen = [one.domain for one in function.__defaults__ or () if isinstance(one, Choice)]
-    return [domain for domain in chosen if isinstance(domain, FunctionType)]
+    """Return the functions that compute the domains of an action's parameters."""
+    domains = [default.domain for default in function.__defaults__ or () if isinstance(default, Choice)]
+    return [domain for domain in domains if isinstance(domain, FunctionType)]

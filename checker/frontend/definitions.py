@@ -30,10 +30,10 @@ def _compile(tree: ast.Module, file: str) -> frozenset[CodeType]:
 
 
 def body_nodes(node: ast.FunctionDef | ast.Lambda) -> Iterator[tuple[ast.AST, ast.AST]]:
-    """Each node of the body of a function, after its parent."""
-    waiting: list[tuple[ast.AST, ast.AST]] = [
+    """Yield (parent, node) for each syntax node in a function's body, parents first."""
+    pending: list[tuple[ast.AST, ast.AST]] = [
         (node, part) for part in (node.body if isinstance(node.body, list) else [node.body])
     ]
-    for parent, child in waiting:
+    for parent, child in pending:
         yield parent, child
-        waiting += [(child, inner) for inner in ast.iter_child_nodes(child)]
+        pending += [(child, inner) for inner in ast.iter_child_nodes(child)]

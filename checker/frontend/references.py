@@ -20,7 +20,7 @@ from checker.lang.spec_files import is_trusted_module
 
 @frozen
 class Missing:
-    """The type of `MISSING`. It is no Enum, because analyses test whether a value is a member of one."""
+    """The type of `MISSING`. It is not an Enum, because analyses test whether a value is an Enum member."""
 
 
 MISSING: Any = Missing()
@@ -40,7 +40,7 @@ def is_mangled(name: str) -> bool:
 
 
 def free_paths(function: FunctionType) -> list[tuple[str, ...]]:
-    """The outer names that a function uses, each with the attributes that follow it: `("limits", "MOST")`."""
+    """Return the outer names that a function uses, each with the attributes that follow it: `("limits", "MAX")`."""
     references = (use for use in scan(function.__code__).references if use.scope != "import")
     return list(dict.fromkeys((use.name, *use.path) for use in references if use.name != OWN_CLASS))
 
@@ -72,7 +72,7 @@ def static_value(node: ast.AST, lookup_name: Callable[[str], Any]) -> Any:
 
 
 def lookup(function: FunctionType, name: str) -> Any:
-    """The value that a free name has in a function."""
+    """Return the value of a closure variable, global or built-in name in a function, or MISSING."""
     free = function.__code__.co_freevars
     if name in free and function.__closure__ is not None:
         return content(function.__closure__[free.index(name)])
@@ -84,7 +84,7 @@ def _lookup_global(function: FunctionType, name: str) -> Any:
 
 
 def content(cell: CellType) -> Any:
-    """The value of a closure variable."""
+    """Return the value of a closure cell, or MISSING if it is unbound."""
     try:
         return cell.cell_contents
     except ValueError:
@@ -92,7 +92,7 @@ def content(cell: CellType) -> Any:
 
 
 def member(owner: Any, name: str) -> Any:
-    """An attribute of a module or class, if it can be used without the rest of its owner; otherwise MISSING."""
+    """Return an attribute of a module or class if it can be used independently of its owner; otherwise MISSING."""
     if isinstance(owner, ModuleType):
         return vars(owner).get(name, MISSING)
     if not isinstance(owner, type) or name.startswith("__"):

@@ -1,7 +1,7 @@
-"""What the source of a spec shows before anything runs: slips that make a check pass, or that nobody meant.
+"""Static checks for likely mistakes in a spec, especially those that would make a check pass vacuously.
 
-It reads the source as Python runs it, inside the subset that can be compiled and outside.  What it does not
-understand it says nothing of.
+The rules follow Python's semantics and are not limited to the compiled subset. They stay silent about code
+they cannot analyse.
 """
 
 from __future__ import annotations

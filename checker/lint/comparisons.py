@@ -1,4 +1,4 @@
-"""Comparisons that can only have one answer, whatever the state."""
+"""Finds comparisons whose result is the same in every state, because of the operands' types."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ from checker.lint.finding import Finding, shown
 
 
 def compared(node: ast.Compare, names: Names) -> Iterator[Finding]:
-    """What is wrong with a comparison, or with one of a chain."""
+    """Check each link of a comparison chain for incompatible types and for misuse of `is`."""
     left = node.left
     for operator, right in zip(node.ops, node.comparators, strict=True):
-        here = node if len(node.ops) == 1 else ast.copy_location(ast.Compare(left, [operator], [right]), left)
+        link = node if len(node.ops) == 1 else ast.copy_location(ast.Compare(left, [operator], [right]), left)
         if isinstance(operator, ast.In | ast.NotIn):
-            yield from _member(here, left, right, names, found=isinstance(operator, ast.In))
+            yield from _member(link, left, right, names, found=isinstance(operator, ast.In))
         elif isinstance(operator, ast.Eq | ast.NotEq | ast.Is | ast.IsNot):
-            yield from _equality(here, left, operator, right, names)
+            yield from _equality(link, left, operator, right, names)
         left = right
 
 
@@ -41,7 +41,7 @@ def _equality(
 ) -> Iterator[Finding]:
     first, second = infer(left, names), infer(right, names)
     if _is_none(left, second) or _is_none(right, first):
-        return  # one may ask for None where there is none
+        return  # a redundant test for None is harmless
     same = isinstance(operator, ast.Eq | ast.Is)
     if not may_be_equal(first, second):
         answer = "false" if same else "true"
@@ -51,14 +51,14 @@ def _equality(
         yield Finding(
             node,
             "identity",
-            f"{shown(node)} asks whether two values are one object",
-            "Two that are equal may be two objects, so the answer depends on how they were made.",
+            f"{shown(node)} tests whether two values are the same object",
+            "Equal values may be different objects, so the result depends on how they were created.",
             f"Write {'==' if same else '!='}.",
         )
 
 
 def _is_none(node: ast.expr, other: Hint) -> bool:
-    """Whether a value is asked for None; a function that was not called never is."""
+    """True if `node` is the literal None and the other operand is not an uncalled function."""
     return isinstance(node, ast.Constant) and node.value is None and Uncalled not in _classes(other)
 
 
@@ -70,41 +70,41 @@ _ONE_OBJECT = (bool, type(None), Enum, Sort, Named, Uncalled)
 
 
 def _many_objects(hint: Hint) -> bool:
-    """Whether it is known that equal values of a type may be several objects."""
-    found = _classes(hint)
-    return bool(found) and not any(issubclass(cls, _ONE_OBJECT) for cls in found)
+    """True if equal values of a type are known not to be the same object in general."""
+    classes = _classes(hint)
+    return bool(classes) and not any(issubclass(cls, _ONE_OBJECT) for cls in classes)
 
 
 def _member(
     node: ast.Compare, left: ast.expr, right: ast.expr, names: Names, *, found: bool
 ) -> Iterator[Finding]:
-    value, whole = infer(left, names), infer(right, names)
-    item = element(whole)
+    value, container = infer(left, names), infer(right, names)
+    item = element(container)
     if may_be_equal(value, item):
         return
     answer = "false" if found else "true"
-    if _classes(whole) == {Map}:
-        why = f"`in` looks among the keys of a map, and they are {_several(item)}."
-        instead = f"Write {ast.unparse(right)}.values() to look among its values."
+    if _classes(container) == {Map}:
+        why = f"`in` searches the keys of a map, and they are {_several(item)}."
+        instead = f"Write {ast.unparse(right)}.values() to search its values."
         yield Finding(node, "incompatible-types", f"{shown(node)} is always {answer}", why, instead)
         return
-    one = right.elts[0] if isinstance(right, ast.Tuple | ast.List | ast.Set) else right
-    why, instead = _reason(left, value, one, item)
+    example = right.elts[0] if isinstance(right, ast.Tuple | ast.List | ast.Set) else right
+    why, instead = _reason(left, value, example, item)
     yield Finding(node, "incompatible-types", f"{shown(node)} is always {answer}", why, instead)
 
 
 def never_meet(node: ast.Call, names: Names) -> Iterator[Finding]:
-    """`a.isdisjoint(b)` of sets that can have no member in common."""
+    """Report `a.isdisjoint(b)` on sets whose member types cannot be equal."""
     function = node.func
     if not isinstance(function, ast.Attribute) or function.attr != "isdisjoint" or len(node.args) != 1:
         return
-    whole = infer(node.args[0], names)
-    first, second = element(infer(function.value, names)), element(whole)
+    container = infer(node.args[0], names)
+    first, second = element(infer(function.value, names)), element(container)
     if may_be_equal(first, second):
         return
     instead = "Compare values of one type."
-    if _classes(whole) == {Map}:
-        instead = f"A map gives its keys: write {ast.unparse(node.args[0])}.values() for its values."
+    if _classes(container) == {Map}:
+        instead = f"Iterating over a map yields its keys: write {ast.unparse(node.args[0])}.values() for its values."
     why = f"One has members {_several(first)}, the other {_several(second)}."
     yield Finding(node, "incompatible-types", f"{shown(node)} is always true", why, instead)
 
@@ -113,31 +113,31 @@ def never_meet(node: ast.Call, names: Names) -> Iterator[Finding]:
 
 
 def _reason(left: ast.expr, first: Hint, right: ast.expr, second: Hint) -> tuple[str, str]:
-    """Why two values are never equal, and what to write instead."""
-    for node, here, there in ((left, first, second), (right, second, first)):
-        mine, theirs = _classes(here), _classes(there)
-        if Uncalled in mine:
-            return f"{shown(node)} is a function, which nothing calls here.", f"Write {ast.unparse(node)}()."
-        if View in mine:
+    """Return why two values can never be equal, and a suggested fix."""
+    for node, own_type, other_type in ((left, first, second), (right, second, first)):
+        own_classes, other_classes = _classes(own_type), _classes(other_type)
+        if Uncalled in own_classes:
+            return f"{shown(node)} is a function, and is not called here.", f"Write {ast.unparse(node)}()."
+        if View in own_classes:
             return (
                 "The values() of two maps are never equal, even if the maps are: each call gives a new view.",
                 "Compare the maps, or write tuple(...) around both.",
             )
-        if Lazy in mine:
+        if Lazy in own_classes:
             return (
-                f"{shown(node)} gives its items one by one, and is no collection.",
+                f"{shown(node)} is an iterator, not a collection.",
                 "Write tuple(...) around it.",
             )
-        if str in mine and any(issubclass(cls, Enum) for cls in theirs):
-            return _text(node, there)
+        if str in own_classes and any(issubclass(cls, Enum) for cls in other_classes):
+            return _text(node, other_type)
         for cls, needed, instead in _CONVERSIONS:
-            if mine == {cls} and theirs == {needed}:
+            if own_classes == {cls} and other_classes == {needed}:
                 return f"A {cls.__name__} is never equal to a {needed.__name__}.", instead
     return f"One is {_several(first)}, the other {_several(second)}.", "Compare values of one type."
 
 
 _CONVERSIONS: list[tuple[type[Any], type[Any], str]] = [
-    (list, tuple, "Write tuple(...) around the list, or round brackets."),
+    (list, tuple, "Write tuple(...) around the list, or use parentheses."),
     (dict, Map, "Write Map(...) around the dict."),
     (range, tuple, "Write tuple(...) around the range."),
     (range, list, "Write list(...) around the range."),
@@ -148,20 +148,22 @@ _CONVERSIONS: list[tuple[type[Any], type[Any], str]] = [
 
 
 def _text(node: ast.expr, members: Hint) -> tuple[str, str]:
-    """A text beside members of an Enum."""
+    """Return the reason and the fix for a string that is compared with an Enum member."""
     cls = next(cls for cls in _classes(members) if issubclass(cls, Enum))
     text = node.value if isinstance(node, ast.Constant) else None
-    meant = next((one for one in cls if text in (one.value, one.name, one.name.lower())), None)
-    name = meant.name if meant is not None else next(iter(cls)).name
-    why = f"A member of `{cls.__name__}` is never equal to a text, not even to its own value."
+    intended = next(
+        (member for member in cls if text in (member.value, member.name, member.name.lower())), None
+    )
+    name = intended.name if intended is not None else next(iter(cls)).name
+    why = f"A member of `{cls.__name__}` is never equal to a string, not even to its own value."
     return why, f"Write {cls.__name__}.{name}."
 
 
 def _several(hint: Hint) -> str:
-    """What a value is, for a sentence."""
+    """Format a type's alternatives for a message, joined by "or"."""
     return " or ".join(
-        "a class" if class_of(one) is Named else f"`{getattr(class_of(one), '__name__', one)}`"
-        for one in options(hint) or ()
+        "a class" if class_of(option) is Named else f"`{getattr(class_of(option), '__name__', option)}`"
+        for option in options(hint) or ()
     )
 
 
@@ -169,7 +171,7 @@ def _several(hint: Hint) -> str:
 
 
 def never_matches(subject: ast.expr, pattern: ast.pattern, names: Names) -> Iterator[Finding]:
-    """`case "busy":` for a member of an Enum."""
+    """Report a value pattern that cannot equal the subject, such as `case "busy":` for an Enum."""
     if isinstance(pattern, ast.MatchOr):
         for part in pattern.patterns:
             yield from never_matches(subject, part, names)

@@ -1,6 +1,6 @@
-"""Finds statements that discard their result, which is a mistake because values never change in place.
+"""Finds statements that discard their result, which is a mistake because spec values are immutable.
 
-A list, a set or a dict does change, so its methods are left alone, and so is everything whose type is not known.
+Methods of lists, sets and dicts do mutate, so they are not reported. Neither is anything of unknown type.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _MAKERS = {
     attrs.evolve, records.evolve, records.extend, collections.subsets, collections.majorities, collections.maps,
     Map, Map.fill, Bag, Bag.of_counts,
 }  # fmt: skip
-"""Functions of the language: all that they do is to give a value."""
+"""Quorate functions whose only effect is to return a value."""
 
 _ASKERS = {
     getattr(builtins, name)
@@ -49,13 +49,13 @@ _ASKERS = {
         "tuple",
     )
 }
-"""Functions of Python that change nothing; somebody may call one to see whether it raises."""
+"""Built-in functions without side effects. A spec may still call one just to see whether it raises."""
 
 _IMMUTABLE = (Map, Bag, frozenset, tuple, int, str, bytes, Enum, Sort, type(None))
 
 
 def dropped(node: ast.Expr, names: Names) -> Iterator[Finding]:
-    """What is wrong with an expression that is a statement."""
+    """Report an expression statement that has no effect."""
     value = node.value
     if isinstance(value, ast.Constant | ast.Yield | ast.YieldFrom | ast.Await) or not _idle(value, names):
         return
@@ -63,7 +63,7 @@ def dropped(node: ast.Expr, names: Names) -> Iterator[Finding]:
         (part for part in ast.walk(value) if isinstance(part, ast.Call) and _makes(part, names)), None
     )
     if call is not None:
-        why = "Values never change in place: this gives another one, and nobody keeps it."
+        why = "Values never change in place: this creates a new value, which is then discarded."
         yield Finding(
             value,
             "dropped",
@@ -80,13 +80,13 @@ def dropped(node: ast.Expr, names: Names) -> Iterator[Finding]:
         yield Finding(
             value,
             "comparison",
-            f"{shown(value)} compares, and drops the answer",
+            f"{shown(value)} is a comparison whose result is dropped",
             "It changes nothing.",
             instead,
             Severity.ERROR,
         )
     elif isinstance(value, ast.Compare | ast.BinOp | ast.BoolOp | ast.UnaryOp):
-        why = "Values never change in place: this gives another one, and nobody keeps it."
+        why = "Values never change in place: this creates a new value, which is then discarded."
         yield Finding(
             value,
             "dropped",
@@ -96,21 +96,21 @@ def dropped(node: ast.Expr, names: Names) -> Iterator[Finding]:
             Severity.ERROR,
         )
     else:
-        called = infer(value, names) is Uncalled
+        is_uncalled = infer(value, names) is Uncalled
         instead = (
-            f"Write {ast.unparse(value)}(...) to call it." if called else "Leave it out, or use its value."
+            f"Write {ast.unparse(value)}(...) to call it." if is_uncalled else "Remove it, or use its value."
         )
         yield Finding(
             value,
             "no-effect",
             f"{shown(value)} does nothing as a statement",
-            "Nobody looks at its value.",
+            "Its value is never used.",
             instead,
         )
 
 
 def _kept(value: ast.expr, call: ast.expr) -> str:
-    """How to keep a result: return it, or give it the name that it was made from."""
+    """Suggest how to keep a result: return it, or assign it back to the variable it was computed from."""
     base: ast.expr = value
     if isinstance(value, ast.BinOp):
         base = value.left
@@ -122,60 +122,64 @@ def _kept(value: ast.expr, call: ast.expr) -> str:
         change = f"evolve({ast.unparse(base.value)}, {base.attr}={text})"
         return f"Write return {change}."
     if isinstance(base, ast.Name):
-        return f"Write return {text}, or {base.id} = {text} to go on with it."
-    return f"Write return {text}, or give it a name."
+        return f"Write return {text}, or {base.id} = {text} to keep using it."
+    return f"Write return {text}, or assign it to a variable."
 
 
 def _is_method(call: ast.Call) -> bool:
-    """Whether a call is one of a value's method, not of `attrs.evolve` or `Map.fill`."""
+    """True if a call is a method call on a value, as opposed to `attrs.evolve` or `Map.fill`."""
     function = call.func
     return isinstance(function, ast.Attribute) and function.attr not in ("evolve", "fill", "of_counts")
 
 
 def _idle(node: ast.AST, names: Names) -> bool:
-    """Whether evaluating an expression surely changes nothing."""
+    """True if evaluating an expression certainly has no side effects."""
     if isinstance(node, ast.Await | ast.Yield | ast.YieldFrom | ast.NamedExpr):
         return False
     if isinstance(node, ast.Call) and not _makes(node, names) and not _asks(node, names):
         return False
     if isinstance(node, ast.BinOp) and options(infer(node.left, names)) is None:
-        return False  # an operator of some class that does more than it says
+        return False  # an overloaded operator may have side effects
     if isinstance(node, ast.Lambda):
         return True
     return all(_idle(part, names) for part in ast.iter_child_nodes(node))
 
 
 def _makes(node: ast.Call, names: Names) -> bool:
-    """Whether a call does nothing but give a value of the language."""
-    found = names.static(node.func)
-    if found is not MISSING:
-        return _among(found, _MAKERS) or (isinstance(found, type) and _is_record(found))
+    """True if a call only constructs a spec value."""
+    callee = names.static(node.func)
+    if callee is not MISSING:
+        return _among(callee, _MAKERS) or (isinstance(callee, type) and _is_record(callee))
     if not isinstance(node.func, ast.Attribute):
         return False
-    kinds = options(infer(node.func.value, names))
-    if not kinds or set(kinds) == {type(None)}:
+    types = options(infer(node.func.value, names))
+    if not types or set(types) == {type(None)}:
         return False
-    return all(_gives(class_of(kind), node.func.attr) for kind in kinds)
+    return all(_gives(class_of(option), node.func.attr) for option in types)
 
 
 def _asks(node: ast.Call, names: Names) -> bool:
     return _among(names.static(node.func), _ASKERS)
 
 
-def _among(found: Any, known: Iterable[Any]) -> bool:
-    return any(found is one or found == one for one in known) if callable(found) else False
+def _among(value: Any, candidates: Iterable[Any]) -> bool:
+    return (
+        any(value is candidate or value == candidate for candidate in candidates)
+        if callable(value)
+        else False
+    )
 
 
 def _gives(cls: type[Any], name: str) -> bool:
-    """Whether a method of a class only gives a value: a built-in one of an immutable value."""
-    own = isinstance(getattr(cls, name, None), FunctionType)
+    """True if `name` is a built-in method of an immutable type, and so has no side effects."""
+    is_python_method = isinstance(getattr(cls, name, None), FunctionType)
     if not hasattr(cls, name):
         return False  # `add` of a frozenset: Python raises, and the error says what to write
-    return cls in (Map, Bag) or (issubclass(cls, _IMMUTABLE) and not own)
+    return cls in (Map, Bag) or (issubclass(cls, _IMMUTABLE) and not is_python_method)
 
 
 def _is_record(cls: type[Any]) -> bool:
-    """Whether making an object of a class does no more than to keep its fields."""
+    """True if instantiating a class only stores its fields."""
     if not attrs.has(cls) or issubclass(cls, Universe) or hasattr(cls, "__attrs_post_init__"):
         return False
     return all(field.validator is None and field.converter is None for field in attrs.fields(cls))
@@ -185,63 +189,70 @@ def _is_record(cls: type[Any]) -> bool:
 
 
 def helped(node: ast.Expr, names: Names) -> Iterator[Finding]:
-    """A call of the spec's own function, which gives a value and does nothing else."""
+    """Report a call that discards the result of a pure helper function of the spec."""
     call = node.value
     if not isinstance(call, ast.Call):
         return
     function = names.static(call.func)
     cls: type[Any] | None = None
     if function is MISSING and isinstance(call.func, ast.Attribute):
-        kinds = options(infer(call.func.value, names)) or ()
-        cls = class_of(kinds[0]) if len(kinds) == 1 else None
+        types = options(infer(call.func.value, names)) or ()
+        cls = class_of(types[0]) if len(types) == 1 else None
         function = getattr(cls, call.func.attr, None)
     if not isinstance(function, FunctionType) or not _is_value(returned(function, cls)):
         return
-    found = source.function_node(function)
-    if found is None or any(_may_matter(part) for part in ast.walk(found[1])):
+    definition = source.function_node(function)
+    if definition is None or any(_may_matter(part) for part in ast.walk(definition[1])):
         return
-    why = f"`{function.__name__}` changes nothing; it gives a value, and nobody keeps it."
+    why = f"`{function.__name__}` changes nothing; it returns a value, which is discarded here."
     yield Finding(
         call, "dropped", f"the result of {shown(call)} is dropped", why, f"Write return {ast.unparse(call)}."
     )
 
 
 def _may_matter(node: ast.AST) -> bool:
-    """Whether a statement may be a reason to call a function whose result nobody wants."""
+    """True if a statement may have a side effect, which would justify calling its function without using the result."""
     if isinstance(node, ast.Expr):
         return not isinstance(node.value, ast.Constant)
     return isinstance(node, ast.Raise | ast.Assert | ast.Global | ast.Nonlocal | ast.Yield)
 
 
 def _is_value(hint: Any) -> bool:
-    """Whether a declared result is a value of the language, or None."""
-    kinds = [class_of(option) for option in options(hint) or ()]
-    return any(kind is not type(None) for kind in kinds) and all(
-        issubclass(kind, _IMMUTABLE) or _is_record(kind) for kind in kinds
+    """True if a return type is an immutable spec value, possibly optional."""
+    classes = [class_of(option) for option in options(hint) or ()]
+    return any(cls is not type(None) for cls in classes) and all(
+        issubclass(cls, _IMMUTABLE) or _is_record(cls) for cls in classes
     )
 
 
 def gives_a_generator(node: ast.FunctionDef) -> Iterator[Finding]:
-    """`yield` in an action or a property: calling it does nothing but to make a generator."""
-    found = next((part for part in ast.walk(node) if isinstance(part, ast.Yield | ast.YieldFrom)), None)
-    if found is not None:
-        why = f"Nothing in `{node.name}` runs when it is called: Python gives a generator."
+    """Report `yield` in an action or property, which turns it into a generator whose body never runs."""
+    expression = next((part for part in ast.walk(node) if isinstance(part, ast.Yield | ast.YieldFrom)), None)
+    if expression is not None:
+        why = f"Nothing in `{node.name}` runs when it is called: Python returns a generator."
         instead = "Write return; for several successors, let a parameter of the action choose."
-        yield Finding(found, "generator", f"{shown(found)} is no result", why, instead, Severity.ERROR)
+        yield Finding(
+            expression,
+            "generator",
+            f"{shown(expression)} does not return a result",
+            why,
+            instead,
+            Severity.ERROR,
+        )
 
 
 # -- the end of a function ------------------------------------------------------------------------
 
 
 def lost_at_end(node: ast.FunctionDef, names: Names) -> Iterator[Finding]:
-    """Values that a function computes last, before it ends without `return`."""
-    found = list(_lost(node.body, names, node.name))
-    if found and not _closes_over(node):
-        yield from found
+    """Report a value that a function assigns last, before it ends without `return`."""
+    findings = list(_lost(node.body, names, node.name))
+    if findings and not _closes_over(node):
+        yield from findings
 
 
 def _closes_over(node: ast.FunctionDef) -> bool:
-    """Whether a function inside reads the locals, or names are those of somebody else."""
+    """True if a function has nested functions, which may read its locals, or declares `global` or `nonlocal`."""
     inner = (ast.FunctionDef, ast.Lambda, ast.Global, ast.Nonlocal)
     return any(isinstance(part, inner) for part in ast.walk(node) if part is not node)
 
@@ -258,14 +269,14 @@ def _lost(body: list[ast.stmt], names: Names, function: str) -> Iterator[Finding
         case ast.For(body=inner) as last if not any(isinstance(part, ast.Return) for part in ast.walk(last)):
             yield from _lost(inner, names, function)
         case ast.Assign(targets=[ast.Name(id=name)], value=value) as last if not name.startswith("_"):
-            made = isinstance(value, ast.Call) and _makes(value, names)
-            why = f"`{function}` ends without `return`, so it gives None."
-            what = f"what `{name}` is at the end is dropped"
+            is_pure = isinstance(value, ast.Call) and _makes(value, names)
+            why = f"`{function}` ends without `return`, so it returns None."
+            what = f"the final value of `{name}` is dropped"
             yield Finding(
                 last,
                 "dropped",
                 what,
                 why,
                 f"Write return {name} after it.",
-                Severity.ERROR if made else Severity.WARNING,
+                Severity.ERROR if is_pure else Severity.WARNING,
             )

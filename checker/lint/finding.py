@@ -1,4 +1,4 @@
-"""What is found at a place of a spec, as a warning or as an error."""
+"""A lint finding: a warning or an error at a syntax node."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Finding:
         return Problem(f"lint/{self.code}", self.what, self.why, self.instead, at, severity=self.severity)
 
 
-def shown(node: ast.AST, most: int = 60) -> str:
-    """The source of an expression, cut where it is long."""
+def shown(node: ast.AST, max_length: int = 60) -> str:
+    """Format a syntax node as source text in backticks, truncated to `max_length` characters."""
     text = " ".join(ast.unparse(node).split())
-    return f"`{text}`" if len(text) <= most else f"`{text[: most - 3]}...`"
+    return f"`{text}`" if len(text) <= max_length else f"`{text[: max_length - 3]}...`"

@@ -1,6 +1,6 @@
-"""The functions that a model runs: its methods, those of its records, and whatever these name.
+"""Collects the functions to lint: a model's methods, the methods of its records, and everything they refer to.
 
-Only what users write is looked at, not the language itself, Python's library or installed packages.
+Only spec code is collected, not Quorate, the standard library or installed packages.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from checker.lang.types import RecordType
 
 @frozen(eq=False)
 class Looked:
-    """A function with its syntax and its names; `state` is the type of the model's state."""
+    """A function to lint, with its syntax tree and its scope. `state` is the type of the model's state."""
 
     function: FunctionType
     node: ast.FunctionDef
@@ -43,7 +43,7 @@ class Looked:
 
     @property
     def file(self) -> str:
-        """The file that it stands in."""
+        """The file that defines the function."""
         return self.function.__code__.co_filename
 
     @property
@@ -53,9 +53,9 @@ class Looked:
 
     @property
     def role(self) -> str | None:
-        """What the function is marked as."""
-        found = getattr(self.function, ROLE, None)
-        return found.kind if isinstance(found, Role) else None
+        """The function's role, such as "action"; None if it is unmarked."""
+        role = getattr(self.function, ROLE, None)
+        return role.kind if isinstance(role, Role) else None
 
 
 def functions_of(declaration: Declaration) -> Iterator[Looked]:
@@ -71,11 +71,13 @@ def functions_of(declaration: Declaration) -> Iterator[Looked]:
         if isinstance(part, RecordType):
             collector.visit_class(part.cls, Origin())
     collector.run()
-    for function, (owner, home, static) in collector.functions.items():
-        given = type_arguments(owner, home) if owner is not None and home is not None else {}
-        looked = _looked(function, owner, given, state, static=static)
-        if looked is not None:
-            yield looked
+    for function, (owner, defining_class, static) in collector.functions.items():
+        substitutions = (
+            type_arguments(owner, defining_class) if owner is not None and defining_class is not None else {}
+        )
+        target = _looked(function, owner, substitutions, state, static=static)
+        if target is not None:
+            yield target
 
 
 class _Collector(Walker):
@@ -115,46 +117,59 @@ class _Collector(Walker):
                 self.add(value)
 
 
-def _plain(found: Any) -> FunctionType | None:
-    """The function that stands behind a method, a property or a cache."""
-    if isinstance(found, property):
-        found = found.fget
-    found = getattr(found, "__func__", found)
-    found = getattr(found, "__wrapped__", found)
-    return found if isinstance(found, FunctionType) else None
+def _plain(value: Any) -> FunctionType | None:
+    """Return the plain function behind a method, property or cache; None for anything else."""
+    if isinstance(value, property):
+        value = value.fget
+    value = getattr(value, "__func__", value)
+    value = getattr(value, "__wrapped__", value)
+    return value if isinstance(value, FunctionType) else None
 
 
-# -- the names of a function ----------------------------------------------------------------------
+# -- scopes --
 
 
 def _looked(
-    function: FunctionType, owner: type[Any] | None, given: dict[Any, Any], state: Hint, *, static: bool
+    function: FunctionType,
+    owner: type[Any] | None,
+    substitutions: dict[Any, Any],
+    state: Hint,
+    *,
+    static: bool,
 ) -> Looked | None:
-    found = source.function_node(function)
-    if found is None:
+    definition = source.function_node(function)
+    if definition is None:
         return None
-    node = found[1]
-    names = Names(function, owner, given)
-    me = None if owner is None or static else owner
+    node = definition[1]
+    names = Names(function, owner, substitutions)
+    self_type = None if owner is None or static else owner
     code = function.__code__
-    inside = _with_locals(node, names, _hints(function, given), me, (*code.co_varnames, *code.co_cellvars))
-    return Looked(function, node, inside, state)
+    scope = _with_locals(
+        node, names, _hints(function, substitutions), self_type, (*code.co_varnames, *code.co_cellvars)
+    )
+    return Looked(function, node, scope, state)
 
 
-def _hints(function: FunctionType, given: dict[Any, Any]) -> dict[str, Hint]:
-    return {name: substitute(hint, given) for name, hint in readable_hints(function).items()}
+def _hints(function: FunctionType, substitutions: dict[Any, Any]) -> dict[str, Hint]:
+    return {name: substitute(hint, substitutions) for name, hint in readable_hints(function).items()}
 
 
 def _with_locals(
-    node: Any, names: Names, hints: dict[str, Hint], me: type[Any] | None, known: Iterable[str] | None = None
+    node: Any,
+    names: Names,
+    hints: dict[str, Hint],
+    self_type: type[Any] | None,
+    local_names: Iterable[str] | None = None,
 ) -> Names:
-    """The names inside a function: its parameters and its locals, which `known` lists if that is known."""
-    bindings = Bindings(infer, known)
+    """Return the scope inside a function: its parameters and locals. `local_names` lists them, if available."""
+    bindings = Bindings(infer, local_names)
     arguments = node.args
-    places = [*arguments.posonlyargs, *arguments.args]
-    defaults = dict(zip([one.arg for one in reversed(places)], reversed(arguments.defaults), strict=False))
-    for place, parameter in enumerate(places):
-        hint = me if place == 0 and me is not None else hints.get(parameter.arg, Any)
+    positional = [*arguments.posonlyargs, *arguments.args]
+    defaults = dict(
+        zip([argument.arg for argument in reversed(positional)], reversed(arguments.defaults), strict=False)
+    )
+    for index, parameter in enumerate(positional):
+        hint = self_type if index == 0 and self_type is not None else hints.get(parameter.arg, Any)
         bindings.add(parameter.arg, _known(hint))
         default = defaults.get(parameter.arg)
         if isinstance(default, ast.Constant | ast.Name | ast.Attribute):  # not `one_of(...)`
@@ -174,7 +189,7 @@ def _known(hint: Hint) -> Value:
 def inside_function(
     node: ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda, names: Names, first: Hint = Any
 ) -> Names:
-    """The names inside a function that stands in another one; `first` is the type of its one parameter."""
-    places = [*node.args.posonlyargs, *node.args.args]
-    hints = {places[0].arg: first} if len(places) == 1 else {}
+    """Return the scope inside a nested function. If it has exactly one parameter, `first` is that parameter's type."""
+    positional = [*node.args.posonlyargs, *node.args.args]
+    hints = {positional[0].arg: first} if len(positional) == 1 else {}
     return _with_locals(node, names, hints, None)

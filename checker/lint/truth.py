@@ -1,4 +1,4 @@
-"""Tests that come out true whatever the state, since Python takes most values for true."""
+"""Finds conditions that are true in every state, because most Python objects are truthy."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from checker.lint.finding import Finding, shown
 
 
 def decided(node: ast.expr, names: Names, *, operand: bool = False) -> Iterator[Finding]:
-    """What is wrong with an expression whose truth is asked for; `operand` if `and` or `or` joins it to others."""
+    """Report a condition that is constant because of its type. `operand` is true inside `and` or `or`."""
     if isinstance(node, ast.Constant):
         if operand and type(node.value) in (int, str, float):
             yield _constant(node, bool(node.value))
         return
-    kind = infer(node, names)
-    if not always_true(kind):
+    hint = infer(node, names)
+    if not always_true(hint):
         return
-    classes = {class_of(option) for option in options(kind) or ()}
+    classes = {class_of(option) for option in options(hint) or ()}
     if classes == {Uncalled}:
-        why = "It is a function without its parentheses, so nothing calls it, and Python takes it for true."
+        why = "It is a function that is not called, and Python treats a function as true."
         yield Finding(
             node,
             "condition",
@@ -35,7 +35,7 @@ def decided(node: ast.expr, names: Names, *, operand: bool = False) -> Iterator[
             Severity.ERROR,
         )
     elif isinstance(node, ast.GeneratorExp):
-        why = "Python takes a generator for true, whatever it would give."
+        why = "Python treats a generator as true, whatever it would yield."
         yield Finding(
             node,
             "condition",
@@ -47,15 +47,15 @@ def decided(node: ast.expr, names: Names, *, operand: bool = False) -> Iterator[
     elif operand and isinstance(names.static(node), Enum):
         yield _constant(node, true=True)
     else:
-        several = " or ".join(f"`{cls.__name__}`" for cls in classes if cls is not Lazy) or "a generator"
-        why = f"Python takes every value of {several} for true."
+        type_names = " or ".join(f"`{cls.__name__}`" for cls in classes if cls is not Lazy) or "a generator"
+        why = f"Python treats every value of {type_names} as true."
         yield Finding(
             node, "constant-condition", f"{shown(node)} is always true", why, "Compare it with something."
         )
 
 
 def _constant(node: ast.expr, true: bool) -> Finding:
-    """`x == 0 or 2`."""
+    """Build the finding for a constant operand, such as the `2` in `x == 0 or 2`."""
     return Finding(
         node,
         "constant-condition",
@@ -66,7 +66,7 @@ def _constant(node: ast.expr, true: bool) -> Finding:
 
 
 def alternatives(node: ast.BoolOp, names: Names) -> Iterator[Finding]:
-    """`x == 0 or 2` where a value is wanted: a comparison, or something that is none."""
+    """Report `x == 0 or 2` where it is used as a value and not as a condition."""
     last = node.values[-1]
     if isinstance(node.op, ast.Or) and any(isinstance(part, ast.Compare) for part in node.values[:-1]):
         number = isinstance(last, ast.Constant) and type(last.value) in (int, str, float)
@@ -75,21 +75,21 @@ def alternatives(node: ast.BoolOp, names: Names) -> Iterator[Finding]:
 
 
 def quantified(node: ast.Call, names: Names) -> Iterator[Finding]:
-    """`all(m)`, `any(m)`, `sum(m)` of a map, which read its keys; `all(xs)` of what is always true."""
+    """Report `all`, `any` or `sum` over a map, which reads its keys, and `all` over items that are always truthy."""
     function = names.static(node.func)
     if function not in (all, any, sum) or len(node.args) != 1 or node.keywords:
         return
     (argument,) = node.args
     if isinstance(argument, ast.GeneratorExp | ast.ListComp | ast.Starred):
         return
-    kind = infer(argument, names)
-    found = options(kind)
-    if found and all(class_of(option) is Map for option in found):
-        why = "A map gives its keys, and they are the same in every state."
+    hint = infer(argument, names)
+    types = options(hint)
+    if types and all(class_of(option) is Map for option in types):
+        why = "Iterating over a map yields its keys, and they are the same in every state."
         instead = f"Write {ast.unparse(node.func)}({ast.unparse(argument)}.values())."
         yield Finding(node, "map-keys", f"{shown(node)} always has the same answer", why, instead)
-    elif function is all and always_true(element(kind)):
-        why = "Python takes each of its items for true."
+    elif function is all and always_true(element(hint)):
+        why = "Python treats each of its items as true."
         yield Finding(
             node,
             "constant-condition",

@@ -1,4 +1,4 @@
-"""Goes through a function, statement by statement, with the names that are known at each place."""
+"""Walks the syntax tree of a function, tracking scopes, and applies the lint rules to each node."""
 
 from __future__ import annotations
 
@@ -33,51 +33,51 @@ from checker.lint.truth import alternatives, decided, quantified
 PREDICATES = ("always", "sometimes", "lemma", "final", "boundary")
 
 
-def findings(looked: Looked) -> Iterator[Finding]:
-    """Every slip in a function, in the order of the source."""
-    result = looked.result
-    truth = looked.role in PREDICATES or result is bool
-    if looked.role is not None and inspect.isgeneratorfunction(looked.function):
-        yield from gives_a_generator(looked.node)
-    if looked.role == "always":
-        yield from one_state_of_a_step(looked.node)
-    yield from read_twice(looked.node, looked.names)
-    walk = _Walk(looked.state, truth=truth)
-    for statement in looked.node.body:
-        yield from walk.node(statement, looked.names)
-    if looked.role in ("action", "initial") or _gives_something(result):
-        yield from lost_at_end(looked.node, looked.names)
+def findings(target: Looked) -> Iterator[Finding]:
+    """Yield the lint findings for a function."""
+    result = target.result
+    truth = target.role in PREDICATES or result is bool
+    if target.role is not None and inspect.isgeneratorfunction(target.function):
+        yield from gives_a_generator(target.node)
+    if target.role == "always":
+        yield from one_state_of_a_step(target.node)
+    yield from read_twice(target.node, target.names)
+    walk = _Walk(target.state, truth=truth)
+    for statement in target.node.body:
+        yield from walk.node(statement, target.names)
+    if target.role in ("action", "initial") or _gives_something(result):
+        yield from lost_at_end(target.node, target.names)
 
 
 def _gives_something(result: Any) -> bool:
-    """Whether an annotation says that a function returns a value."""
+    """True if a return annotation says that the function returns a value."""
     return result not in (None, "None", "NoReturn", NoReturn, Never) and options(result) != (type(None),)
 
 
 @frozen
 class _Walk:
-    """One function; `truth` if what it returns is taken for true or false."""
+    """Lints one function. `truth` is true if its return value is used as a condition."""
 
     state: Any
     truth: bool
 
     def node(self, node: ast.AST, names: Names) -> Iterator[Finding]:
-        """A statement or an expression, and all that is in it."""
+        """Lint a statement or an expression, recursively."""
         handler = getattr(self, f"_{type(node).__name__.lower()}", None)
         yield from self.parts(node, names) if handler is None else handler(node, names)
 
     def parts(self, node: ast.AST, names: Names) -> Iterator[Finding]:
-        """What a node is made of."""
+        """Lint the children of a node."""
         for part in ast.iter_child_nodes(node):
             yield from self.node(part, names)
 
     def all(self, nodes: Iterable[ast.AST], names: Names) -> Iterator[Finding]:
-        """Several nodes, one after the other."""
+        """Lint several nodes in order."""
         for node in nodes:
             yield from self.node(node, names)
 
     def test(self, node: ast.expr, names: Names, *, operand: bool = False) -> Iterator[Finding]:
-        """An expression whose truth is asked for."""
+        """Lint an expression that is used as a condition."""
         if isinstance(node, ast.BoolOp):
             yield from settled(node)
             for part in node.values:
@@ -95,8 +95,8 @@ class _Walk:
     # -- statements --
 
     def _expr(self, node: ast.Expr, names: Names) -> Iterator[Finding]:
-        found = [*dropped(node, names), *helped(node, names)]
-        yield from found or self.node(node.value, names)
+        problems = [*dropped(node, names), *helped(node, names)]
+        yield from problems or self.node(node.value, names)
 
     def _if(self, node: ast.If | ast.While, names: Names) -> Iterator[Finding]:
         yield from self.test(node.test, names)
@@ -109,7 +109,7 @@ class _Walk:
         yield from self.parts(node, names)
 
     def _try(self, node: ast.Try, names: Names) -> Iterator[Finding]:
-        for statement in node.body:  # which may be there to see whether something raises
+        for statement in node.body:  # a bare expression here may just test whether it raises
             tried = statement.value if isinstance(statement, ast.Expr) else statement
             yield from self.node(tried, names)
         yield from self.all([*node.orelse, *node.finalbody], names)
@@ -179,23 +179,23 @@ class _Walk:
             yield from self.parts(node, names)
 
     def _asked(self, node: ast.expr, names: Names, *, every: bool) -> Iterator[Finding]:
-        """The argument of `all`, `any` or `bool`."""
+        """Lint the argument of `all`, `any` or `bool`."""
         if not isinstance(node, ast.GeneratorExp | ast.ListComp):
             yield from self.node(node, names)
             return
         yield from self._generators(node.generators, names)
         inner = inside(node.generators, names)
-        named = isinstance(node.elt, ast.Name) and names.static(node.elt) is MISSING
-        if named and not every:  # any(x for x in xs if ...): whether there is one
+        is_variable = isinstance(node.elt, ast.Name) and names.static(node.elt) is MISSING
+        if is_variable and not every:  # any(x for x in xs if ...) only tests for existence
             yield from self.node(node.elt, inner)
         else:
             yield from self.test(node.elt, inner)
 
     def _generators(self, generators: list[ast.comprehension], names: Names) -> Iterator[Finding]:
-        for place, generator in enumerate(generators):
-            yield from self.node(generator.iter, inside(generators[:place], names))
+        for index, generator in enumerate(generators):
+            yield from self.node(generator.iter, inside(generators[:index], names))
             for test in generator.ifs:
-                yield from self.test(test, inside(generators[: place + 1], names))
+                yield from self.test(test, inside(generators[: index + 1], names))
 
     def _listcomp(
         self, node: ast.ListComp | ast.SetComp | ast.GeneratorExp, names: Names

@@ -16,8 +16,8 @@ from checker.lint import lint
 from tests.compiler.snippets import declaration
 
 DROPPED = {
-    "evolve": ("evolve(s, n=1)", "Write return evolve(s, n=1), or s = evolve(s, n=1) to go on with it."),
-    "evolve of attrs": ("attrs.evolve(s, n=1)", "Write return attrs.evolve(s, n=1), or s = attrs.evolve(s, n=1) to go on with it."),
+    "evolve": ("evolve(s, n=1)", "Write return evolve(s, n=1), or s = evolve(s, n=1) to keep using it."),
+    "evolve of attrs": ("attrs.evolve(s, n=1)", "Write return attrs.evolve(s, n=1), or s = attrs.evolve(s, n=1) to keep using it."),
     "a map": ("s.votes.set(n, 1)", "Write return evolve(s, votes=s.votes.set(n, 1))."),
     "a map, at many keys": ("s.votes.update({n: 1})", "Write return evolve(s, votes=s.votes.update({n: 1}))."),
     "a bag": ("s.bag.add(Stop())", "Write return evolve(s, bag=s.bag.add(Stop()))."),
@@ -25,9 +25,9 @@ DROPPED = {
     "a set, by its method": ("s.nodes.union({n})", "Write return evolve(s, nodes=s.nodes.union({n}))."),
     "a set, by its operator": ("s.nodes | {n}", "Write return evolve(s, nodes=s.nodes | {n})."),
     "a tuple": ("s.log + (Entry(0, n),)", "Write return evolve(s, log=s.log + (Entry(0, n),))."),
-    "a record": ("Entry(0, n)", "Write return Entry(0, n), or give it a name."),
+    "a record": ("Entry(0, n)", "Write return Entry(0, n), or assign it to a variable."),
     "a field of a field": ("s.box.item", None),
-    "behind a condition": ("s.flag and evolve(s, n=1)", "Write return s.flag and evolve(s, n=1), or s = s.flag and evolve(s, n=1) to go on with it."),
+    "behind a condition": ("s.flag and evolve(s, n=1)", "Write return s.flag and evolve(s, n=1), or s = s.flag and evolve(s, n=1) to keep using it."),
     "in a comprehension": ("[s.votes.set(m, 1) for m in s.nodes]", "Write return evolve(s, votes=[s.votes.set(m, 1) for m in s.nodes])."),
     "== for =": ("s.n == 3", "Write return evolve(s, n=3)."),
 }  # fmt: skip
@@ -110,7 +110,7 @@ def test_an_action_that_returns_nothing_where_it_did_something(tmp_path: Path) -
     """
     with pytest.raises(SpecError) as caught:
         lint(declaration(text, tmp_path))
-    assert caught.value.problem.what == "what `after` is at the end is dropped"
+    assert caught.value.problem.what == "the final value of `after` is dropped"
     assert caught.value.problem.instead == "Write return after after it."
 
 

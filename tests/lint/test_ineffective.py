@@ -24,23 +24,23 @@ LESS = {
         else:
             return True
     return True
-    """: "`for n in s.nodes` ends in its first round",
+    """: "`for n in s.nodes` ends in its first iteration",
     """
     voters = (n for n in s.nodes if s.votes[n] > 2)
     if any(True for _ in voters):
         return sum(1 for _ in voters) < 2
     return True
-    """: "`voters` has nothing left when it is read again",
+    """: "`voters` is already exhausted when it is read again",
     """
     pairs = zip(s.log, s.log[1:])
     return all(a.term <= b.term for a, b in pairs) and len(list(pairs)) > 1
-    """: "`pairs` has nothing left when it is read again",
+    """: "`pairs` is already exhausted when it is read again",
     """
     match s.msg:
         case Ping:
             return True
     return False
-    """: "`case Ping` takes everything",
+    """: "`case Ping` matches everything",
 }
 """Each with the beginning of its warning."""
 

@@ -1,8 +1,8 @@
 """Finds mistakes in a class body that only the source shows, because Python discards them when it builds the class.
 
-Of two methods of one name the first is gone, of two marks above one method the first that was applied, a mark inside
-a method marks nothing that the model has, and attrs ignores a value without a type for an inherited field.  None of
-these can be meant, so each is a located error.
+These are a method that is defined twice, two role decorators on one method, a role decorator on a nested
+function, and an unannotated override of an inherited field, which attrs ignores. None can be intentional, so
+each is an error.
 """
 
 from __future__ import annotations
@@ -24,11 +24,11 @@ _Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef | ast.AnnAss
 
 @once_per_class
 def check_body(cls: type[Any]) -> None:
-    """Raise SpecError for a definition in the body of a class that has no effect; its bases are not looked at."""
-    found = source.class_node(cls)
-    if found is None:
+    """Raise SpecError for a definition in a class body that has no effect. Base classes are not checked."""
+    definition = source.class_node(cls)
+    if definition is None:
         return
-    file, node = found
+    file, node = definition
     for first, second in _twice(node.body):
         raise _defined_twice(cls, file, first, second)
     _ignored_value(cls, file, node)
@@ -39,20 +39,20 @@ def check_body(cls: type[Any]) -> None:
 
 
 def _twice(body: Sequence[ast.stmt]) -> Iterator[tuple[_Definition, _Definition]]:
-    """Pairs of definitions of one name, where nothing can have used the first."""
+    """Yield pairs of definitions of the same name, where the second replaces the first before it can be used."""
     names = Counter(_name(statement) for statement in body)
-    doubtful = {name for name, number in names.items() if number > 1} - {"", "_"}
-    known: dict[str, _Definition] = {}
-    for statement in body if doubtful else ():
+    repeated = {name for name, number in names.items() if number > 1} - {"", "_"}
+    unused: dict[str, _Definition] = {}
+    for statement in body if repeated else ():
         for name in _used(statement):
-            known.pop(name, None)
+            unused.pop(name, None)
         name = _name(statement)
-        if name in doubtful and isinstance(statement, _Definition) and not _is_overload(statement):
-            if name in known and not (
-                isinstance(known[name], ast.Assign) and isinstance(statement, ast.Assign)
+        if name in repeated and isinstance(statement, _Definition) and not _is_overload(statement):
+            if name in unused and not (
+                isinstance(unused[name], ast.Assign) and isinstance(statement, ast.Assign)
             ):
-                yield known[name], statement
-            known[name] = statement
+                yield unused[name], statement
+            unused[name] = statement
 
 
 def _name(statement: ast.stmt) -> str:
@@ -66,11 +66,13 @@ def _name(statement: ast.stmt) -> str:
 
 
 def _used(statement: ast.stmt) -> Iterator[str]:
-    """The names that a statement reads as it is run; the body of a function is run later."""
+    """Yield the names that executing a statement reads. A function's body is skipped, since it runs later."""
     parts: list[ast.AST] = [statement]
     if isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef):
         arguments = statement.args
-        defaults = [one for one in (*arguments.defaults, *arguments.kw_defaults) if one is not None]
+        defaults = [
+            default for default in (*arguments.defaults, *arguments.kw_defaults) if default is not None
+        ]
         parts = [*statement.decorator_list, *defaults]
     for part in parts:
         for node in ast.walk(part):
@@ -79,9 +81,9 @@ def _used(statement: ast.stmt) -> Iterator[str]:
 
 
 def _is_overload(statement: ast.stmt) -> bool:
-    """Whether a definition only tells type checkers about the one that follows."""
+    """True if a definition is decorated with `@overload`."""
     decorators = getattr(statement, "decorator_list", [])
-    return any(ast.unparse(one).rpartition(".")[2] == "overload" for one in decorators)
+    return any(ast.unparse(decorator).rpartition(".")[2] == "overload" for decorator in decorators)
 
 
 def _defined_twice(cls: type[Any], file: str, first: _Definition, second: _Definition) -> SpecError:
@@ -90,14 +92,14 @@ def _defined_twice(cls: type[Any], file: str, first: _Definition, second: _Defin
         "model/defined-twice",
         f"`{cls.__name__}` defines `{name}` twice, and the first one, in line {first.lineno}, is gone",
         why="Python keeps the last definition of a name, so nothing would check or run the first.",
-        instead="Rename one of the two, or take one out.",
+        instead="Rename one of the two, or remove one.",
         at=source.at_name(file, second, name),
     )
 
 
 def _ignored_value(cls: type[Any], file: str, node: ast.ClassDef) -> None:
-    """Check that no inherited field gets a value that attrs ignores; `frozen` of the language takes it."""
-    inherited = {one.name for one in vars(cls).get("__attrs_attrs__", ()) if one.inherited}
+    """Reject an unannotated override of an inherited field under attrs' `frozen`. Quorate's `frozen` supports it."""
+    inherited = {field.name for field in vars(cls).get("__attrs_attrs__", ()) if field.inherited}
     for statement in node.body:
         if not isinstance(statement, ast.Assign):
             continue
@@ -107,7 +109,7 @@ def _ignored_value(cls: type[Any], file: str, node: ast.ClassDef) -> None:
                     "constant/no-annotation",
                     f"`{cls.__name__}` sets `{target.id}` without a type, and `frozen` of attrs ignores that",
                     why="The inherited default would stay.",
-                    instead="Import frozen from checker.lang, or repeat the type of the constant.",
+                    instead="Import frozen from quorate, or repeat the type of the constant.",
                     at=source.at_node(file, statement),
                 )
 
@@ -118,7 +120,7 @@ def _marks(cls: type[Any], file: str, method: ast.FunctionDef | ast.AsyncFunctio
         raise SpecError(
             "model/two-marks",
             f"`{method.name}` of `{cls.__name__}` is marked @{marks[0]} and @{marks[1]}",
-            why="A method has one mark, and the upper one would win.",
+            why="A method has only one role, so the inner decorator would be ignored.",
             instead="Keep one of them, or write two methods.",
             at=source.at_name(file, method, method.name),
         )
@@ -127,8 +129,8 @@ def _marks(cls: type[Any], file: str, method: ast.FunctionDef | ast.AsyncFunctio
             "model/lost-mark",
             f"`{method.name}` of `{cls.__name__}` is marked @{marks[0]}, and another decorator has put "
             "something else in its place",
-            why="What the other decorator returns has neither the mark nor the types of the method.",
-            instead="Put @functools.wraps(function) above what that decorator returns, or leave the decorator out.",
+            why="What the other decorator returns has lost the method's role and its annotations.",
+            instead="Put @functools.wraps(function) above what that decorator returns, or remove the decorator.",
             at=source.at_name(file, method, method.name),
         )
     for inner in source.statements(method.body):
@@ -148,18 +150,18 @@ def _marks(cls: type[Any], file: str, method: ast.FunctionDef | ast.AsyncFunctio
 
 
 def _marks_above(cls: type[Any], function: ast.FunctionDef | ast.AsyncFunctionDef) -> list[str]:
-    """The marks of the language among the decorators of a function, the upper one first."""
+    """Return the role decorators of a function, outermost first."""
     names = vars(sys.modules.get(cls.__module__, sys))
-    found = []
+    marks = []
     for decorator in function.decorator_list:
-        known = static_value(decorator.func if isinstance(decorator, ast.Call) else decorator, names.get)
-        if getattr(known, "__module__", "") == "checker.lang.model" and known.__name__ in KINDS:
-            found.append(known.__name__)
-    return found
+        value = static_value(decorator.func if isinstance(decorator, ast.Call) else decorator, names.get)
+        if getattr(value, "__module__", "") == "checker.lang.model" and value.__name__ in KINDS:
+            marks.append(value.__name__)
+    return marks
 
 
 def find_shadowed(file: str) -> Iterator[Problem]:
-    """Notes about classes and functions of a file that a later one of the same name hides."""
+    """Yield a note for each class in a file that shadows, or is shadowed by, another definition of the same name."""
     tree = source.module_tree(file)
     for first, second in _twice(tree.body) if tree else ():
         if isinstance(first, ast.ClassDef) or isinstance(second, ast.ClassDef):

@@ -1,6 +1,6 @@
-"""What a class that extends a record of its bases must take care of, so that no inherited method loses what was added.
+"""Checks a class that extends a record of its bases, so that no inherited method drops the added fields.
 
-Each mistake is a located error.  That a class extends a type at all is checked in `checker.frontend.checks.node_protocols`.
+`checker.frontend.checks.node_protocols` checks that the new type really extends the old one.
 """
 
 from __future__ import annotations
@@ -26,29 +26,29 @@ from checker.lang.model import ROLE, Role
 
 
 def check_extensions(cls: type[Any]) -> None:
-    """Raise SpecError where a model extends a record, and something would lose or change what the record had."""
+    """Raise SpecError if an extended record redefines a field, or an inherited method still builds the old record."""
     larger = {old: new for old, new in extended_types(cls).items() if is_larger_record(old, new)}
     for old, new in larger.items():
         _check_fields(old, new)
     for name, function in _inherited(cls) if larger else ():
-        for node, made in _records_made(function):
-            if made in larger:
-                raise _loses(cls, name, function, node, made, larger[made])
+        for node, record in _records_made(function):
+            if record in larger:
+                raise _loses(cls, name, function, node, record, larger[record])
 
 
 def _check_fields(old: type[Any], new: type[Any]) -> None:
-    """Check that a record declares no field of its base anew as something else."""
+    """Check that a record does not redeclare an inherited field with an incompatible type or durability."""
     before, after = field_hints(old), field_hints(new)
     for name, hint in before.items():
-        here = after[name]
-        if here == hint or (_marks(here) == _marks(hint) and extends(_bare(here), _bare(hint))):
+        new_hint = after[name]
+        if new_hint == hint or (_marks(new_hint) == _marks(hint) and extends(_bare(new_hint), _bare(hint))):
             continue
         raise SpecError(
             "protocol/changed-field",
-            f"field `{name}` of `{new.__name__}` is `{_shown(here)}`, and of `{old.__name__}`, which it extends, "
+            f"field `{name}` of `{new.__name__}` is `{_shown(new_hint)}`, and of `{old.__name__}`, which it extends, "
             f"`{_shown(hint)}`",
-            why="The methods for the smaller record work on this field as they know it, and a crash keeps or resets it as "
-            "it is marked last.",
+            why="The methods for the smaller record rely on the field's original type, and a crash follows "
+            "the last Durable or Volatile marker.",
             instead=f"Leave `{name}` out of `{new.__name__}`, or give the new field another name.",
             at=source.at_field(new, name),
         )
@@ -63,15 +63,16 @@ def _bare(hint: Any) -> Any:
 
 
 def _shown(hint: Any) -> str:
-    mark = next((("Durable" if one.durable else "Volatile") for one in _marks(hint)), None)
-    inside = written(_bare(hint))
-    return inside if mark is None else f"{mark}[{inside}]"
+    mark = next((("Durable" if marker.durable else "Volatile") for marker in _marks(hint)), None)
+    type_name = written(_bare(hint))
+    return type_name if mark is None else f"{mark}[{type_name}]"
 
 
 def _inherited(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
-    """The methods that a class has from those that it derives from, and that nothing overrides.
+    """Yield the effective methods of a class: its own, and the inherited ones that are not overridden.
 
-    A refinement mapping is none of them: it leads to the states of another model, whose records may be the smaller ones.
+    Refinement mappings are skipped: they return states of another model, which may use the unextended
+    records.
     """
     for owner in user_classes(cls):
         for name, value in vars(owner).items():
@@ -83,36 +84,38 @@ def _inherited(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
 
 
 def _records_made(function: FunctionType) -> Iterator[tuple[ast.Call, type[Any]]]:
-    """The calls in a function that make a record, and its class; what `extend` is given is made to be extended."""
+    """Yield each record construction in a function, with the record's class. Arguments of `extend` are skipped."""
     definition = source.code_node(function.__code__)
     if definition is None:
         return
-    waiting: list[ast.AST] = [definition]
-    while waiting:
-        node = waiting.pop()
+    pending: list[ast.AST] = [definition]
+    while pending:
+        node = pending.pop()
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Name):
             if node.func.id == "extend":
                 continue
-            made = lookup(function, node.func.id)
-            if isinstance(made, type) and attrs.has(made):
-                yield node, made
-        waiting.extend(ast.iter_child_nodes(node))
+            record = lookup(function, node.func.id)
+            if isinstance(record, type) and attrs.has(record):
+                yield node, record
+        pending.extend(ast.iter_child_nodes(node))
 
 
 def _loses(
     cls: type[Any], name: str, function: FunctionType, node: ast.Call, old: type[Any], new: type[Any]
 ) -> SpecError:
     added = [
-        one.name for one in attrs.fields(new) if one.name not in {each.name for each in attrs.fields(old)}
+        item.name
+        for item in attrs.fields(new)
+        if item.name not in {added_field.name for added_field in attrs.fields(old)}
     ]
-    owner = next(one for one in cls.__mro__ if function in vars(one).values())
-    values = ", ".join(f"{each}=..." for each in added)
+    owner = next(item for item in cls.__mro__ if function in vars(item).values())
+    values = ", ".join(f"{added_field}=..." for added_field in added)
     arguments = ", ".join(list(signature(function).parameters)[1:])
     return SpecError(
         "protocol/lost-fields",
         f"`{name}` of `{owner.__name__}` makes a `{old.__name__}`, and `{cls.__name__}` has `{new.__name__}` in its place",
-        why=f"The new record would lack {', '.join(f'`{each}`' for each in added)}.",
+        why=f"The new record would lack {', '.join(f'`{added_field}`' for added_field in added)}.",
         instead=f"Override it, and return extend(super().{name}({arguments}), {new.__name__}, {values}); or let "
-        f"`{owner.__name__}` change the record that there is, with evolve(...).",
+        f"`{owner.__name__}` update the existing record with evolve(...).",
         at=source.at_node(function.__code__.co_filename, node),
     )

@@ -1,7 +1,7 @@
-"""What a node protocol must say, and the mistakes in it that would make events or crashes do nothing.
+"""Rejects mistakes in a node protocol that would make events or crashes have no effect.
 
-Each is a located error at the class, method or field that is to change.  What can be meant is no error; it is
-in `checker.frontend.checks.unused`.
+Each error points at the class, method or field to change. Code that might be intentional only gets a note,
+from `checker.frontend.checks.unused`.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ _NAMES = {
 
 
 def check_node_protocol(cls: type[Any]) -> None:
-    """Raise SpecError for a mistake in the node protocol that a model derives from, if there is one."""
+    """Raise SpecError for a mistake in a model's node protocol, if it has one."""
     if not issubclass(cls, NodeProtocol):
         return
     _must_boot(cls)
@@ -55,31 +55,32 @@ def check_node_protocol(cls: type[Any]) -> None:
 
 
 def _must_boot(cls: type[Any]) -> None:
-    """Check that a protocol says how a node begins; all else has a default."""
+    """Check that a protocol defines `boot`, the only method without a default."""
     if cls.boot is not NodeProtocol.boot:
         return
-    above = (one for one in cls.__mro__[1:] if NodeProtocol in one.__mro__[1:])
-    protocol = next((one for one in above if Model not in one.__mro__), cls)
+    protocols = (base for base in cls.__mro__[1:] if NodeProtocol in base.__mro__[1:])
+    protocol = next((base for base in protocols if Model not in base.__mro__), cls)
     rename = "".join(
-        f"Rename `{near}` to `boot`." for near in get_close_matches("boot", vars(protocol), n=1, cutoff=0.75)
+        f"Rename `{similar}` to `boot`."
+        for similar in get_close_matches("boot", vars(protocol), n=1, cutoff=0.75)
     )
     raise SpecError(
         "protocol/no-boot",
         f"the node protocol `{protocol.__name__}` does not define `boot`",
-        why="It gives the state of a node that has never run, and what a crash resets.",
+        why="It returns the state of a node that has never run, and the values that a crash resets to.",
         instead=rename or "Write def boot(self, me: Node) -> Server, with your names for the two types.",
         at=source.at_class(protocol),
     )
 
 
 def _handler(cls: type[Any], name: str, types: tuple[TypeVar, ...]) -> None:
-    """Check that a handler takes what its event has, in that order."""
+    """Check that a handler's parameters match its event in number, type and order."""
     function: Callable[..., Any] = getattr(cls, name)
     if function is getattr(NodeProtocol, name):
         return
     bound = 0 if isinstance(inspect.getattr_static(cls, name), staticmethod) else 1
-    given = type_arguments(cls, NodeProtocol)
-    expected = [given.get(one, one) for one in types]
+    arguments = type_arguments(cls, NodeProtocol)
+    expected = [arguments.get(parameter, parameter) for parameter in types]
     declared = signature(function)
     try:
         declared.bind(*range(bound + len(types)))
@@ -87,94 +88,98 @@ def _handler(cls: type[Any], name: str, types: tuple[TypeVar, ...]) -> None:
         what = f"takes {len(declared.parameters) - bound} parameters after self, and should take {len(types)}"
     else:
         hints = method_hints(cls, function)
-        found = [hints.get(each) for each in list(declared.parameters)[bound:]]
-        wrong = [(hint, kind) for hint, kind in zip(found, expected, strict=False) if not _takes(hint, kind)]
+        actual = [hints.get(parameter_name) for parameter_name in list(declared.parameters)[bound:]]
+        wrong = [(hint, kind) for hint, kind in zip(actual, expected, strict=False) if not _takes(hint, kind)]
         if not wrong:
             return
         what = f"takes only `{written(wrong[0][0])}` where `{written(wrong[0][1])}` may come"
         if wrong[0][0] in expected:
             what = "takes its parameters in another order"
     names = {N: "me", S: "node", M: "message", T: "timer", C: "command"}
-    words = [names[one] for one in types]
+    words = [names[parameter] for parameter in types]
     if name == "receive":
         words[2] = "sender"
     parameters = ", ".join(f"{word}: {written(kind)}" for word, kind in zip(words, expected, strict=True))
     raise SpecError(
         "protocol/handler-parameters",
         f"the handler `{name}` of `{cls.__name__}` {what}",
-        why="The environment gives each handler what its event has, by place.",
+        why="The environment passes an event's fields to its handler by position.",
         instead=f"Write def {name}(self, {parameters}).",
         at=source.at_function(function),
     )
 
 
 def _takes(hint: Any, kind: Any) -> bool:
-    """Whether a parameter with this annotation can be given each value of a type; of builtin types nothing is said."""
+    """True if a parameter annotated `hint` accepts every value of the type `kind`. Built-in types are not checked."""
     return (
         not has_a_name(hint)
         or isinstance(kind, TypeVar)
         or extends(hint, kind)
         or all(
-            isinstance(one, type) and isinstance(hint, type) and issubclass(one, hint)
-            for one in members(kind)
+            isinstance(member, type) and isinstance(hint, type) and issubclass(member, hint)
+            for member in members(kind)
         )
     )
 
 
 def check_types(cls: type[Any]) -> None:
-    """Check that each class extends the types that its bases give, and gives Cluster those of the protocol."""
+    """Check that each class extends the type arguments of its bases, and passes the protocol's types to Cluster."""
     for owner in reversed(cls.__mro__):
         if not issubclass(owner, NodeProtocol) or issubclass(Cluster, owner):
             continue
-        whole = type_arguments(owner, NodeProtocol)
+        protocol_types = type_arguments(owner, NodeProtocol)
         for base, types in _given_by_bases(owner):
             for parameter, kind in types.items():
-                if not extends(whole[parameter], kind):
-                    raise _differs(owner, base, parameter, kind, whole[parameter])
-        given = type_arguments(owner, Cluster) if issubclass(owner, Cluster) else whole
-        for parameter, kind in whole.items():
-            if given[parameter] != kind and not isinstance(kind, TypeVar):
-                raise _lacks(owner, parameter, given, whole)
+                if not extends(protocol_types[parameter], kind):
+                    raise _differs(owner, base, parameter, kind, protocol_types[parameter])
+        cluster_types = type_arguments(owner, Cluster) if issubclass(owner, Cluster) else protocol_types
+        for parameter, kind in protocol_types.items():
+            if cluster_types[parameter] != kind and not isinstance(kind, TypeVar):
+                raise _lacks(owner, parameter, cluster_types, protocol_types)
 
 
 def _differs(owner: type[Any], base: type[Any], parameter: TypeVar, kind: Any, other: Any) -> SpecError:
-    """Two types, neither of which extends the other."""
-    theirs = next(one for one, types in _given_by_bases(owner) if types[parameter] == other)
-    why = "The methods of each base work on what that base has, so all of it must be there."
+    """Build the error for two bases with type arguments of which neither extends the other."""
+    other_base = next(candidate for candidate, types in _given_by_bases(owner) if types[parameter] == other)
+    why = "The methods of each base use that base's type, so the combined type must extend both."
     union = " | ".join(dict.fromkeys(written(part) for part in (*members(kind), *members(other))))
-    instead = f"Let {owner.__name__} give a type with the members of both: {union}."
+    instead = f"Give {owner.__name__} a type with the members of both: {union}."
     if parameter is S:
-        together = f"class Both({written(other)}, {written(kind)})"
-        instead = f"Write a record that derives from both, as in {together}, and give that: NodeProtocol[Node, Both, ...]."
+        example = f"class Both({written(other)}, {written(kind)})"
+        instead = f"Write a record that derives from both, as in {example}, and give that: NodeProtocol[Node, Both, ...]."
     return SpecError(
         "protocol/type-arguments",
         f"`{owner.__name__}` has two types for {_NAMES[parameter]}: `{base.__name__}` has `{written(kind)}`, and "
-        f"`{theirs.__name__}` has `{written(other)}`, which does not extend it",
+        f"`{other_base.__name__}` has `{written(other)}`, which does not extend it",
         why=why,
         instead=instead,
         at=source.at_class(owner),
     )
 
 
-def _lacks(owner: type[Any], parameter: TypeVar, given: dict[Any, Any], whole: dict[Any, Any]) -> SpecError:
-    """An environment that knows less than the protocol."""
-    other, kind = given[parameter], whole[parameter]
-    protocol = next(one for one, types in _given_by_bases(owner) if types[parameter] == kind)
+def _lacks(
+    owner: type[Any], parameter: TypeVar, cluster_types: dict[Any, Any], protocol_types: dict[Any, Any]
+) -> SpecError:
+    """Build the error for a `Cluster[...]` whose type arguments differ from the protocol's."""
+    other, kind = cluster_types[parameter], protocol_types[parameter]
+    protocol = next(base for base, types in _given_by_bases(owner) if types[parameter] == kind)
     lacks = f"lacks the type of {_NAMES[parameter]}" if other is Never else "differs"
-    history = given.get(H)
-    listed = _listed({**whole, **({} if history is None or isinstance(history, TypeVar) else {H: history})})
+    history = cluster_types.get(H)
+    listed = _listed(
+        {**protocol_types, **({} if history is None or isinstance(history, TypeVar) else {H: history})}
+    )
     return SpecError(
         "protocol/type-arguments",
         f"Cluster[...] of `{owner.__name__}` {lacks}: `{protocol.__name__}` has `{written(kind)}`"
         + ("" if other is Never else f", and it has `{written(other)}`"),
-        why="The environment gives nodes only the messages, timers and commands whose types it has.",
+        why="The environment only delivers messages, timers and commands of the types in Cluster[...].",
         instead=f"Write Cluster[{listed}] as the last base of `{owner.__name__}`.",
         at=source.at_class(owner),
     )
 
 
 def _given_by_bases(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, Any]]]:
-    """What each base of a class gives for the type parameters of a node protocol."""
+    """Yield each base of a class that is a node protocol, with its type arguments for `NodeProtocol`."""
     own = own_arguments(cls)
     for base, given in given_to_bases(cls):
         if issubclass(base, NodeProtocol):
@@ -190,7 +195,7 @@ def _listed(types: dict[Any, Any]) -> str:
 
 
 def written(hint: Any) -> str:
-    """A type as a spec writes it."""
+    """Format a type as a spec would write it."""
     if hint is Never or hint is type(None):
         return "None"
     if get_origin(hint) is Annotated:
@@ -202,7 +207,7 @@ def written(hint: Any) -> str:
 
 @frozen
 class Mark:
-    """A mark somewhere inside the type of a field: what it says, and the field that it stands at."""
+    """A `Durable` or `Volatile` marker, with the class and field whose type contains it."""
 
     durable: bool
     cls: type[Any]
@@ -210,7 +215,7 @@ class Mark:
 
 
 def _check_durability(cls: type[Any]) -> None:
-    """Check that each field of a node's state says whether it survives a crash, once, and nothing inside differs."""
+    """Check that each field of a node's state is durable or volatile, and that no nested marker contradicts it."""
     hint = type_arguments(cls, NodeProtocol).get(S)
     state = get_origin(hint) or hint
     if not (isinstance(state, type) and attrs.has(state)):
@@ -232,27 +237,29 @@ def _check_durability(cls: type[Any]) -> None:
                 raise _without_effect(mark, state, name)
 
 
-def _inside(hint: Any, cls: type[Any], name: str, around: tuple[Any, ...]) -> Iterator[Mark]:
-    """Every mark in the type of a field, also in the fields of records there."""
+def _inside(hint: Any, cls: type[Any], name: str, ancestors: tuple[Any, ...]) -> Iterator[Mark]:
+    """Yield every durability marker in a field's type, including those in the fields of nested records."""
     if get_origin(hint) is Annotated:
-        yield from (Mark(one.durable, cls, name) for one in hint.__metadata__ if isinstance(one, Kept))
+        yield from (
+            Mark(marker.durable, cls, name) for marker in hint.__metadata__ if isinstance(marker, Kept)
+        )
         hint = hint.__origin__
     for part in get_args(hint):
-        yield from _inside(part, cls, name, around)
+        yield from _inside(part, cls, name, ancestors)
     record = get_origin(hint) or hint
-    if isinstance(record, type) and attrs.has(record) and record not in around:
-        given = own_arguments(hint)
+    if isinstance(record, type) and attrs.has(record) and record not in ancestors:
+        arguments = own_arguments(hint)
         for field, inner in field_hints(record).items():
-            yield from _inside(substitute(inner, given), record, field, (*around, record))
+            yield from _inside(substitute(inner, arguments), record, field, (*ancestors, record))
 
 
 def _without_effect(mark: Mark, state: type[Any], name: str) -> SpecError:
-    said, outside = ("durable", "volatile") if mark.durable else ("volatile", "durable")
+    inner, outer = ("durable", "volatile") if mark.durable else ("volatile", "durable")
     what = f"field `{mark.field}` of `{mark.cls.__name__}`" if mark.cls is not state else "a part of its type"
     return SpecError(
         "protocol/mark-inside",
-        f"field `{name}` of `{state.__name__}` is {outside}, and {what} is marked {said}",
-        why=f"A crash keeps or resets whole fields of a node's state, so all of `{name}` is {outside}.",
-        instead=f"Make it a field of `{state.__name__}` of its own, marked {said.capitalize()}[...].",
+        f"field `{name}` of `{state.__name__}` is {outer}, and {what} is marked {inner}",
+        why=f"A crash keeps or resets whole fields of a node's state, so all of `{name}` is {outer}.",
+        instead=f"Make it a field of `{state.__name__}` of its own, marked {inner.capitalize()}[...].",
         at=source.at_field(mark.cls, mark.field),
     )

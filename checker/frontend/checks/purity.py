@@ -22,9 +22,9 @@ from checker.lang.spec_files import is_quorate_module
 
 _MODULES = {
     "time": "the clock",
-    "random": "chance",
-    "secrets": "chance",
-    "numpy.random": "chance",
+    "random": "randomness",
+    "secrets": "randomness",
+    "numpy.random": "randomness",
     "os": "the operating system",
     "posix": "the operating system",
     "nt": "the operating system",
@@ -38,24 +38,24 @@ _MODULES = {
     "http.client": "the network",
     "requests": "the network",
 }
-"""What each module lets a function know of the world."""
+"""Impure modules, each with a description of what it reads."""
 
 
 _FUNCTIONS = {
-    ("builtins", "id"): "where Python keeps a value",
+    ("builtins", "id"): "a memory address",
     ("builtins", "hash"): "a hash, which differs from run to run",
     ("builtins", "input"): "the user",
     ("datetime", "now"): "the clock",
     ("datetime", "today"): "the clock",
     ("datetime", "utcnow"): "the clock",
     ("uuid", "uuid1"): "the clock",
-    ("uuid", "uuid4"): "chance",
+    ("uuid", "uuid4"): "randomness",
 }
-"""Single functions that do, of modules that are harmless otherwise."""
+"""Impure functions in modules that are otherwise pure."""
 
 
 _HARMLESS = {("random", "Random"), ("time", "sleep")}
-"""A generator of numbers with a seed gives the same ones again, and `sleep` returns no information."""
+"""Exceptions to `_MODULES`: a seeded random generator is reproducible, and `sleep` returns no information."""
 
 
 @frozen
@@ -110,8 +110,8 @@ class _PurityWalker(Walker):
         return SpecError(
             f"{kind}/nondeterministic",
             f"`{name}` depends on {read.what}{through}: `{read.text}`",
-            why="What a marked method returns follows from the model, the state and its parameters alone, so "
-            "that it is the same at every run.",
+            why="A marked method's result must depend only on the model, the state and its parameters, so "
+            "that it is the same on every run.",
             instead="Let a parameter range over the values that are possible, or keep the value in the state.",
             at=read.at,
         )
@@ -140,14 +140,14 @@ def _is_suspect(value: Any) -> bool:
 
 
 def _outside(value: Any) -> str:
-    """What a value lets a function know of the world; "" for nothing."""
+    """Describe the external input that a function or object reads; return "" if it reads none."""
     owner = getattr(value, "__self__", None)
-    home = getattr(value, "__module__", None)
-    if home is None and owner is not None:
-        home = owner.__name__ if isinstance(owner, ModuleType) else getattr(owner, "__module__", None)
-    if not isinstance(home, str):
+    module = getattr(value, "__module__", None)
+    if module is None and owner is not None:
+        module = owner.__name__ if isinstance(owner, ModuleType) else getattr(owner, "__module__", None)
+    if not isinstance(module, str):
         return ""
     name = getattr(value, "__name__", "")
-    if (home, name) in _HARMLESS:
+    if (module, name) in _HARMLESS:
         return ""
-    return _FUNCTIONS.get((home, name)) or _MODULES.get(home, "")
+    return _FUNCTIONS.get((module, name)) or _MODULES.get(module, "")

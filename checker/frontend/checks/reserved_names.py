@@ -1,7 +1,7 @@
-"""Names that the language has for itself, and that a method of a spec would take by accident.
+"""Rejects methods that override one of Quorate's by accident.
 
-The environment of a node protocol is made of methods, which a model may override.  A helper or a property that is
-only called like one of them changes what the environment does.
+The environment of a node protocol consists of methods that a model may override. A helper or property that
+merely has the same name as one of them would change what the environment does.
 """
 
 from __future__ import annotations
@@ -22,23 +22,23 @@ from checker.lang.spec_files import is_user_class
 from checker.lang.world import World
 
 HOOKS = ("begin_history", "remember", "may_fire", "lanes", "lane_event")
-"""Methods of the environment that a node protocol may well define."""
+"""Methods of the environment that a node protocol may legitimately define."""
 
 DRAWING = ("lane_state", "label")
-"""Hints for drawing a model.  A spec may use these names for itself: `checker.lang.drawing` tells them apart."""
+"""The drawing hooks. A spec may use these names for other purposes; `checker.display.drawing` detects that."""
 
 
 def check_names(cls: type[Any], marked: Marked) -> None:
-    """Raise SpecError where a method takes the place of one of the language, and cannot be meant to."""
+    """Raise SpecError if a method overrides one of Quorate's in a way that cannot be intended."""
     for owner in user_classes(cls):
         for name, function, base in _overrides(cls, owner):
             if name in DRAWING:
                 continue
-            own = vars(base)[name]
-            if name in marked and role_of(own) is None:
-                why = "marked, and the language calls its own method of this name for something else"
-            elif not _takes(function, len(signature(own).parameters)):
-                why = "called by the language with other parameters"
+            original = vars(base)[name]
+            if name in marked and role_of(original) is None:
+                why = "marked, but Quorate calls its own method of this name for something else"
+            elif not _takes(function, len(signature(original).parameters)):
+                why = "called by Quorate with other parameters"
             elif _is_accident(owner, name, function, base):
                 why = "called by the environment, which would get this one in place of its own"
             else:
@@ -53,12 +53,15 @@ def check_names(cls: type[Any], marked: Marked) -> None:
 
 
 def _overrides(cls: type[Any], owner: type[Any]) -> Iterator[tuple[str, Callable[..., Any], type[Any]]]:
-    """The functions of a class that stand before one of the language, which has the same name."""
-    after = cls.__mro__[cls.__mro__.index(owner) :]
+    """Yield the name, the function and the base class for each method of `owner` that overrides one of Quorate's."""
+    bases = cls.__mro__[cls.__mro__.index(owner) :]
     for name, value in vars(owner).items():
         if name.startswith("__") or not inspect.isfunction(value):
             continue
-        base = next((one for one in after if not is_user_class(one) and name in vars(one)), None)
+        base = next(
+            (candidate for candidate in bases if not is_user_class(candidate) and name in vars(candidate)),
+            None,
+        )
         if base is not None and inspect.isfunction(vars(base)[name]):
             yield name, value, base
 
@@ -72,8 +75,8 @@ def _takes(function: Callable[..., Any], number: int) -> bool:
 
 
 def _is_accident(owner: type[Any], name: str, function: Callable[..., Any], base: type[Any]) -> bool:
-    """Whether a node protocol, which knows no environment, has a method of it and does not take a World."""
-    knows = issubclass(owner, Cluster) or not issubclass(owner, NodeProtocol) or name in HOOKS
-    if knows or base is not Cluster:
+    """True if a node protocol that is not a Cluster defines a method of Cluster without taking a World."""
+    is_deliberate = issubclass(owner, Cluster) or not issubclass(owner, NodeProtocol) or name in HOOKS
+    if is_deliberate or base is not Cluster:
         return False
     return not any((get_origin(hint) or hint) is World for hint in readable_hints(function).values())

@@ -1,4 +1,4 @@
-"""What is wrong or doubtful in the classes of a model, whatever its constants are: looked at once for each class."""
+"""Runs the checks that depend only on a model's classes and not on its constants, once per class."""
 
 from __future__ import annotations
 
@@ -26,9 +26,9 @@ _diagnostics: dict[type[Any], tuple[Problem, ...]] = {}
 def review(
     cls: type[Model[Any]], state: RecordType, marked: Marked, types: Sequence[FiniteType]
 ) -> tuple[Problem, ...]:
-    """Notes about a model and the classes of its values; SpecError for what can only be a mistake.
+    """Return notes about a model and its value classes. Raises SpecError for a definite mistake.
 
-    `types` are those of constants and parameters.
+    `types` are the types of the constants and of the action parameters.
     """
     if cls not in _diagnostics:
         values = classes_of([state, *types])
@@ -36,8 +36,8 @@ def review(
         check_node_protocol(cls)
         check_extensions(cls)
         check_names(cls, marked)
-        for one in filter(is_user_class, values):
-            check_body(one)
+        for value_class in filter(is_user_class, values):
+            check_body(value_class)
         check_purity(cls, marked, values)
         files = [file for module in modules_of(cls) if (file := getattr(module, "__file__", None))]
         _diagnostics[cls] = (

@@ -33,8 +33,10 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[Probl
     values = [kind.cls for kind in all_parts(*types) if isinstance(kind, RecordType | EnumType | SortType)]
     values += sorted(records_in_type_arguments(cls), key=lambda record: record.__qualname__)
     modules = modules_of(cls)
-    classes = _with_nested([*user_classes(cls), *(value for one in modules for value in vars(one).values())])
-    model_bases = {base for one in classes if issubclass(one, Universe) for base in one.__mro__}
+    classes = _with_nested(
+        [*user_classes(cls), *(value for item in modules for value in vars(item).values())]
+    )
+    model_bases = {base for item in classes if issubclass(item, Universe) for base in item.__mro__}
     attached = {id(inside(value)) for base in model_bases for value in vars(base).values()}
 
     for owner in dict.fromkeys(base for value in values for base in user_classes(value)):
@@ -50,7 +52,7 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[Probl
             notes.append(
                 note(
                     "unused/mixin",
-                    f"`{owner.__name__}` is no base class of `{cls.__name__}`, so this check ignores its marked methods "
+                    f"`{owner.__name__}` is not a base class of `{cls.__name__}`, so this check ignores its marked methods "
                     f"({', '.join(names)}): add it to the bases if it belongs to this model",
                     source.at_class(owner),
                 )
@@ -61,8 +63,10 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[Probl
 
 
 def _with_nested(values: Iterable[Any]) -> list[type[Any]]:
-    """The classes of specs among some values, and the classes defined inside them."""
-    classes = list(dict.fromkeys(one for one in values if isinstance(one, type) and is_user_class(one)))
+    """Return the user's classes among `values`, and the classes nested in them."""
+    classes = list(
+        dict.fromkeys(value for value in values if isinstance(value, type) and is_user_class(value))
+    )
     nested = [
         inner
         for outer in classes
@@ -122,19 +126,24 @@ def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> lis
 
 
 def _is_marked_at_top(name: str, function: FunctionType) -> bool:
-    """Whether a decorator or `name = action(...)` marked a function, and not code that builds a class from it."""
+    """True if a decorator or `name = action(...)` marked the function, as opposed to code that builds a class
+    from it.
+    """
     definition = source.function_node(function)
     if definition is None or definition[1].decorator_list:
         return True
     tree = source.module_tree(definition[0])
     targets = [
-        one for node in (tree.body if tree else ()) if isinstance(node, ast.Assign) for one in node.targets
+        assigned
+        for node in (tree.body if tree else ())
+        if isinstance(node, ast.Assign)
+        for assigned in node.targets
     ]
     return any(isinstance(target, ast.Name) and target.id == name for target in targets)
 
 
 def _unused_invariant(cls: type[Any], value: Any) -> FunctionType | None:
-    """The predicate of `always(...)` at the top of a file, unless some code uses the formula.
+    """Return the predicate of a module-level `always(...)` formula that no code uses, or None.
 
     Outside a class `@always` is the temporal operator, so it returns a formula and leaves no mark.
     """
@@ -144,12 +153,12 @@ def _unused_invariant(cls: type[Any], value: Any) -> FunctionType | None:
     if not isinstance(function, FunctionType):
         return None
     modules = {*modules_of(cls), sys.modules.get(function.__module__)}
-    is_used = any(each is value for module in modules if module for each in _loaded_values(module))
+    is_used = any(loaded is value for module in modules if module for loaded in _loaded_values(module))
     return None if is_used else function
 
 
 def _loaded_values(module: ModuleType) -> Iterable[Any]:
-    """The globals that the source of a module reads, also those of other modules; without a source, all of its own."""
+    """Return the values of the globals that a module's source reads; without source, all of the module's globals."""
     tree = source.module_tree(getattr(module, "__file__", None) or "")
     if tree is None:
         return vars(module).values()
@@ -161,6 +170,6 @@ _WHY = "Actions and properties are looked up on the model only, so this one woul
 
 
 def _header(kind: str, name: str) -> str:
-    """How a method with this mark begins."""
+    """Format the decorator and `def` line of a method with the given role."""
     parameters = "self" if kind in ("initial", "temporal", "fairness") else "self, s: State"
     return f"@{kind} def {name}({parameters})"

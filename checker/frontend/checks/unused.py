@@ -1,7 +1,7 @@
 """Reports names in a model that nothing reads, although the author probably expected them to have an effect.
 
-A forgotten mark, a misspelt handler or override, a constant that is nearly the name of another one.  Python allows
-each, and each can be meant, so they are notes and no errors.
+Examples are a forgotten decorator, a misspelt handler or override, and a misspelt constant. Each could be
+intentional, so they are notes and not errors.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from checker.lang.spec_files import is_quorate_module, is_user_class
 from checker.lang.temporal import Formula
 
 CLOSE = 0.75
-"""How alike two names are, from 0 to 1, for one to be a slip of the other."""
+"""Minimum similarity, from 0 to 1, for one name to count as a misspelling of another."""
 
 
 MISSPELT_HANDLER = "unused/misspelt-handler"
@@ -76,9 +76,9 @@ def _used_names(cls: type[Any]) -> frozenset[str]:
 
 
 def _is_used_by_sibling(cls: type[Any], name: str) -> bool:
-    """Whether another file in the folder of a class reads an attribute of that name, or imports the name.
+    """True if another file in the same folder as `cls` imports `name` or reads an attribute of that name.
 
-    A base in a file of its own serves models of other files, which need not be loaded.
+    A base class in its own file may serve models in other files, which need not be loaded.
     """
     file = getattr(sys.modules.get(cls.__module__), "__file__", None)
     if file is None:
@@ -94,14 +94,14 @@ def _is_used_by_sibling(cls: type[Any], name: str) -> bool:
 
 
 def _methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
-    """Methods that nothing calls, and that look like a handler, an override, or what a mark belongs above."""
+    """Report uncalled methods that look like a misspelt handler or override, or seem to lack a decorator."""
     read = _used_names(cls)
     for owner in reversed(user_classes(cls)):
         for name, function in vars(owner).items():
             if name.startswith("_") or not inspect.isfunction(function) or name in marked or name in read:
                 continue
-            above = [base for base in cls.__mro__ if not is_user_class(base) and name in vars(base)]
-            if above or inspect.getattr_static(cls, name) is not function:
+            framework_bases = [base for base in cls.__mro__ if not is_user_class(base) and name in vars(base)]
+            if framework_bases or inspect.getattr_static(cls, name) is not function:
                 continue
             problem = _misspelt(owner, name, function) or _unmarked(cls, name, function, state)
             elsewhere = owner.__module__ != cls.__module__
@@ -110,10 +110,10 @@ def _methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Probl
 
 
 def _misspelt(owner: type[Any], name: str, function: FunctionType) -> Problem | None:
-    """What a method must have been meant to be, by its name: a handler, or an override."""
+    """Return a note if a method's name is close to that of a handler or an inherited method."""
     if issubclass(owner, NodeProtocol):
-        for meant in get_close_matches(name, HANDLERS, n=1, cutoff=CLOSE):
-            return _misspelt_handler(owner, name, meant)
+        for intended in get_close_matches(name, HANDLERS, n=1, cutoff=CLOSE):
+            return _misspelt_handler(owner, name, intended)
     inherited = {
         other: base
         for base in reversed(owner.__mro__[1:])
@@ -122,13 +122,13 @@ def _misspelt(owner: type[Any], name: str, function: FunctionType) -> Problem | 
     }
     if name in inherited:
         return None
-    for meant in get_close_matches(name, inherited, n=3, cutoff=CLOSE):
-        if _arity(getattr(owner, meant)) != _arity(function):
+    for intended in get_close_matches(name, inherited, n=3, cutoff=CLOSE):
+        if _arity(getattr(owner, intended)) != _arity(function):
             continue
         return note(
             "unused/misspelt-override",
-            f"nothing calls `{name}` of `{owner.__name__}`: did you mean to override `{meant}` of "
-            f"`{inherited[meant].__name__}`?",
+            f"nothing calls `{name}` of `{owner.__name__}`: did you mean to override `{intended}` of "
+            f"`{inherited[intended].__name__}`?",
             source.at_function(function),
         )
     return None
@@ -144,7 +144,7 @@ def _arity(function: Callable[..., Any]) -> int:
 
 
 def _unmarked(cls: type[Any], name: str, function: FunctionType, state: type[Any]) -> Problem | None:
-    """What a method must have been meant to be, by its types."""
+    """Return a note if a method's signature suggests a missing decorator."""
     mark = likely_mark(cls, function, state)
     if not mark:
         return None
@@ -152,7 +152,7 @@ def _unmarked(cls: type[Any], name: str, function: FunctionType, state: type[Any
     if getattr(function, "__final__", False):
         return note(
             "unused/typing-final",
-            f"`{name}` is marked with `final` of typing, which says nothing here: import final from checker.lang",
+            f"`{name}` is marked with `final` of typing, which has no effect here: import final from quorate",
             at,
         )
     what = {"action": "an action", "initial": "an initial state", "temporal": "a temporal property"}
@@ -164,28 +164,28 @@ def _unmarked(cls: type[Any], name: str, function: FunctionType, state: type[Any
 
 
 def likely_mark(cls: type[Any], function: FunctionType, state: type[Any]) -> str:
-    """The mark that belongs above a method, going by what it takes and returns; "" where it may be a helper."""
+    """Guess a method's missing decorator from its signature; return "" if it may be a helper."""
     names = list(signature(function).parameters)[1:]
     try:
-        found = method_hints(cls, function)
+        hints = method_hints(cls, function)
     except SpecError:
         return ""
-    if not found:
+    if not hints:
         return "always" if names else ""
-    result = found.get("return")
-    takes_state = any((get_origin(found.get(name)) or found.get(name)) is state for name in names)
+    result = hints.get("return")
+    takes_state = any((get_origin(hints.get(name)) or hints.get(name)) is state for name in names)
     if takes_state and result is bool:
         return "always"
     if (get_origin(result) or result) is Formula:
         return "temporal"
-    kinds = {get_origin(part) or part for part in (result, *get_args(result))}
-    if state not in kinds or get_origin(result) is tuple:
+    result_types = {get_origin(part) or part for part in (result, *get_args(result))}
+    if state not in result_types or get_origin(result) is tuple:
         return ""
     return "action" if takes_state else "initial"
 
 
 def _never_called(cls: type[Any]) -> Iterator[Problem]:
-    """Methods that another library than attrs would call."""
+    """Report `__post_init__`, which dataclasses call but attrs does not."""
     for owner in user_classes(cls):
         if "__post_init__" in vars(owner) and "__post_init__" not in _used_names(cls):
             yield note(
@@ -199,48 +199,50 @@ def _never_called(cls: type[Any]) -> Iterator[Problem]:
 
 
 def _handlers(cls: type[Any]) -> Iterator[Problem]:
-    """Events that a node protocol has types for, and no handler."""
+    """Report events for which a node protocol declares a type but has no handler."""
     if not issubclass(cls, NodeProtocol):
         return
-    given = type_arguments(cls, NodeProtocol)
+    arguments = type_arguments(cls, NodeProtocol)
     events = ((M, "messages", "receive"), (T, "timers", "timeout"), (C, "commands", "request"))
     for parameter, what, handler in events:
-        kind = given.get(parameter, Never)
-        silent = getattr(cls, handler) is getattr(NodeProtocol, handler)
-        if silent and kind is not Never and not isinstance(kind, TypeVar):
-            meant = _like_handler(cls, handler)
-            if meant:
-                yield _misspelt_handler(cls, meant, handler)
+        kind = arguments.get(parameter, Never)
+        is_default = getattr(cls, handler) is getattr(NodeProtocol, handler)
+        if is_default and kind is not Never and not isinstance(kind, TypeVar):
+            candidate = _like_handler(cls, handler)
+            if candidate:
+                yield _misspelt_handler(cls, candidate, handler)
                 continue
             yield note(
                 "unused/no-handler",
-                f"`{cls.__name__}` has {what} (`{written(kind)}`) and no handler `{handler}`, so nothing ever "
-                "comes of them: write one, even if it only returns what the node is",
+                f"`{cls.__name__}` has {what} (`{written(kind)}`) and no handler `{handler}`, so they are "
+                "ignored: write one, even if it only returns the node unchanged",
                 source.at_class(cls),
             )
 
 
 def _like_handler(cls: type[Any], handler: str) -> str:
-    """A method that takes what a handler does, and that nothing calls."""
-    given = type_arguments(cls, NodeProtocol)
-    expected = [given.get(one, one) for one in HANDLERS[handler]]
+    """Return the name of an uncalled method with the same parameter types as the handler, or ""."""
+    arguments = type_arguments(cls, NodeProtocol)
+    expected = [arguments.get(parameter, parameter) for parameter in HANDLERS[handler]]
     for owner in user_classes(cls):
         for name, function in vars(owner).items():
             if inspect.isfunction(function) and name not in HANDLERS and name not in _used_names(cls):
                 hints = readable_hints(function)
-                if [hints.get(one) for one in list(signature(function).parameters)[1:]] == expected:
+                if [
+                    hints.get(parameter) for parameter in list(signature(function).parameters)[1:]
+                ] == expected:
                     return str(name)
     return ""
 
 
 def _kept(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
-    """Marks for crashes in the state of a model that has none."""
+    """Report `Durable` and `Volatile` markers in a model that is not a node protocol, and so never crashes."""
     if not issubclass(cls, NodeProtocol):
         for name, durable in durability(state).items():
             yield note(
                 "unused/durability",
-                f"`{name}` of `{state.__name__}` is marked {'durable' if durable else 'volatile'}, which says nothing "
-                f"here: `{cls.__name__}` is no node protocol, so no crash looks at it",
+                f"`{name}` of `{state.__name__}` is marked {'durable' if durable else 'volatile'}, which has no effect "
+                f"here: `{cls.__name__}` is not a node protocol, so it never crashes",
                 source.at_field(state, name),
             )
 
@@ -249,7 +251,7 @@ def _kept(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
 
 
 def _outside(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
-    """Unmarked functions beside a model that look like a property."""
+    """Report unused module-level functions that look like properties."""
     for module in modules_of(cls):
         for name, value in list(vars(module).items()) if module.__name__ == cls.__module__ else ():
             if _is_predicate(module, value, state) and _idle(cls, name):
@@ -261,7 +263,7 @@ def _outside(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
 
 
 def _idle(cls: type[Any], name: str) -> bool:
-    """Whether nothing in the file of a model, or beside that file, uses a name."""
+    """True if nothing in the model's files, or in the files beside them, uses `name`."""
     return (
         name not in _used_names(cls)
         and not _written_elsewhere(cls, name)
@@ -270,7 +272,7 @@ def _idle(cls: type[Any], name: str) -> bool:
 
 
 def _is_predicate(module: ModuleType, value: Any, state: type[Any]) -> bool:
-    """Whether a value is a function of this module that takes the state and says True or False."""
+    """True if a value is a public function of `module` that takes the state and returns a bool."""
     if not inspect.isfunction(value) or value.__module__ != module.__name__ or value.__name__.startswith("_"):
         return False
     hints = readable_hints(value)
@@ -281,17 +283,17 @@ def _is_predicate(module: ModuleType, value: Any, state: type[Any]) -> bool:
 
 
 def _constants(cls: type[Any]) -> Iterator[Problem]:
-    """Constants that nothing reads, and that are nearly called like an inherited one."""
-    owners = {one.name: _owner(cls, one.name) for one in attrs.fields(cls)}
+    """Report unused constants whose names are close to that of an inherited constant."""
+    owners = {field.name: _owner(cls, field.name) for field in attrs.fields(cls)}
     for name, owner in owners.items():
         if not is_user_class(owner) or name in _used_names(cls):
             continue
         inherited = [other for other, base in owners.items() if base is not owner and issubclass(owner, base)]
-        meant = get_close_matches(name, inherited, n=1, cutoff=0.8)
-        if meant and not _written_elsewhere(cls, name):
+        similar = get_close_matches(name, inherited, n=1, cutoff=0.8)
+        if similar and not _written_elsewhere(cls, name):
             yield note(
                 "unused/constant",
-                f"nothing reads the constant `{name}` of `{owner.__name__}`: did you mean `{meant[0]}`?",
+                f"nothing reads the constant `{name}` of `{owner.__name__}`: did you mean `{similar[0]}`?",
                 source.at_field(owner, name),
             )
 
@@ -301,23 +303,23 @@ def _owner(cls: type[Any], name: str) -> type[Any]:
 
 
 def _written_elsewhere(cls: type[Any], name: str) -> bool:
-    """Whether a name is in the source more than once, as in a bound, or the source is missing."""
+    """True if a name occurs more than once in the source, for example in a bound, or if the source is missing."""
     texts = [source.module_text(getattr(module, "__file__", None) or "") for module in modules_of(cls)]
     return not all(texts) or sum(len(re.findall(rf"\b{name}\b", text)) for text in texts) > 1
 
 
 def _other_states(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
-    """Annotations of the state with other type arguments than the state of the model has."""
-    whole = next(iter(type_arguments(cls, Model).values()), None)
-    if not get_args(whole):
+    """Report state parameters whose type arguments differ from those of the model's state."""
+    state_type = next(iter(type_arguments(cls, Model).values()), None)
+    if not get_args(state_type):
         return
     for name, (function, _) in marked.items():
         if is_quorate_module(function.__module__):
             continue
-        for parameter, known in method_hints(cls, function).items():
-            if parameter == "return" or get_origin(known) is not state or known == whole:
+        for parameter, hint in method_hints(cls, function).items():
+            if parameter == "return" or get_origin(hint) is not state or hint == state_type:
                 continue
-            if Any not in get_args(known):
+            if Any not in get_args(hint):
                 yield note(
                     "unused/type-arguments",
                     f"`{parameter}` of `{name}` is annotated as another `{state.__name__}` than that of "

@@ -1,4 +1,4 @@
-"""The classes of a model's values: records and Enums, and what in them has no effect."""
+"""Reports definitions in a model's records and Enums that do not have the effect they appear to have."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, RecordType
 
 _SHOWN = "shown_as"
-"""An attribute that reports look for."""
+"""The attribute with which a record sets its display format."""
 
 
 def classes_of(kinds: Iterable[FiniteType]) -> dict[type[Any], None]:
-    """The classes of records and Enums in some types, also deep inside, in the order in which they appear."""
+    """Return the record and Enum classes nested anywhere in the given types, in order of appearance."""
     return {kind.cls: None for kind in all_parts(*kinds) if isinstance(kind, RecordType | EnumType)}
 
 
 def value_notes(classes: Iterable[type[Any]]) -> Iterator[Problem]:
-    """A note for each part of these classes that looks like more than it is."""
+    """Yield a note for each Enum alias and each unannotated record attribute in the given classes."""
     for cls in classes:
         if not is_user_class(cls):
             continue
@@ -33,7 +33,7 @@ def value_notes(classes: Iterable[type[Any]]) -> Iterator[Problem]:
 
 
 def _aliases(cls: type[Enum]) -> Iterator[Problem]:
-    """Members of an Enum with the value of an earlier one: Python takes both names for one member."""
+    """Report Enum members that repeat an earlier value, which makes them aliases of the earlier member."""
     for name, member in cls.__members__.items():
         if name != member.name:
             yield note(
@@ -45,8 +45,8 @@ def _aliases(cls: type[Enum]) -> Iterator[Problem]:
 
 
 def _no_fields(cls: type[Any]) -> Iterator[Problem]:
-    """Values in the body of a record that have no type, so that no state holds them."""
-    fields = {one.name for one in attrs.fields(cls)}
+    """Report unannotated attributes of a record, which are not fields and so not part of the state."""
+    fields = {field.name for field in attrs.fields(cls)}
     for owner in cls.__mro__:
         if not is_user_class(owner):
             continue
@@ -56,7 +56,7 @@ def _no_fields(cls: type[Any]) -> Iterator[Problem]:
             if not typed and not constant:
                 yield note(
                     "unused/untyped-field",
-                    f"`{name}` of `{owner.__name__}` has no type, so it is no field and always {value!r}: write "
+                    f"`{name}` of `{owner.__name__}` has no type, so it is not a field and is always {value!r}: write "
                     f"{name}: ... = {value!r}, or {name}: ClassVar[...] if that is meant",
                     source.at_class(owner),
                 )

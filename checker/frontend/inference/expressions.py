@@ -1,4 +1,4 @@
-"""The type of an expression, as an annotation would say it; `Any` where that takes more than a look."""
+"""Infers the type of an expression as an annotation, falling back to `Any` for anything that is not obvious."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ from checker.lang.values import Bag, Map
 
 
 def infer(node: ast.expr, names: Names) -> Hint:
-    """The type of an expression at its place."""
+    """Return the type of an expression in the scope `names`, or Any if it is unknown."""
     handler = _HANDLERS.get(type(node))
     if handler is None:
         return Any
     try:
         return handler(node, names)
-    except Exception:  # an annotation that cannot be read, say: others complain where it matters
+    except Exception:  # such as an invalid annotation, which is reported elsewhere if it matters
         return Any
 
 
@@ -47,21 +47,21 @@ def infer(node: ast.expr, names: Names) -> Hint:
 def _name(node: ast.Name, names: Names) -> Hint:
     if names.is_local(node.id):
         return names.hint(node.id)
-    found = names.static(node)
+    value = names.static(node)
     return (
-        Any if found is MISSING or found is None else of_value(found)
-    )  # None may be there for the time being
+        Any if value is MISSING or value is None else of_value(value)
+    )  # None may be a placeholder that is replaced later
 
 
 def _attribute(node: ast.Attribute, names: Names) -> Hint:
-    found = names.static(node)
-    if found is not MISSING:
-        return of_value(found)
-    kinds = options(infer(node.value, names))
-    if kinds is None:
+    value = names.static(node)
+    if value is not MISSING:
+        return of_value(value)
+    types = options(infer(node.value, names))
+    if types is None:
         return Any
-    having = [found for kind in kinds if (found := attribute(kind, node.attr)) is not MISSING]
-    return joined(having)
+    attribute_types = [value for kind in types if (value := attribute(kind, node.attr)) is not MISSING]
+    return joined(attribute_types)
 
 
 # -- calls ----------------------------------------------------------------------------------------
@@ -69,24 +69,24 @@ def _attribute(node: ast.Attribute, names: Names) -> Hint:
 
 def _call(node: ast.Call, names: Names) -> Hint:
     function = node.func
-    found = names.static(function.value if isinstance(function, ast.Subscript) else function)
-    if found is not MISSING:
-        return _static_call(found, node, names)
+    callee = names.static(function.value if isinstance(function, ast.Subscript) else function)
+    if callee is not MISSING:
+        return _static_call(callee, node, names)
     if not isinstance(function, ast.Attribute):
         return Any
-    kinds = options(infer(function.value, names))
-    if kinds is None:
+    types = options(infer(function.value, names))
+    if types is None:
         return Any
-    return joined(_method(kind, function.attr, node, names) for kind in kinds)
+    return joined(_method(kind, function.attr, node, names) for kind in types)
 
 
-def _static_call(found: Any, node: ast.Call, names: Names) -> Hint:
-    handler = _FUNCTIONS.get(found) if getattr(type(found), "__hash__", None) else None
+def _static_call(callee: Any, node: ast.Call, names: Names) -> Hint:
+    handler = _FUNCTIONS.get(callee) if getattr(type(callee), "__hash__", None) else None
     if handler is not None:
         return handler(node, names)
-    if isinstance(found, type):
-        return found if attrs.has(found) or issubclass(found, Enum) else Any
-    return returned(found, None)
+    if isinstance(callee, type):
+        return callee if attrs.has(callee) or issubclass(callee, Enum) else Any
+    return returned(callee, None)
 
 
 def _method(option: Hint, name: str, node: ast.Call, names: Names) -> Hint:
@@ -96,9 +96,9 @@ def _method(option: Hint, name: str, node: ast.Call, names: Names) -> Hint:
 
 
 def _named(node: ast.expr, names: Names) -> Hint:
-    """The type that an expression names, where it is a class."""
-    found = names.static(node)
-    return found if isinstance(found, type) else Any
+    """Return the class that an expression names, or Any."""
+    value = names.static(node)
+    return value if isinstance(value, type) else Any
 
 
 def _first(node: ast.Call, names: Names) -> Hint:
@@ -106,7 +106,7 @@ def _first(node: ast.Call, names: Names) -> Hint:
 
 
 def _items(node: ast.Call, names: Names) -> Hint:
-    """The type of the items of the first argument."""
+    """Return the item type of a call's first argument."""
     if not node.args or isinstance(node.args[0], ast.Starred):
         return Any
     return element(infer(node.args[0], names))
@@ -118,11 +118,11 @@ def _next(node: ast.Call, names: Names) -> Hint:
 
 
 def _map(node: ast.Call, names: Names) -> Hint:
-    given = infer(node.args[0], names) if node.args else Any
-    kinds = options(given)
-    if kinds is None or len(kinds) != 1 or class_of(kinds[0]) is not dict or not get_args(kinds[0]):
+    argument = infer(node.args[0], names) if node.args else Any
+    types = options(argument)
+    if types is None or len(types) != 1 or class_of(types[0]) is not dict or not get_args(types[0]):
         return Map[Any, Any]
-    return made(Map, *get_args(kinds[0]))
+    return made(Map, *get_args(types[0]))
 
 
 def _fill(node: ast.Call, names: Names) -> Hint:
@@ -197,19 +197,19 @@ def _unary(node: ast.UnaryOp, names: Names) -> Hint:
 
 
 def _subscript(node: ast.Subscript, names: Names) -> Hint:
-    found = infer(node.value, names)
+    container = infer(node.value, names)
     if isinstance(node.slice, ast.Slice):
-        items = element(found)
-        kinds = options(found)
-        return made(tuple, items, ...) if kinds and all(class_of(kind) is tuple for kind in kinds) else Any
-    return item(found, _place(node.slice))
+        items = element(container)
+        types = options(container)
+        return made(tuple, items, ...) if types and all(class_of(kind) is tuple for kind in types) else Any
+    return item(container, _place(node.slice))
 
 
 def _place(node: ast.expr) -> int | None:
-    """A place in a tuple that is written out."""
+    """Return the value of an integer literal used as an index, or None."""
     if isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.USub):
-        place = _place(node.operand)
-        return None if place is None else -place
+        index = _place(node.operand)
+        return None if index is None else -index
     return node.value if isinstance(node, ast.Constant) and type(node.value) is int else None
 
 
@@ -235,7 +235,7 @@ def _dict(node: ast.Dict, names: Names) -> Hint:
 
 
 def inside(generators: list[ast.comprehension], names: Names) -> Names:
-    """The names inside a comprehension."""
+    """Return the scope inside a comprehension with the given `for` clauses."""
     for generator in generators:
         bindings = Bindings(infer)
         bindings.comprehension(generator, names)

@@ -1,7 +1,7 @@
-"""Types as annotations have them: what a value may be, and whether two values can be equal.
+"""Operations on inferred types, which are represented as annotations: unions, item types, equality and truthiness.
 
-`Any` stands for an unknown type.  A check on `Any` reports no finding.  Beside Python's own types there
-are four for values that an annotation never names: `Lazy`, `View`, `Uncalled` and `Named`.
+`Any` represents an unknown type, and never leads to a finding. Four extra classes represent values that
+annotations never name: `Lazy`, `View`, `Uncalled` and `ClassObject`.
 """
 
 from __future__ import annotations
@@ -32,30 +32,30 @@ from checker.lang.values import Bag, Map, Sort
 T = TypeVar("T")
 
 Hint = Any
-"""An annotation, evaluated."""
+"""An evaluated annotation."""
 
 MOST = 50
-"""So many values of a constant are looked at; what is longer may hold anything."""
+"""Maximum number of items of a constant collection to inspect. A longer one has an unknown item type."""
 
 
 class Lazy(Generic[T]):
-    """What gives its items one by one, once: a generator, `reversed(...)`, `zip(...)`."""
+    """The type of a one-shot iterator, such as a generator, `reversed(...)` or `zip(...)`."""
 
 
 class View(Generic[T]):
-    """The values of a map, as `values()` gives them."""
+    """The type of the view that a map's `values()` returns."""
 
 
 class Uncalled:
-    """A function or a method without its parentheses."""
+    """The type of a function or method that is mentioned but not called."""
 
 
 class Named(Generic[T]):
-    """A class, by its name."""
+    """The type of a class used as a value."""
 
 
 def options(hint: Hint) -> tuple[Hint, ...] | None:
-    """The types that a value may have, each a class or a generic of one; None where that is not known."""
+    """Return the alternatives of a type, each a possibly parameterised class; None if they are unknown."""
     try:
         return _options(hint)
     except TypeError:  # an annotation that cannot be hashed
@@ -71,7 +71,7 @@ def _options(hint: Hint) -> tuple[Hint, ...] | None:
         return _options(get_args(hint)[0])
     if origin is Union or isinstance(hint, types.UnionType):
         parts = [options(part) for part in get_args(hint)]
-        return None if None in parts else tuple(one for part in parts if part for one in part)
+        return None if None in parts else tuple(option for part in parts if part for option in part)
     if origin is Literal:
         return tuple({type(value): None for value in get_args(hint)})
     cls = origin or hint
@@ -81,89 +81,89 @@ def _options(hint: Hint) -> tuple[Hint, ...] | None:
 
 
 def _is_abstract(cls: type[Any]) -> bool:
-    """Whether a class only says what can be done with a value: `Iterable`, a protocol."""
+    """True for an interface such as `Iterable` or a `Protocol`."""
     return cls.__module__ in ("collections.abc", "typing") or bool(getattr(cls, "_is_protocol", False))
 
 
 def class_of(option: Hint) -> type[Any]:
-    """The class of one option."""
+    """Return the class of a non-union type, without its type arguments."""
     origin: Any = get_origin(option)
     return cast(type[Any], origin or option)
 
 
-def made(cls: type[Any], *given: Hint) -> Hint:
-    """A generic class with what its parameters stand for: `made(Map, Node, bool)` is `Map[Node, bool]`."""
+def made(cls: type[Any], *arguments: Hint) -> Hint:
+    """Parameterise a generic class: `parameterise(Map, Node, bool)` is `Map[Node, bool]`."""
     generic: Any = cls
-    return generic[given]
+    return generic[arguments]
 
 
 def joined(hints: Iterable[Hint]) -> Hint:
-    """What a value is that may be any of these."""
-    found = list(hints)
-    if not found or any(hint is Any for hint in found):
+    """Return the union of types; Any if there are none, or if one is unknown."""
+    types = list(hints)
+    if not types or any(hint is Any for hint in types):
         return Any
-    return Union[tuple(found)] if len(found) > 1 else found[0]  # noqa: UP007 - made at run time
+    return Union[tuple(types)] if len(types) > 1 else types[0]  # noqa: UP007 - built at run time
 
 
 def of_value(value: object, depth: int = 3) -> Hint:
-    """The type of something that the source names."""
+    """Infer the type of a run-time value, inspecting collections up to `depth` levels deep."""
     if value is None:
         return None
     if isinstance(value, type):
         return made(Named, value)
     if isinstance(value, types.FunctionType | types.BuiltinFunctionType | types.MethodType):
         return Uncalled
-    kind = type(value)
-    if kind in (tuple, frozenset, set, list, Bag) and depth:
+    cls = type(value)
+    if cls in (tuple, frozenset, set, list, Bag) and depth:
         items = list(value)  # type: ignore[call-overload]
-        item = joined({of_value(one, depth - 1) for one in items}) if len(items) <= MOST else Any
-        return made(tuple, item, ...) if kind is tuple else made(kind, item)
-    if kind in (Map, dict) and depth:
+        item = joined({of_value(member, depth - 1) for member in items}) if len(items) <= MOST else Any
+        return made(tuple, item, ...) if cls is tuple else made(cls, item)
+    if cls in (Map, dict) and depth:
         keys, values = list(value), list(value.values())  # type: ignore[call-overload, attr-defined]
-        parts = [joined({of_value(one, depth - 1) for one in part[:MOST]}) for part in (keys, values)]
-        return made(kind, *parts) if len(keys) <= MOST else kind
-    return kind
+        parts = [joined({of_value(member, depth - 1) for member in part[:MOST]}) for part in (keys, values)]
+        return made(cls, *parts) if len(keys) <= MOST else cls
+    return cls
 
 
 def element(hint: Hint) -> Hint:
-    """What a `for` over a value gives; a map gives its keys."""
+    """Return the type of the items that iterating over a value yields. A map yields its keys."""
     return _each(hint, lambda one: _element(one))
 
 
 def _element(option: Hint) -> Hint:
-    cls, given = class_of(option), get_args(option)
+    cls, arguments = class_of(option), get_args(option)
     if cls is tuple:
-        return joined(one for one in given if one is not Ellipsis)
+        return joined(argument for argument in arguments if argument is not Ellipsis)
     if cls is str:
         return str
     if cls is range:
         return int
-    if cls is Named and given and isinstance(given[0], type) and issubclass(given[0], Enum):
-        return given[0]
-    known = (frozenset, set, list, dict, Map, Bag, Lazy, View)
-    return given[0] if given and cls in known else Any
+    if cls is Named and arguments and isinstance(arguments[0], type) and issubclass(arguments[0], Enum):
+        return arguments[0]
+    collections = (frozenset, set, list, dict, Map, Bag, Lazy, View)
+    return arguments[0] if arguments and cls in collections else Any
 
 
-def _each(hint: Hint, change: Any) -> Hint:
-    """What comes of each option."""
-    found = options(hint)
-    return Any if found is None else joined(change(one) for one in found)
+def _each(hint: Hint, transform: Any) -> Hint:
+    """Apply `transform` to each alternative of a type, and return the union of the results."""
+    alternatives = options(hint)
+    return Any if alternatives is None else joined(transform(option) for option in alternatives)
 
 
-def item(hint: Hint, place: int | None) -> Hint:
-    """What `value[place]` gives; None for a place that is not known."""
+def item(hint: Hint, index: int | None) -> Hint:
+    """Return the type of `value[index]`. `index` is None unless it is a known integer."""
 
-    def one(option: Hint) -> Hint:
-        cls, given = class_of(option), get_args(option)
+    def item_type(option: Hint) -> Hint:
+        cls, arguments = class_of(option), get_args(option)
         if cls in (Map, dict):
-            return given[1] if len(given) == 2 else Any
+            return arguments[1] if len(arguments) == 2 else Any
         if cls is Bag:
             return int
-        if cls is tuple and given and given[-1] is not Ellipsis and place is not None:
-            return given[place] if -len(given) <= place < len(given) else Any
+        if cls is tuple and arguments and arguments[-1] is not Ellipsis and index is not None:
+            return arguments[index] if -len(arguments) <= index < len(arguments) else Any
         return _element(option) if cls in (tuple, list, str) else Any
 
-    return _each(hint, one)
+    return _each(hint, item_type)
 
 
 # -- equality -------------------------------------------------------------------------------------
@@ -172,7 +172,7 @@ _SETS = (frozenset, set)
 
 
 def may_be_equal(left: Hint, right: Hint) -> bool:
-    """Whether some value of one type can equal some value of the other; True where that is not known."""
+    """True unless the two types are known to have no equal values."""
     first, second = options(left), options(right)
     if first is None or second is None:
         return True
@@ -182,7 +182,7 @@ def may_be_equal(left: Hint, right: Hint) -> bool:
 def _may_be_equal(left: Hint, right: Hint) -> bool:
     a, b = class_of(left), class_of(right)
     if View in (a, b) or Lazy in (a, b):
-        return False  # equal only where they are one object
+        return False  # these compare by identity
     if Named in (a, b) or Uncalled in (a, b):
         return a is b
     if _is_number(a) and _is_number(b):
@@ -223,19 +223,19 @@ _PLAIN = {
     Map,
     Bag,
 }
-"""Classes of which it is known what their values are equal to."""
+"""Classes whose equality semantics are known."""
 
 
 def _compares_in_its_own_way(cls: type[Any]) -> bool:
-    """Whether a class says itself what its values are equal to, beyond what attrs makes of fields."""
+    """True if a class has a custom `__eq__`, as opposed to a built-in one or one that attrs generated."""
     if cls in _PLAIN or issubclass(cls, Sort):
         return False
     for owner in cls.__mro__:
-        found = vars(owner).get("__eq__")
-        if found is not None:
-            code = getattr(found, "__code__", None)
-            made = code is not None and code.co_filename.startswith("<attrs generated")
-            return not made and owner is not object and owner not in _PLAIN
+        method = vars(owner).get("__eq__")
+        if method is not None:
+            code = getattr(method, "__code__", None)
+            is_generated = code is not None and code.co_filename.startswith("<attrs generated")
+            return not is_generated and owner is not object and owner not in _PLAIN
     return False
 
 
@@ -243,18 +243,18 @@ def _compares_in_its_own_way(cls: type[Any]) -> bool:
 
 
 def always_true(hint: Hint) -> bool:
-    """Whether Python takes every value of a type for true."""
-    found = options(hint)
-    return found is not None and bool(found) and all(map(_always_true, found))
+    """True if every value of a type is known to be truthy."""
+    alternatives = options(hint)
+    return alternatives is not None and bool(alternatives) and all(map(_always_true, alternatives))
 
 
 def _always_true(option: Hint) -> bool:
-    cls, given = class_of(option), get_args(option)
+    cls, arguments = class_of(option), get_args(option)
     if cls in (Lazy, Uncalled, Named):
         return True
     if cls is tuple:
-        return bool(given) and given[-1] is not Ellipsis
+        return bool(arguments) and arguments[-1] is not Ellipsis
     if not (issubclass(cls, Enum | Sort) or attrs.has(cls)):
         return False
-    own = (owner for owner in cls.__mro__ if owner is not object)
-    return not any(name in vars(owner) for owner in own for name in ("__bool__", "__len__"))
+    bases = (owner for owner in cls.__mro__ if owner is not object)
+    return not any(name in vars(owner) for owner in bases for name in ("__bool__", "__len__"))

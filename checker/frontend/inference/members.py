@@ -28,7 +28,7 @@ from checker.lang.values import Bag, Map
 
 
 def attribute(option: Hint, name: str) -> Hint:
-    """What the values of a class have under a name; MISSING where they have nothing there."""
+    """Return the type of the attribute `name` on instances of a class; MISSING if there is no such attribute."""
     cls = class_of(option)
     if cls is Named:
         return Any
@@ -49,24 +49,24 @@ _METHODS = ("method_descriptor", "wrapper_descriptor", "_lru_cache_wrapper", "bu
 
 @once_per_class
 def _fields(cls: type[Any]) -> dict[str, Hint]:
-    """The annotations of a record class."""
+    """Return the field annotations of a record class; empty for any other class."""
     return field_hints(cls) if attrs.has(cls) else {}
 
 
 def _filled(hint: Hint, cls: type[Any], option: Hint) -> Hint:
-    """An annotation in a class, with what its type parameters stand for."""
-    given = dict(zip(getattr(cls, "__parameters__", ()), get_args(option), strict=False))
+    """Substitute the type arguments of `option` and of its bases into an annotation from `cls`."""
+    substitutions = dict(zip(getattr(cls, "__parameters__", ()), get_args(option), strict=False))
     for owner in cls.__mro__:
         for parameter, argument in type_arguments(cls, owner).items():
-            given.setdefault(parameter, substitute(argument, given))
+            substitutions.setdefault(parameter, substitute(argument, substitutions))
     try:
-        return substitute(hint, given)
+        return substitute(hint, substitutions)
     except TypeError:
         return Any
 
 
 def returned(function: Any, cls: type[Any] | None, option: Hint = None) -> Hint:
-    """The type that a function declares for its result."""
+    """Return a function's declared return type, or Any."""
     function = inspect.unwrap(function)
     if not isinstance(function, FunctionType) or "return" not in readable_hints(function):
         return Any
@@ -75,17 +75,17 @@ def returned(function: Any, cls: type[Any] | None, option: Hint = None) -> Hint:
 
 
 def result_of(option: Hint, name: str) -> Hint:
-    """What a method gives."""
-    cls, given = class_of(option), get_args(option)
-    known = _OF_VALUES.get((cls, name))
-    if known is not None:
-        return known(given) if given else Any
+    """Return the result type of calling the method `name` on a value of the type `option`."""
+    cls, arguments = class_of(option), get_args(option)
+    rule = _OF_VALUES.get((cls, name))
+    if rule is not None:
+        return rule(arguments) if arguments else Any
     if (cls, name) in _SAME:
         return option
-    found = inspect.getattr_static(cls, name, None)
-    if isinstance(found, staticmethod):
-        found = found.__func__
-    return returned(found, cls, option) if cls not in _BUILT_IN and callable(found) else Any
+    method = inspect.getattr_static(cls, name, None)
+    if isinstance(method, staticmethod):
+        method = method.__func__
+    return returned(method, cls, option) if cls not in _BUILT_IN and callable(method) else Any
 
 
 _BUILT_IN = (Map, Bag, frozenset, set, tuple, list, dict, str, int)
@@ -109,4 +109,4 @@ _SAME = {
     (Map, "set"), (Map, "update"), (Bag, "add"), (Bag, "remove"),
     (frozenset, "difference"), (frozenset, "intersection"), (frozenset, "copy"),
 }  # fmt: skip
-"""Methods that give another value of the same type."""
+"""Methods that return a value of the receiver's type."""

@@ -1,7 +1,7 @@
-"""What the names in a function stand for: parameters, locals by all that is assigned to them, and what is outside.
+"""Tracks the types of the names in a function: its parameters, its locals, and those of enclosing scopes.
 
-A local has the types of everything that is ever assigned to it, whatever the order.  So what is said of its
-value is true at every place.
+The analysis is flow-insensitive: a local has the union of the types of everything assigned to it, so the
+result is valid at every point in the function.
 """
 
 from __future__ import annotations
@@ -16,35 +16,33 @@ from checker.frontend.inference.hints import Hint, Uncalled, element, item, join
 from checker.frontend.references import MISSING, lookup, static_value
 
 Value = Callable[[], Hint]
-"""The type of something that is assigned, found out when it is asked for."""
-
-Infer = Callable[[ast.expr, "Names"], Hint]
+"""A thunk that infers the type of an assigned value on demand."""
 
 
 @frozen(eq=False)
 class Names:
-    """The names at one place: `known` are the function's own, and what encloses them comes after."""
+    """A lexical scope. `known` holds its own bindings, and `outer` is the enclosing scope."""
 
-    function: Any  # a FunctionType, which type checkers take for a method of this class
+    function: Any  # a FunctionType, which type checkers would treat as a method
     owner: type[Any] | None
     """The class that the function is a method of, if it is one."""
     given: Mapping[Any, Any]
-    """What type parameters stand for."""
+    """The substitution for type parameters."""
     known: Mapping[str, tuple[Value, ...]] = field(factory=dict)
     outer: Names | None = None
     types: dict[str, Hint] = field(factory=dict)
-    """What was found out of them; one that depends on itself is not known."""
+    """Cache of inferred types. A name whose type depends on itself is unknown."""
 
     def inner(self, known: Mapping[str, tuple[Value, ...]]) -> Names:
-        """A place inside this one with names of its own."""
+        """Return a nested scope with the given bindings."""
         return evolve(self, known=known, outer=self, types={})
 
     def is_local(self, name: str) -> bool:
-        """Whether a name is one of the function's own, or of a function around it."""
+        """True if a name is bound in this scope or in an enclosing function."""
         return name in self.known or (self.outer is not None and self.outer.is_local(name))
 
     def hint(self, name: str) -> Hint:
-        """The type of a local."""
+        """Return the type of a local variable."""
         if name not in self.known:
             return self.outer.hint(name) if self.outer is not None else Any
         if name not in self.types:
@@ -59,25 +57,28 @@ class Names:
         )
 
 
-# -- what gives names a value ---------------------------------------------------------------------
+Infer = Callable[[ast.expr, Names], Hint]
+
+
+# -- bindings --
 
 
 class Bindings:
-    """Collects the locals of a function, and the types of what they get."""
+    """Collects the locals of a function, with the types of the values assigned to them."""
 
     def __init__(self, infer: Infer, known: Iterable[str] | None = None) -> None:
         self.infer = infer
         self.known = None if known is None else set(known)
         self.into_expressions = known is None
         self.found: dict[str, tuple[Value, ...]] = {}
-        self.names: Names | None = None  # once they are known, for types that are asked for later
+        self.names: Names | None = None  # set after collection; the thunks use it later
 
     def add(self, name: str, value: Value) -> None:
-        """One more thing that a name may stand for."""
+        """Record one more value that a name may hold."""
         self.found[name] = (*self.found.get(name, ()), value)
 
     def of(self, node: ast.expr) -> Value:
-        """The type of an expression, found out later."""
+        """Return a thunk that infers the type of an expression."""
 
         def value() -> Hint:
             assert self.names is not None
@@ -86,18 +87,20 @@ class Bindings:
         return value
 
     def target(self, target: ast.expr, value: Value) -> None:
-        """What stands left of an assignment gets a value."""
+        """Bind the names in an assignment target."""
         if isinstance(target, ast.Name):
             self.add(target.id, value)
         elif isinstance(target, ast.Starred):
             self.target(target.value, unknown)
         elif isinstance(target, ast.Tuple | ast.List):
-            whole = not any(isinstance(part, ast.Starred) for part in target.elts)
-            for place, part in enumerate(target.elts):
-                self.target(part, part_of(value, place) if whole else unknown)
+            is_fixed_length = not any(isinstance(part, ast.Starred) for part in target.elts)
+            for index, part in enumerate(target.elts):
+                self.target(part, part_of(value, index) if is_fixed_length else unknown)
 
     def body(self, body: list[ast.AST]) -> None:
-        """Everything that a function assigns; expressions are gone through only if some `:=` is among them."""
+        """Collect the bindings of a function body. Expressions are searched for `:=` only if some local is
+        still unbound.
+        """
         before = dict(self.found)
         self.statements(body)
         if self.known is not None and not self.known <= set(self.found):
@@ -105,12 +108,12 @@ class Bindings:
             self.statements(body)
 
     def statements(self, body: Iterable[ast.AST]) -> None:
-        """Everything that statements assign; not what functions inside them do."""
+        """Collect the bindings of statements, without descending into nested functions."""
         for node in body:
             self.statement(node)
 
     def statement(self, node: ast.AST) -> None:
-        """One statement, or an expression with `:=` in it."""
+        """Collect the bindings of one statement, or of an expression that may contain `:=`."""
         match node:
             case ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name) | ast.ClassDef(name=name):
                 self.add(name, unknown if isinstance(node, ast.ClassDef) else lambda: Uncalled)
@@ -145,30 +148,32 @@ class Bindings:
                     self.add((alias.asname or alias.name).partition(".")[0], unknown)
             case ast.Global() | ast.Nonlocal():
                 self.elsewhere(node)
-        inside = ast.iter_child_nodes(node)
-        self.statements(part for part in inside if self.into_expressions or not isinstance(part, ast.expr))
+        children = ast.iter_child_nodes(node)
+        self.statements(part for part in children if self.into_expressions or not isinstance(part, ast.expr))
 
     def elsewhere(self, node: ast.AST) -> None:
-        """Names that another function gives a value to as well."""
+        """Give the names in a `global` or `nonlocal` statement an unknown type, since other functions assign
+        them too.
+        """
         if isinstance(node, ast.Global | ast.Nonlocal):
             for name in node.names:
                 self.add(name, unknown)
 
-    def comprehension(self, generator: ast.comprehension, around: Names) -> None:
-        """The names that one `for` of a comprehension binds."""
-        self.target(generator.target, element_of(lambda: self.infer(generator.iter, around)))
+    def comprehension(self, generator: ast.comprehension, outer: Names) -> None:
+        """Bind the target of one `for` clause of a comprehension."""
+        self.target(generator.target, element_of(lambda: self.infer(generator.iter, outer)))
 
 
 def unknown() -> Hint:
-    """The type of what is not known."""
+    """Return the unknown type, `Any`."""
     return Any
 
 
 def element_of(value: Value) -> Value:
-    """What a `for` over something gives."""
+    """Return a thunk for the type of the items that iterating over `value` yields."""
     return lambda: element(value())
 
 
-def part_of(value: Value, place: int) -> Value:
-    """What a target gets from its place in a tuple."""
-    return lambda: item(value(), place)
+def part_of(value: Value, index: int) -> Value:
+    """Return a thunk for the type of the item at `index` when `value` is unpacked."""
+    return lambda: item(value(), index)
