@@ -1,6 +1,6 @@
-"""Finds specs by name or by path, and knows their constants and what checking them must give.
+"""Finds and loads specs by name or path, parses their constants, and reads their expected results.
 
-What `checker.library` had in released versions, when it was one file, is still there: it is in `checker.library.finding` now.
+For compatibility, the names in `checker.library.discovery` are also available as attributes of this package.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from typing import Any
 
 def __getattr__(name: str) -> Any:
     if not name.startswith("__"):
-        finding = import_module("checker.library.finding")  # `from` would ask this function for the module
+        finding = import_module("checker.library.finding")  # a `from` import would recurse into this function
         if hasattr(finding, name):
             return getattr(finding, name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -1,14 +1,14 @@
-"""Constants as text: `NAME=VALUE` from the command line, read by the type that the model gives them.
+"""Parses `NAME=VALUE` constants from the command line, according to the types that the model declares.
 
     3   -1            integers
-    true yes 1        truth values, and false no 0
-    COMMIT            a member of an Enum, also as Outcome.COMMIT
-    None              nothing
-    (1, 2)            tuples; the parentheses may be left out
+    true yes 1        Booleans; also false no 0
+    COMMIT            an Enum member, also written Outcome.COMMIT
+    None              None
+    (1, 2)            tuples; the parentheses are optional
     {COMMIT, ABORT}   sets
 
-Whatever cannot be read is a `CallError` that points into the text.  Bounds are checked where the
-model is declared, not here.
+Invalid text raises a `CallError` that points at the offending part. Bounds are checked later, when the model
+is declared.
 """
 
 from __future__ import annotations
@@ -41,16 +41,16 @@ from checker.library.finding import on_command_line
 from checker.result.codec import decode
 
 MAX_DIGITS = 100
-"""Digits of an integer constant.  Estimates of a model's size convert constants to floats."""
+"""Maximum number of digits in an integer constant. Estimates of a model's size convert constants to floats."""
 
 MAX_SIZE = 10_000
-"""Members of a sort.  Each one is created before the search starts."""
+"""Maximum number of members of a sort. All of them are created before the search starts."""
 
 _TRUTH = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 
 
 class _Unreadable(ValueError):
-    """A stretch of text that is not a value of the type expected there."""
+    """The text from `start` to `end` is not a value of the expected type."""
 
     def __init__(self, kind: FiniteType, start: int, end: int) -> None:
         super().__init__(str(kind))
@@ -60,39 +60,39 @@ class _Unreadable(ValueError):
 
 
 def name_in(assignment: str) -> str:
-    """The constant that a text NAME=VALUE is about."""
+    """Return the NAME of a `NAME=VALUE` assignment."""
     return assignment.partition("=")[0].strip()
 
 
 def left_free(model: Model[Any], assignments: Sequence[str]) -> list[str]:
-    """The constants of a model that no assignment sets: a check may raise bounds among them."""
-    given = set(map(name_in, assignments))
-    return [name for name in constants_of(model) if name not in given]
+    """Return the constants that no assignment sets. A check may raise those that are bounds."""
+    assigned = set(map(name_in, assignments))
+    return [name for name in constants_of(model) if name not in assigned]
 
 
 def instantiate(cls: type[Model[Any]], assignments: Sequence[str] = ()) -> Model[Any]:
-    """The model with these constants, each written NAME=VALUE, and defaults for the others."""
+    """Create a model from `NAME=VALUE` assignments, with defaults for the other constants."""
     must_be_frozen(cls)
     fields = {attribute.name: attribute for attribute in attrs.fields(cast(Any, cls))}
-    given = dict(_split(cls, list(fields), text) for text in assignments)
-    rough = {
-        name: _guess(given[name]) if name in given else attribute.default
+    texts = dict(_split(cls, list(fields), text) for text in assignments)
+    provisional = {
+        name: _guess(texts[name]) if name in texts else attribute.default
         for name, attribute in fields.items()
-        if name in given or attribute.default is not attrs.NOTHING
+        if name in texts or attribute.default is not attrs.NOTHING
     }
-    missing = [name for name in fields if name not in rough]
+    missing = [name for name in fields if name not in provisional]
     if missing:
         raise CallError(
             "constant/missing",
             f"the constant `{missing[0]}` of `{cls.__name__}` has no value, and it has no default",
             instead=f"Add -c {missing[0]}=VALUE.",
         )
-    types = constant_types(cls, rough)
-    return _made(cls, {name: parse(text, types[name]) for name, text in given.items()})
+    types = constant_types(cls, provisional)
+    return _made(cls, {name: parse(text, types[name]) for name, text in texts.items()})
 
 
 def _made(cls: type[Model[Any]], constants: Mapping[str, Any]) -> Model[Any]:
-    """The model; a CallError where its own `__attrs_post_init__` refuses the constants."""
+    """Create the model. Raises CallError if a sort is too large, or if `__attrs_post_init__` rejects the constants."""
     for sort, size in sort_sizes(
         cls, dict.fromkeys(attrs.fields_dict(cast(Any, cls)), 1) | dict(constants)
     ).items():
@@ -106,57 +106,57 @@ def _made(cls: type[Model[Any]], constants: Mapping[str, Any]) -> Model[Any]:
     try:
         return cls(**constants)
     except Exception as error:
-        own = getattr(sys.modules.get(cls.__module__), "__file__", None)
+        model_file = getattr(sys.modules.get(cls.__module__), "__file__", None)
         raise CallError(
             "constant/refused",
             f"`{cls.__name__}` refuses these constants: {type(error).__name__}: {error}",
-            why="The class itself says which constants go together.",
+            why="The class validates its constants when it is created.",
             instead="Choose other constants with -c NAME=VALUE.",
-            at=source.at_raise(error, lambda name: name == own),
+            at=source.at_raise(error, lambda name: name == model_file),
         ) from error
 
 
 def instantiate_recorded(
     cls: type[Model[Any]], recorded: Mapping[str, Any], assignments: Sequence[str] = ()
 ) -> Model[Any]:
-    """The model with the constants that a report holds as JSON; assignments go before them."""
+    """Create a model from the constants in a JSON report. `assignments` override them."""
     model = instantiate(cls, assignments)
-    named = set(map(name_in, assignments))
-    known = constants_of(model)
+    overridden = set(map(name_in, assignments))
+    constants = constants_of(model)
     for name in recorded:
-        if name not in known:
+        if name not in constants:
             raise CallError(
                 "constant/unknown",
-                f"the trace gives the constant `{name}`, which `{cls.__name__}` has not",
+                f"the trace gives the constant `{name}`, which `{cls.__name__}` does not have",
                 why="The trace may have been made with another spec, or by another version of it.",
-                instead=suggestion(name, known),
+                instead=suggestion(name, constants),
             )
-    left = {name: data for name, data in recorded.items() if name not in named}
-    for name, data in left.items():
+    remaining = {name: data for name, data in recorded.items() if name not in overridden}
+    for name, data in remaining.items():
         _check_digits(name, str(data))
-    rough = {name: data for name, data in left.items() if isinstance(data, bool | int)}
-    types = constant_types(cls, known | rough)
-    decoded = {name: decode(data, types[name], f"constants.{name}") for name, data in left.items()}
-    return _made(type(model), known | decoded)
+    provisional = {name: data for name, data in remaining.items() if isinstance(data, bool | int)}
+    types = constant_types(cls, constants | provisional)
+    decoded = {name: decode(data, types[name], f"constants.{name}") for name, data in remaining.items()}
+    return _made(type(model), constants | decoded)
 
 
-def _split(cls: type[Any], known: Sequence[str], text: str) -> tuple[str, str]:
+def _split(cls: type[Any], names: Sequence[str], text: str) -> tuple[str, str]:
     name, equals, _ = text.partition("=")
     name = name.strip()
     if not equals or not name:
         raise CallError(
             "constant/no-value",
-            f"`{text}` gives no constant a value",
+            f"`{text}` is not of the form NAME=VALUE",
             instead="Write -c NAME=VALUE, as in -c nodes=3.",
             at=on_command_line(f"-c {text}", 3),
         )
-    if name not in known:
+    if name not in names:
         raise CallError(
             "constant/unknown",
             f"`{cls.__name__}` has no constant `{name}`",
             instead=f"`{name}` has no type in the class: write {name}: int = ..., or whichever type it has."
             if name in _untyped(cls)
-            else suggestion(name, known),
+            else suggestion(name, names),
             at=on_command_line(f"-c {text}", 3, 3 + len(name)),
         )
     _check_digits(name, text.partition("=")[2], on_command_line(f"-c {text}", 3, 3 + len(name)))
@@ -174,14 +174,14 @@ def _check_digits(name: str, value: str, at: Location | None = None) -> None:
 
 
 def _untyped(cls: type[Any]) -> list[str]:
-    """Values in the body of a model that have no type, so that they are no constants."""
+    """Return the names of unannotated bool and int class attributes, which look like constants but are not."""
     return [
         name for owner in cls.__mro__ for name, value in vars(owner).items() if isinstance(value, bool | int)
     ]
 
 
 def _guess(assignment: str) -> Any:
-    """A value good enough for bounds that name the constant, before its type is known."""
+    """Guess a constant's value before its type is known, well enough to evaluate the bounds that mention it."""
     text = assignment.partition("=")[2].strip()
     if re.fullmatch(r"-?\d+", text):
         return int(text)
@@ -189,7 +189,7 @@ def _guess(assignment: str) -> Any:
 
 
 def parse(assignment: str, kind: FiniteType) -> Any:
-    """The value in NAME=VALUE; CallError where it is none of the type."""
+    """Parse the VALUE of a `NAME=VALUE` assignment. Raises CallError if it is not a value of the type."""
     name, _, text = assignment.partition("=")
     offset = len(name) + 1
     _check_digits(name.strip(), text)
@@ -209,7 +209,7 @@ def parse(assignment: str, kind: FiniteType) -> Any:
 
 
 def _value(text: str, offset: int, kind: FiniteType) -> Any:
-    """The value of a stretch of text that begins at `offset` of the assignment."""
+    """Parse `text`, which starts at `offset` in the assignment, as a value of the given type."""
     word = text.strip()
     start = offset + (len(text) - len(text.lstrip()) if word else 0)
     fail = _Unreadable(kind, start, start + len(word))
@@ -241,30 +241,30 @@ def _value(text: str, offset: int, kind: FiniteType) -> Any:
         case TupleType(items=items):
             parts = _items(word, start, "()")
             if len(parts) == len(items):
-                return tuple(_value(t, o, each) for (t, o), each in zip(parts, items, strict=True))
+                return tuple(_value(t, o, item_type) for (t, o), item_type in zip(parts, items, strict=True))
         case _:
             pass
     raise fail
 
 
 def _items(word: str, start: int, brackets: str) -> list[tuple[str, int]]:
-    """The items of a list, split at the commas outside brackets, each with its place."""
+    """Split a list at its top-level commas, and return each item with its offset."""
     if word[:1] == brackets[0] and word[-1:] == brackets[1]:
         word, start = word[1:-1], start + 1
-    found: list[tuple[str, int]] = []
+    items: list[tuple[str, int]] = []
     depth = begin = 0
-    for place, letter in enumerate(word):
+    for index, letter in enumerate(word):
         depth += (letter in "({") - (letter in ")}")
         if letter == "," and depth == 0:
-            found.append((word[begin:place], start + begin))
-            begin = place + 1
+            items.append((word[begin:index], start + begin))
+            begin = index + 1
     if word[begin:].strip():
-        found.append((word[begin:], start + begin))
-    return found
+        items.append((word[begin:], start + begin))
+    return items
 
 
 def _advice(kind: FiniteType, culprit: str) -> str:
-    """What to write instead, with an example of the type."""
+    """Suggest a fix for an invalid value, with an example of the expected type."""
     match kind:
         case EnumType(cls=cls):
             return suggestion(culprit.rpartition(".")[2], cls.__members__)
@@ -281,4 +281,4 @@ def _advice(kind: FiniteType, culprit: str) -> str:
         case TupleType(items=items):
             return f"Write {len(items)} items in parentheses, as in (1, 2)."
         case _:
-            return "Give this constant in Python: derive a class with another default."
+            return "Set this constant in Python: derive a class with another default."

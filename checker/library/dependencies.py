@@ -1,9 +1,9 @@
-"""Records what a spec depends on while it loads and runs.  The verdict cache and `quorate diff REVISION` both use the answer.
+"""Records what a spec depends on while it loads and runs. The verdict cache and `quorate diff REVISION` both use the answer.
 
 Three sources feed a recording: audit events (files, listings, executed code), a finder (where modules were searched for), and
 intercepted calls (`os.stat`, `os.environ`, imports of loaded modules).
 
-Invariant: whatever else a spec may read makes the recording uncertain.  So events and standard modules are allowed by list.
+Invariant: whatever else a spec may read makes the recording uncertain. So events and standard modules are allowed by list.
 """
 
 from __future__ import annotations
@@ -77,21 +77,21 @@ class Dependencies:
     volatile: set[str] = field(factory=set)
     """Modules and functions whose results cannot be reproduced, such as `random`."""
     searched: set[str] = field(factory=set)
-    """The modules that spec code asked for and that were not loaded yet."""
+    """The modules that spec code imported and that were not loaded yet."""
     opened_by_packages: set[Input] = field(factory=set)
-    """The files that installed packages have opened.  A package may keep their content for the next spec."""
+    """The files that installed packages have opened. A package may keep their content for the next spec."""
     _imported: set[str] = field(factory=set)
     _system_names: set[str] = field(factory=set)
     _stamps: dict[str, object] = field(factory=dict)
 
     @property
     def certain(self) -> bool:
-        """True if `inputs` is everything that the spec has read."""
+        """True if `inputs` covers everything that the spec has read."""
         uses_system = any(name.partition(".")[0] in SYSTEM for name in self._imported)
         return not (self.escapes or self.volatile or (uses_system and self._system_names))
 
     def is_current(self) -> bool:
-        """True if no input has changed since it was read.  A file that was changed and restored has changed."""
+        """True if no input has changed since it was read. A file that was changed and restored has changed."""
         return all(_stamp(path) == stamp for path, stamp in self._stamps.items()) and all(
             source.fingerprint() == fingerprint for source, fingerprint in self.inputs.items()
         )
@@ -133,10 +133,10 @@ class Dependencies:
         if owner is Owner.QUORATE and rest.partition(".")[0] in ("", "lang"):
             return
         if owner is Owner.PYTHON:
-            known = top in OBSERVABLE or top in SYSTEM
+            is_tracked = top in OBSERVABLE or top in SYSTEM
         else:  # what a module read before this recording is unknown, but the library reads nothing
-            known = owner is Owner.LIBRARY or (owner is not Owner.QUORATE and name in self.searched)
-        if not known:
+            is_tracked = owner is Owner.LIBRARY or (owner is not Owner.QUORATE and name in self.searched)
+        if not is_tracked:
             self.volatile.add(name)
 
     def add_code(self, code: CodeType) -> None:
@@ -160,7 +160,7 @@ _active: list[Dependencies] = []
 
 @contextmanager
 def recording(dependencies: Dependencies) -> Iterator[Dependencies]:
-    """Add what spec code reads to `dependencies`.  In nested recordings, only the innermost one grows."""
+    """Add what spec code reads to `dependencies`. In nested recordings, only the innermost one grows."""
     _install_audit_hook()
     with ExitStack() as undo:
         if not _active:
@@ -266,7 +266,7 @@ def _record_database(dependencies: Dependencies, database: str) -> None:
 
 
 class _SearchRecorder(MetaPathFinder):
-    """Finds nothing, and records every search for a module, including those that fail."""
+    """An import finder that only records each search for a module, including those that fail."""
 
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
@@ -284,7 +284,7 @@ _SEARCHES = _SearchRecorder()
 
 
 def _record_import(call: Call, name: str, package: str | None, members: Sequence[str]) -> None:
-    """A module that the standard library imports for its own use is not accessible to the spec."""
+    """Record an import made directly by spec code. The standard library's own imports are not visible to the spec."""
     if not call.direct or not _active:
         return
     with suppress(ImportError, TypeError, AttributeError):  # the import itself has raised the error

@@ -1,9 +1,11 @@
-"""Finds the model that a name on the command line means.
+"""Finds the model class for a spec name on the command line.
 
-A name is an id of the library (`two-phase-commit`: the class name in lower case, with hyphens), or
-`path/to/file.py`, with `:ClassName` where the file has several models.  The rule it keeps: whatever
-goes wrong is a located error, and a module of the library that does not import hides no other.
-Constants are in `checker.library.constants`; engines are unknown here.
+A name is either a library id (`two-phase-commit`: the class name in lower case, with hyphens) or
+`path/to/file.py`, followed by `:ClassName` if the file has several models. `checker.library.constants` then
+instantiates the class.
+
+Invariant: every failure is an error with a location, and a library module that fails to import does not hide
+the others.
 """
 
 from __future__ import annotations
@@ -37,15 +39,15 @@ from checker.library.import_advice import import_advice
 from checker.library.imports import ROOT, loaded_by_path
 
 SPECS = Path(ROOT, "specs")
-"""The library's own folder; a user may have another one of that name."""
+"""The folder of the spec library. A user may have another folder with the same name."""
 
 COMMAND_LINE = "command line"
-"""The file of a location on the command line."""
+"""The file name used for locations on the command line."""
 
 
 @frozen
 class Entry:
-    """A model of the library: its id, its family, and the model that it is a variant of, if any."""
+    """A model in the library, with its id, its family, and the model that it is a variant of, if any."""
 
     id: str
     cls: type[Model[Any]]
@@ -54,49 +56,49 @@ class Entry:
 
     @property
     def broken(self) -> bool:
-        """Whether it is there to fail."""
+        """True for a deliberately broken variant."""
         return is_broken(self.cls)
 
 
 @frozen
 class Broken:
-    """A module of the library that does not import."""
+    """A library module that fails to import."""
 
     module: str
     error: SpecError
 
 
 def find(spec: str) -> type[Model[Any]]:
-    """The model class that a name means.
+    """Return the model class for a library id or a path.
 
-    Raises CallError for an unknown name, SpecError for a file that does not import.
+    Raises CallError for an unknown name, and SpecError for a file that fails to import.
     """
     return _in_file(spec) if is_path(spec) else _in_library(spec)
 
 
 def with_variants(spec: str) -> list[tuple[str, type[Model[Any]]]]:
-    """The model that a name means, and its variants, which are in the same module or in the library.
+    """Return the name and class of a model and of each direct variant in the same file or in the library.
 
-    Raises what `find` raises.
+    Raises the same errors as `find`.
     """
     cls = find(spec)
     if is_path(spec):
         file = spec.rpartition(":")[0] if ".py:" in spec else spec
-        near = concrete_models(sys.modules[cls.__module__])
-        others = [(f"{file}:{other.__name__}", other) for other in near if variant_of(other) is cls]
+        models = concrete_models(sys.modules[cls.__module__])
+        others = [(f"{file}:{other.__name__}", other) for other in models if variant_of(other) is cls]
     else:
         others = [(entry.id, entry.cls) for entry in library()[0] if entry.variant_of is cls]
     return [(spec, cls), *others]
 
 
 def is_path(spec: str) -> bool:
-    """Whether a name means a file and not an id of the library."""
+    """True if a spec name is a file path and not a library id."""
     file = spec.rpartition(":")[0] if ".py:" in spec else spec
     return file.endswith(".py") or "/" in spec or os.sep in spec
 
 
 def on_command_line(text: str, start: int = 0, end: int | None = None) -> Location:
-    """A stretch of an argument, for a message that points at it."""
+    """Return the location of part of a command-line argument, for an error message."""
     return Location(COMMAND_LINE, 1, start + 1, (len(text) if end is None else end) + 1, text)
 
 
@@ -104,7 +106,7 @@ def on_command_line(text: str, start: int = 0, end: int | None = None) -> Locati
 
 
 def library() -> tuple[list[Entry], list[Broken]]:
-    """Every model of the installed specs, and the modules that do not import."""
+    """Return all models in the library, and the modules that fail to import."""
     entries: list[Entry] = []
     broken: list[Broken] = []
     for name in _module_names():
@@ -135,7 +137,9 @@ def _in_library(spec: str) -> type[Model[Any]]:
 
 
 def _where_it_must_be(spec: str) -> type[Model[Any]] | None:
-    """The model with an id, if a module has a class of that name.  To import all modules takes longer than a small check."""
+    """Find a model by searching the source files for its class name. Importing them all takes longer than a
+    small check.
+    """
     defines = re.compile(rf"^class {spec.replace('-', '_?')}\b", re.MULTILINE | re.IGNORECASE)
     for name in _module_names() if re.fullmatch(r"[\w-]+", spec) else ():
         if defines.search(Path(_file_of(name)).read_text(encoding="utf-8")):
@@ -149,9 +153,9 @@ def _where_it_must_be(spec: str) -> type[Model[Any]] | None:
 
 def _anywhere(spec: str) -> type[Model[Any]]:
     entries, broken = library()
-    known = {entry.id: entry.cls for entry in entries}
-    if spec in known:
-        return known[spec]
+    models = {entry.id: entry.cls for entry in entries}
+    if spec in models:
+        return models[spec]
     if broken:
         stem = spec.replace("-", "_")
         raise next((b.error for b in broken if b.module.endswith("." + stem)), broken[0].error)
@@ -159,7 +163,7 @@ def _anywhere(spec: str) -> type[Model[Any]]:
         "call/unknown-spec",
         f"there is no spec `{spec}` in the library",
         why="A spec is an id that `quorate list` shows, or path/to/file.py[:ClassName].",
-        instead=suggestion(spec, known),
+        instead=suggestion(spec, models),
         at=on_command_line(spec),
     )
 
@@ -168,7 +172,7 @@ def _anywhere(spec: str) -> type[Model[Any]]:
 
 
 def concrete_models(module: ModuleType) -> list[type[Model[Any]]]:
-    """The models that a module defines, in its order; private, abstract and generic ones left out."""
+    """Return the models that a module defines, in order, except for private, abstract and generic ones."""
     return [
         value
         for name, value in vars(module).items()
@@ -180,7 +184,7 @@ def concrete_models(module: ModuleType) -> list[type[Model[Any]]]:
 
 
 def is_concrete(cls: type[Any]) -> bool:
-    """Whether a class is a model that can be checked: it can be made and something can happen in it."""
+    """True for a model that can be checked: public, instantiable, and with an @initial and an @action method."""
     return (
         issubclass(cls, Model)
         and not cls.__name__.startswith("_")
@@ -191,21 +195,23 @@ def is_concrete(cls: type[Any]) -> bool:
 
 
 def is_broken(cls: type[Any]) -> bool:
-    """Whether a model is there to fail: its docstring says so first."""
+    """True for a deliberately broken model, whose docstring starts with "Broken:"."""
     return (cls.__doc__ or "").lstrip().startswith("Broken:")
 
 
 def variant_of(cls: type[Any]) -> type[Model[Any]] | None:
-    """The model that a class says it is a variant of, or else the nearest concrete one it derives from."""
-    said: type[Model[Any]] | None = vars(cls).get(VARIES)
-    return said or next((base for base in cls.__mro__[1:] if is_concrete(base)), None)
+    """Return the model named by the class's `@variant_of`, or else its nearest concrete base; None if there
+    is neither.
+    """
+    declared: type[Model[Any]] | None = vars(cls).get(VARIES)
+    return declared or next((base for base in cls.__mro__[1:] if is_concrete(base)), None)
 
 
 @lru_cache(maxsize=4096)
 def _marks(cls: type[Any]) -> frozenset[str]:
-    """What the methods of a class are marked as; the library is looked through again and again."""
-    found = (role_of(value) for owner in cls.__mro__ for value in vars(owner).values())
-    return frozenset(role.kind for role in found if role is not None)
+    """Return the roles of a class's marked methods. Cached, because the library is scanned repeatedly."""
+    roles = (role_of(value) for owner in cls.__mro__ for value in vars(owner).values())
+    return frozenset(role.kind for role in roles if role is not None)
 
 
 # -- files --
@@ -216,13 +222,13 @@ def _in_file(spec: str) -> type[Model[Any]]:
 
 
 def file_and_name(spec: str) -> tuple[str, str]:
-    """The file of a spec, and the class that is named after it, if there is one."""
+    """Split `path/to/file.py[:ClassName]` into the file and the class name, which may be empty."""
     file, _, name = spec.rpartition(":") if ".py:" in spec else (spec, "", "")
     return file, name
 
 
 def model_in(module: ModuleType, spec: str) -> type[Model[Any]]:
-    """The model that `path/to/file.py[:ClassName]` means, given what the file defines."""
+    """Select the model that `path/to/file.py[:ClassName]` refers to from the loaded module."""
     file, name = file_and_name(spec)
     models = [m for m in vars(module).values() if isinstance(m, type) and m.__module__ == module.__name__]
     concrete = {cls.__name__: cls for cls in models if is_concrete(cls)}
@@ -242,12 +248,12 @@ def model_in(module: ModuleType, spec: str) -> type[Model[Any]]:
         )
     unfinished = [cls for cls in models if issubclass(cls, Model) and not cls.__name__.startswith("_")]
     if len(unfinished) == 1 and not getattr(unfinished[0], "__parameters__", ()):
-        return unfinished[0]  # `declare` says what it lacks
+        return unfinished[0]  # `declare` reports what is missing
     raise SpecError(
         "spec/no-model",
         f"`{file}` holds no model",
         why="A model is a class derived from Model, with @initial and @action methods. Classes whose "
-        "names begin with _, and generic ones, are left out.",
+        "names begin with _, and generic ones, are ignored.",
         notes=[f"It has these classes: {', '.join(cls.__name__ for cls in models) or 'none'}."],
         instead="See docs/writing-a-spec.md for the shape of a model.",
         at=next((source.at_class(cls) for cls in models if issubclass(cls, Model)), on_command_line(spec)),
@@ -257,17 +263,17 @@ def model_in(module: ModuleType, spec: str) -> type[Model[Any]]:
 def _named(
     module: ModuleType, spec: str, name: str, concrete: dict[str, type[Model[Any]]]
 ) -> type[Model[Any]]:
-    found = getattr(module, name, None)
-    if isinstance(found, type) and issubclass(found, Model):
-        return found
+    value = getattr(module, name, None)
+    if isinstance(value, type) and issubclass(value, Model):
+        return value
     start = len(spec) - len(name)
-    if isinstance(found, type) and "action" in _marks(found):
+    if isinstance(value, type) and "action" in _marks(value):
         raise SpecError(
             "spec/no-model",
-            f"`{name}` has actions, and does not derive from Model",
+            f"`{name}` has actions, but does not derive from Model",
             why="A model is a class derived from Model, with @initial and @action methods.",
             instead=f"Write class {name}(Model[State]), with the name of your state.",
-            at=source.at_class(found),
+            at=source.at_class(value),
         )
     raise CallError(
         "call/unknown-model",
@@ -283,14 +289,14 @@ _serial = itertools.count(1)
 def load_file(
     path: Path, spec: str | None = None, loader: Callable[[str, str], SourceFileLoader] = SourceFileLoader
 ) -> ModuleType:
-    """Import a file by its path, whatever folder it lies in, under a name that nothing else has."""
+    """Import a Python file from any folder, under a unique module name."""
     if not path.is_file():
         what = "is a folder" if path.is_dir() else "does not exist"
         raise CallError(
             "spec/no-file",
             f"the file `{path}` {what}",
             why="A spec is an id that `quorate list` shows, or path/to/file.py[:ClassName].",
-            instead="Give the path of a Python file, seen from the current folder.",
+            instead="Give the path of a Python file, relative to the current folder.",
             at=on_command_line(spec or str(path), 0, len(str(path))),
         )
     full = path.resolve()
@@ -299,14 +305,14 @@ def load_file(
     spec_imports.install()
     spec_imports.spec_folders.add(str(full.parent))
     name = f"quorate_spec_{next(_serial)}_{full.stem}"
-    made = spec_from_file_location(name, full, loader=loader(name, str(full)))
-    assert made is not None
-    assert made.loader is not None
-    module = module_from_spec(made)
+    module_spec = spec_from_file_location(name, full, loader=loader(name, str(full)))
+    assert module_spec is not None
+    assert module_spec.loader is not None
+    module = module_from_spec(module_spec)
     sys.modules[name] = module
     try:
         with _folder_importable(full.parent), loaded_by_path(str(full), module):
-            made.loader.exec_module(module)
+            module_spec.loader.exec_module(module)
     except CallError:
         del sys.modules[name]
         raise
@@ -318,40 +324,42 @@ def load_file(
 
 @contextmanager
 def _folder_importable(folder: Path) -> Iterator[None]:
-    """Let a file import its neighbours; last on the path, so that they hide nothing of ours."""
+    """Temporarily append a folder to `sys.path`. It goes last, so that its files cannot shadow Quorate's modules."""
     entry = str(folder)
     sys.path.append(entry)
     try:
         yield
     finally:
-        for place in reversed(range(len(sys.path))):
-            if sys.path[place] == entry:
-                del sys.path[place]
+        for index in reversed(range(len(sys.path))):
+            if sys.path[index] == entry:
+                del sys.path[index]
                 break
 
 
 def _import_error(error: BaseException, file: Path) -> SpecError:
-    """A file that does not import, as a located error."""
+    """Convert an exception from importing a spec to a SpecError with a location."""
     at = source.at_raise(error, lambda name: Path(name).parent == file.parent)
     if isinstance(error, SpecError):
         return error if error.problem.at else _located(error, at)
     if isinstance(error, SyntaxError) and error.filename and error.lineno:
         return _syntax_error(error)
-    said = re.sub(r" \([^()]*\)$", "", str(error)) if isinstance(error, ImportError) else str(error)
+    message = re.sub(r" \([^()]*\)$", "", str(error)) if isinstance(error, ImportError) else str(error)
     return SpecError(
         "spec/does-not-import",
-        f"`{file.name}` does not import: {type(error).__name__}" + (f": {said}" if said else ""),
+        f"`{file.name}` does not import: {type(error).__name__}" + (f": {message}" if message else ""),
         why="A spec is an ordinary Python module, and importing it runs it.",
         instead=import_advice(error)
-        or "Mend the line shown here; importing a spec only defines classes and functions.",
+        or "Fix the line shown here; importing a spec only defines classes and functions.",
         at=at,
     )
 
 
 def _located(error: SpecError, at: Location | None) -> SpecError:
-    """A mistake that a function of the language found as the file was run, with its place in the file."""
-    said = error.problem
-    return SpecError(said.code, said.what, why=said.why, instead=said.instead, at=at, notes=said.notes)
+    """Return a copy of a SpecError with the location `at`."""
+    problem = error.problem
+    return SpecError(
+        problem.code, problem.what, why=problem.why, instead=problem.instead, at=at, notes=problem.notes
+    )
 
 
 def _syntax_error(error: SyntaxError) -> SpecError:
@@ -363,6 +371,6 @@ def _syntax_error(error: SyntaxError) -> SpecError:
     return SpecError(
         "spec/syntax",
         f"`{Path(error.filename).name}` is not Python: {error.msg}",
-        instead="Mend the line shown here.",
+        instead="Fix the line shown here.",
         at=Location(error.filename, error.lineno or 1, column, max(end, column + 1)),
     )

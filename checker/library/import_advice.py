@@ -1,4 +1,4 @@
-"""Advice for a spec that fails to import: the names of the language, and the modules that export them."""
+"""Suggests a fix for a spec that fails to import, such as the right module for a name."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ import re
 from checker import lang
 from checker.lang.errors import nearest
 from checker.lang.marks import KINDS
+from checker.library.public_names import SOURCES
 
 _NEEDS_METHOD = re.compile(r"(\w+)\(\) missing 1 required positional argument: '(?:function|what)'")
 
@@ -17,20 +18,20 @@ _ELSEWHERE = {
     "Never": "typing",
     "Enum": "enum",
 }
-"""Names that most specs take from the standard library."""
+"""Names that most specs import from the standard library, with their modules."""
 
 
 def import_advice(error: BaseException) -> str:
-    """The remedy for an exception that the import of a spec raised; "" where nothing is known."""
+    """Return a suggested fix for an exception raised while importing a spec; "" if there is none."""
     if isinstance(error, ModuleNotFoundError):
         return _no_module(error.name or "")
     if isinstance(error, ImportError):
         return _no_name(str(error), error.name or "")
     if isinstance(error, NameError) and error.name:
         return _undefined(error.name)
-    needs = _NEEDS_METHOD.match(str(error)) if isinstance(error, TypeError) else None
-    if needs and needs[1] in KINDS:
-        return f"Write @{needs[1]} without parentheses."
+    decorator_call = _NEEDS_METHOD.match(str(error)) if isinstance(error, TypeError) else None
+    if decorator_call and decorator_call[1] in KINDS:
+        return f"Write @{decorator_call[1]} without parentheses."
     if isinstance(error, TypeError) and re.search(
         r"missing \d+ required positional arguments?: 'self'", str(error)
     ):
@@ -39,31 +40,32 @@ def import_advice(error: BaseException) -> str:
 
 
 def _no_module(name: str) -> str:
-    whole = name.partition(".")[0].lower()
-    if "quorate" in whole or whole == "checker":  # Quorate, quorate_lang, pyquorate, Checker
-        return "Write `from checker.lang import ...`: Quorate is imported as `checker`, and its language as `checker.lang`."
-    return f"Install `{name}`, or put it beside the file. A spec needs checker.lang and little else."
+    package = name.partition(".")[0].lower()
+    if "quorate" in package or package == "checker":  # Quorate, quorate_lang, pyquorate, Checker
+        return "Write `from quorate import ...`: the whole public API is in that module."
+    return f"Install `{name}`, or put it beside the file. Most specs import only from quorate and the standard library."
 
 
-def _no_name(said: str, module: str) -> str:
-    """The remedy for a module that lacks a name."""
-    quoted = re.match(r"cannot import name '(\w+)'", said)
+def _no_name(message: str, module: str) -> str:
+    """Suggest a fix for `from module import name` where the module has no such name."""
+    quoted = re.match(r"cannot import name '(\w+)'", message)
     if quoted is None:
         return ""
     name = quoted[1]
-    if name in lang.__all__ and module != "checker.lang":
-        return f"Write `from checker.lang import {name}`."
-    if module != "checker.lang":
+    is_quorate = module in ("quorate", "checker", "checker.lang")
+    if name in (SOURCES if is_quorate else lang.__all__):
+        return f"Write `from quorate import {name}`."
+    if not is_quorate:
         return ""
     if name in _ELSEWHERE:
         return f"Write `from {_ELSEWHERE[name]} import {name}`."
-    return f"The language has no `{name}`: {nearest(name, lang.__all__)}"
+    return f"Quorate has no `{name}`: {nearest(name, SOURCES)}"
 
 
 def _undefined(name: str) -> str:
-    """The remedy for a name that is not defined where it is used."""
-    if name in lang.__all__:
-        return f"Write `from checker.lang import {name}` at the top."
+    """Suggest a fix for an undefined name."""
+    if name in lang.__all__:  # not all public names: an undefined `Node` is probably the spec's own sort
+        return f"Write `from quorate import {name}` at the top."
     if name in _ELSEWHERE:
         return f"Write `from {_ELSEWHERE[name]} import {name}` at the top."
     return f"Define `{name}` above the line shown here, or import it."

@@ -1,12 +1,18 @@
-"""What `specs`, `impl`, `checker` and `quorate` mean in an import statement, whatever folders a user has.
+"""The import hook that resolves `specs`, `impl`, `checker` and `quorate`, even if a user has folders with
+those names.
 
-A folder `specs/` beside a user's tests comes before the library on Python's path, and would hide all of it.  So a finder joins
-the two: a name that only one of them has is found there.  The rules it keeps: a file has one module object, whichever name led
-to it; a user's own modules are found as if Quorate were not there; and a module of `specs` that both have is refused with both
-places, since either may be meant.  Commands ask for `library_first`: they run the library's own modules and no user's package.
+A user's `specs/` folder precedes the library on `sys.path` and would shadow all of it, so the finder merges
+the two packages. Invariants:
 
-`quorate` is another name of `checker`; the modules that released versions had elsewhere are in `MOVED`.
-This module is loaded wherever pytest runs, in projects that never use Quorate too: it needs the standard library alone.
+- A file has one module object, whichever name it was imported by.
+- A user's own modules are found as if Quorate were not installed.
+- A module of `specs` that exists in both places is rejected as ambiguous, with both paths in the error.
+
+Commands set `library_first`, so that they run Quorate's modules and never a user's package of the same name.
+`quorate.x` is an alias of `checker.x`, and `MOVED` redirects the old paths of released modules.
+
+pytest loads this module in every project, including those that never use Quorate, so it imports only the
+standard library.
 """
 
 from __future__ import annotations
@@ -29,7 +35,7 @@ PACKAGES = ("checker", "impl", "specs")
 ALIAS = "quorate"
 
 NAMES = ("check", "simulate")
-"""What `checker` itself has; see `checker/__init__.py`."""
+"""The attributes that the `checker` package itself exports; see `checker/__init__.py`."""
 
 MOVED = {
     "checker.assumptions": "checker.surveys.assumptions",
@@ -118,31 +124,31 @@ MOVED = {
     "impl.asking": "impl.calls",
     "impl.cluster.making": "impl.cluster.creation",
 }
-"""Modules and packages of released versions, and where they are now."""
+"""Maps the old paths of released modules and packages to their current paths."""
 
 
 class SameName(ImportError):
-    """A module of the library and a user's file have one name, and an import statement cannot tell them apart."""
+    """An import is ambiguous: both the library and the user have a module with this name."""
 
 
 class _Existing(Loader):
-    """A loader that gives a module which is there already another name."""
+    """A loader that makes an already loaded module available under another name."""
 
     def __init__(self, module: ModuleType) -> None:
         self.module = module
         self.spec = module.__spec__
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
-        """The module itself, so that its classes exist once."""
+        """Return the existing module, so that its classes are not defined twice."""
         return self.module
 
     def exec_module(self, module: ModuleType) -> None:
-        """Nothing is run again; the import system has just replaced the module's own spec."""
+        """Restore the module's `__spec__`, which the import system has just overwritten. No code runs."""
         module.__spec__ = self.spec
 
 
 class _Joined:
-    """The loader of a user's own package `checker`, which gets the names of the library that it lacks."""
+    """Wraps the loader of a user's own `checker` package, to add Quorate's `check` and `simulate` as fallbacks."""
 
     def __init__(self, loader: Any) -> None:
         self.loader = loader
@@ -151,13 +157,13 @@ class _Joined:
         return getattr(self.loader, name)
 
     def exec_module(self, module: ModuleType) -> None:
-        """Run the user's package as ever."""
+        """Run the user's package, then install the fallback unless it defines its own `__getattr__`."""
         self.loader.exec_module(module)
         vars(module).setdefault("__getattr__", from_api)
 
 
 def from_api(name: str) -> Any:
-    """`check` or `simulate`, imported on first use."""
+    """Return `check` or `simulate`, importing it on first use."""
     if name in NAMES:
         return getattr(importlib.import_module("checker.api"), name)
     raise AttributeError(f"module 'checker' has no attribute {name!r}")
@@ -169,86 +175,96 @@ class LibraryFinder(MetaPathFinder):
     def __init__(self) -> None:
         self.library_first = False
         self.loaded: dict[str, ModuleType] = {}
-        """Files that are loaded by path at the moment, under names of their own."""
+        """The files currently being loaded by path, with their modules."""
         self.folders: list[str] = []
-        """Folders outside Python's path that hold a user's packages."""
+        """Folders outside `sys.path` that contain a user's packages."""
 
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Where a module is; None for all names but those of the library, and of files that are being loaded."""
+        """Find a module of Quorate's packages, or a file that is being loaded by path. Return None for all others."""
         top, _, rest = name.partition(".")
         if top == ALIAS and rest:
-            return _same(name, "checker." + rest)
+            return _find_alias(name, "checker." + rest)
         if name == ALIAS and PathFinder.find_spec(name) is None:  # a bare checkout, or the static site
             return spec_from_file_location(name, os.path.join(ROOT, "checker", "quorate.py"))
         if top in PACKAGES:
-            found = self._inside(name, path or ()) if rest else self._package(name)
-            if rest and (found is None or _is_emptied(found)):
+            spec = self._inside(name, path or ()) if rest else self._package(name)
+            if rest and (spec is None or _is_emptied(spec)):
                 return _moved(name)
         else:
-            found = PathFinder.find_spec(name, path) if self._may_be_loaded(name) else None
-        return self.deduplicate(name, found)
+            spec = PathFinder.find_spec(name, path) if self._may_be_loaded(name) else None
+        return self.deduplicate(name, spec)
 
     def _may_be_loaded(self, name: str) -> bool:
         file = name.rpartition(".")[2] + ".py"
         return any(os.path.basename(path) == file for path in self.loaded)
 
     def deduplicate(self, name: str, found: ModuleSpec | None) -> ModuleSpec | None:
-        """The module itself where the file is one that is loaded already."""
+        """Return `found`, or an alias of the existing module if its file is already being loaded by path."""
         if found is None or not found.origin or not self.loaded:
             return found
-        there = self.loaded.get(os.path.realpath(found.origin))
-        return found if there is None else ModuleSpec(name, _Existing(there))
+        module = self.loaded.get(os.path.realpath(found.origin))
+        return found if module is None else ModuleSpec(name, _Existing(module))
 
     def _package(self, name: str) -> ModuleSpec | None:
-        """`specs` itself: the package that Python would import, with the places of all others of that name."""
-        ours = PathFinder.find_spec(name, [ROOT])
-        found = ours if self.library_first else PathFinder.find_spec(name)
-        if found is None or found.loader is None or found.origin is None:  # a folder without __init__.py
-            found = ours
-        if found is not None:
-            found.submodule_search_locations = self.places(name)
-            if name == "checker" and found.origin and not _within(found.origin, ROOT):
-                found.loader = cast(Any, _Joined(found.loader))
-        return found
+        """Find a top-level package such as `specs`, and extend its search path with all other folders of that name."""
+        library_spec = PathFinder.find_spec(name, [ROOT])
+        spec = library_spec if self.library_first else PathFinder.find_spec(name)
+        if spec is None or spec.loader is None or spec.origin is None:  # a folder without __init__.py
+            spec = library_spec
+        if spec is not None:
+            spec.submodule_search_locations = self.places(name)
+            if name == "checker" and spec.origin and not _within(spec.origin, ROOT):
+                spec.loader = cast(Any, _Joined(spec.loader))
+        return spec
 
     def places(self, package: str) -> list[str]:
-        """The folders of a package, in the order in which they are searched."""
+        """Return the folders of a package in search order."""
         tail = package.split(".")
-        theirs = [
+        user_roots = [
             root
             for root in (*self.folders, *(entry or os.getcwd() for entry in sys.path))
             if _is_theirs(root)
         ]
-        roots = [ROOT, *theirs] if self.library_first else [*theirs, ROOT]
+        roots = [ROOT, *user_roots] if self.library_first else [*user_roots, ROOT]
         folders = (os.path.join(root, *tail) for root in roots)
         return list(dict.fromkeys(folder for folder in folders if os.path.isdir(folder)))
 
     def _inside(self, name: str, path: Sequence[str]) -> ModuleSpec | None:
-        """A module in one of the packages."""
+        """Find a submodule of one of the merged packages."""
         package = name.rpartition(".")[0]
-        places = list(dict.fromkeys((*self.places(package), *path)))
-        found = PathFinder.find_spec(name, places)
-        if found is None:
+        folders = list(dict.fromkeys((*self.places(package), *path)))
+        spec = PathFinder.find_spec(name, folders)
+        if spec is None:
             return None
-        if found.submodule_search_locations is not None:
+        if spec.submodule_search_locations is not None:
             if (
-                found.loader is None or found.origin is None
-            ):  # the library's has an __init__.py, and this none
-                found = PathFinder.find_spec(name, [os.path.join(ROOT, *package.split("."))]) or found
-            found.submodule_search_locations = self.places(name) or found.submodule_search_locations
-        elif not self.library_first and found.origin and not _within(found.origin, ROOT):
-            _refuse_two(name, found.origin)
-        return found
+                spec.loader is None or spec.origin is None
+            ):  # a namespace package: prefer the library's regular package
+                spec = PathFinder.find_spec(name, [os.path.join(ROOT, *package.split("."))]) or spec
+            spec.submodule_search_locations = self.places(name) or spec.submodule_search_locations
+        elif not self.library_first and spec.origin and not _within(spec.origin, ROOT):
+            _refuse_two(name, spec.origin)
+        return spec
 
 
 def _same(name: str, other: str) -> ModuleSpec:
     return ModuleSpec(name, _Existing(importlib.import_module(other)))
 
 
+def _find_alias(name: str, target: str) -> ModuleSpec | None:
+    """Alias the module `target` if it exists. Returning None lets a misspelt `from quorate import X` fail as usual."""
+    try:
+        return _same(name, target)
+    except ModuleNotFoundError as error:
+        if error.name != target:
+            raise
+        return None
+
+
 def _moved(name: str) -> ModuleSpec | None:
-    """A module of a released version, under the name that it has now."""
+    """Resolve the old path of a moved module to an alias of the current module; None if it has not moved."""
     return next(
         (
             _same(name, new + name[len(old) :])
@@ -259,29 +275,33 @@ def _moved(name: str) -> ModuleSpec | None:
     )
 
 
-def _is_emptied(found: ModuleSpec) -> bool:
-    """Whether a package is a folder that the library no longer has: an update leaves it with nothing but `__pycache__`."""
-    folders = found.submodule_search_locations or ()
-    return found.origin is None and all(_within(folder, ROOT) for folder in folders)
+def _is_emptied(spec: ModuleSpec) -> bool:
+    """True for a leftover folder of a removed package: an update leaves it with nothing but `__pycache__`."""
+    folders = spec.submodule_search_locations or ()
+    return spec.origin is None and all(_within(folder, ROOT) for folder in folders)
 
 
-def _refuse_two(name: str, theirs: str) -> None:
-    """Raise SameName where the library has a module of this name too, and the program uses the library."""
-    ours = os.path.join(ROOT, *name.split(".")) + ".py"
-    if not os.path.isfile(ours) or os.path.samefile(ours, theirs) or "checker.lang" not in sys.modules:
+def _refuse_two(name: str, user_file: str) -> None:
+    """Raise SameName if the library also has a module called `name`, and the program uses the library."""
+    library_file = os.path.join(ROOT, *name.split(".")) + ".py"
+    if (
+        not os.path.isfile(library_file)
+        or os.path.samefile(library_file, user_file)
+        or "checker.lang" not in sys.modules
+    ):
         return
     if not name.startswith("specs.") and not _within(_importer(), ROOT):
         return  # only the library itself imports its own `impl` and `checker`
     raise SameName(
-        f"`{name}` is the name of two files: {theirs} and {ours}. An import cannot tell them apart. "
-        f"Rename {theirs}; the library keeps its name.",
+        f"`{name}` is the name of two files: {user_file} and {library_file}. An import cannot tell them apart. "
+        f"Rename {user_file}; the library keeps its name.",
         name=name,
-        path=theirs,
+        path=user_file,
     )
 
 
 def _importer() -> str:
-    """The file whose import statement is being followed."""
+    """Return the file that contains the import statement being executed."""
     frame = sys._getframe(1)
     while frame.f_back is not None and (
         os.path.dirname(frame.f_code.co_filename) == os.path.dirname(__file__)
@@ -296,44 +316,44 @@ def _within(file: str, folder: str) -> bool:
 
 
 def _is_theirs(root: str) -> bool:
-    """Whether a folder is neither the library's nor that of another copy of it."""
+    """True if a folder contains neither this nor any other copy of Quorate."""
     return not os.path.isfile(os.path.join(root, "checker", "lang", "model.py"))
 
 
 def finder() -> LibraryFinder:
-    """The one finder of this process, first among all."""
-    for each in sys.meta_path:
-        if type(each).__name__ == LibraryFinder.__name__:
-            return cast(LibraryFinder, each)
-    made = LibraryFinder()
-    sys.meta_path.insert(0, made)
+    """Return the process-wide finder, installing it at the front of `sys.meta_path` on first use."""
+    for candidate in sys.meta_path:
+        if type(candidate).__name__ == LibraryFinder.__name__:
+            return cast(LibraryFinder, candidate)
+    new_finder = LibraryFinder()
+    sys.meta_path.insert(0, new_finder)
     for name in PACKAGES:
-        there: Any = sys.modules.get(name)
-        if there is not None:  # imported before; a single file becomes a package
-            there.__path__ = made.places(name)
-    return made
+        module: Any = sys.modules.get(name)
+        if module is not None:  # imported before; a single file becomes a package
+            module.__path__ = new_finder.places(name)
+    return new_finder
 
 
 def put_library_first() -> None:
-    """For commands: `checker`, `specs` and `impl` are the library's, whatever the current folder holds."""
+    """Make `checker`, `specs` and `impl` resolve to Quorate's packages, whatever the current folder contains."""
     finder().library_first = True
 
 
 @contextmanager
 def loaded_by_path(file: str, module: ModuleType) -> Iterator[None]:
-    """While a file runs: an import of that file by a name gives the same module, and its package is found."""
-    known, folder = finder(), _root_of_package(file)
-    known.loaded[file] = module
-    if folder is not None and folder not in known.folders:
-        known.folders.append(folder)
+    """While a file is being executed, make imports of it return `module`, and make its package importable."""
+    library_finder, folder = finder(), _root_of_package(file)
+    library_finder.loaded[file] = module
+    if folder is not None and folder not in library_finder.folders:
+        library_finder.folders.append(folder)
     try:
         yield
     finally:
-        del known.loaded[file]
+        del library_finder.loaded[file]
 
 
 def _root_of_package(file: str) -> str | None:
-    """The folder that holds a user's `specs/`, `impl/` or `checker/` in which a file lies."""
+    """Return the parent of the `specs/`, `impl/` or `checker/` folder that contains a file, or None."""
     parent = os.path.dirname(file)
     while parent != os.path.dirname(parent):
         if os.path.basename(parent) in PACKAGES:

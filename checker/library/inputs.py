@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 
 class Aspect(Enum):
-    """What was read."""
+    """The aspect of a file, folder or environment variable that a spec has read."""
 
     CONTENT = "content"
     LISTING = "listing"
@@ -31,7 +31,7 @@ class Input(NamedTuple):
     subject: str
 
     def fingerprint(self) -> str:
-        """A digest of the current value.  A missing or unreadable file has one too."""
+        """Return a digest of the input's current value. A missing or unreadable file has one too."""
         try:
             value = _READERS[self.aspect](self.subject)
         except (OSError, ValueError) as error:

@@ -1,7 +1,7 @@
 """Intercepts the calls that spec code makes to functions such as `os.stat`, directly or through the standard library.
 
-Audit hooks miss `os.stat`, `os.environ` and imports of loaded modules, and they cannot change an argument.  So these functions
-are wrapped while a handler is registered.  Calls that Quorate makes for itself go straight through.
+Audit hooks miss `os.stat`, `os.environ` and imports of loaded modules, and they cannot change an argument. So these functions
+are wrapped while a handler is registered. Calls that Quorate makes for itself go straight through.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ IMPORT_MODULE: Target = (importlib, "import_module")
 
 @define
 class Call:
-    """An intercepted call.  `frame` is the innermost frame of spec code, and `direct` is true if that frame made the call."""
+    """An intercepted call. `frame` is the innermost frame of spec code, and `direct` is true if that frame made the call."""
 
     frame: FrameType
     direct: bool
@@ -38,12 +38,12 @@ class Call:
     kwargs: dict[str, Any]
 
     def argument(self, index: int, name: str, default: Any = None) -> Any:
-        """An argument, whether it was passed by position or by name."""
+        """Return an argument, whether it was passed by position or by name."""
         return self.args[index] if index < len(self.args) else self.kwargs.get(name, default)
 
 
 Handler = Callable[[Call], AbstractContextManager[object]]
-"""Surrounds a call, and may change its arguments on entry."""
+"""A context manager factory that wraps an intercepted call, and may change its arguments on entry."""
 
 _handlers: dict[Target, list[Handler]] = {}
 
@@ -56,7 +56,7 @@ def _on_collection(phase: str, _: object) -> None:
 
 
 def spec_frame(frame: FrameType | None) -> FrameType | None:
-    """The frame of spec code on whose behalf `frame` runs; None if it runs for Quorate or for Python itself."""
+    """Return the frame of spec code on whose behalf `frame` runs; None if it runs for Quorate or for Python itself."""
     if threading.get_ident() in _collecting:
         return None  # the finaliser of some other object has interrupted the spec
     while frame is not None:
@@ -74,7 +74,7 @@ def spec_frame(frame: FrameType | None) -> FrameType | None:
 
 @contextmanager
 def intercepting(handlers: Mapping[Target, Handler]) -> Iterator[None]:
-    """Register a handler for each target.  The handler that was registered last sees a call first."""
+    """Register a handler for each target. The handler that was registered last sees a call first."""
     with ExitStack() as undo:
         gc.callbacks.append(_on_collection)
         undo.callback(gc.callbacks.remove, _on_collection)
@@ -91,7 +91,7 @@ def intercepting(handlers: Mapping[Target, Handler]) -> Iterator[None]:
 
 @cache
 def _wrap(target: Target, original: Callable[..., Any]) -> Callable[..., Any]:
-    """There is one wrapper for each function, because `from os import stat` keeps it for later handlers."""
+    """Create the wrapper for a function. Cached, because `from os import stat` keeps the wrapper for later handlers."""
 
     @wraps(original)
     def wrapper(*args: Any, **kwargs: Any) -> Any:

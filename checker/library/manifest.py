@@ -1,7 +1,4 @@
-"""What checking the library must give: the instances of `specs/models.toml`, read.
-
-The head of that file says what each field means.
-"""
+"""Reads `specs/models.toml`, the expected results of checking the library. The file's header documents its fields."""
 
 from __future__ import annotations
 
@@ -16,10 +13,11 @@ from checker.library.imports import ROOT
 
 @frozen
 class Expected:
-    """One instance and what checking it gives: states for one that holds, a shortest trace for one that does not.
+    """The expected result for one model instance: a state count if it passes, or the shortest trace length if
+    it fails.
 
-    `distinct` counts states without symmetry; `loop` is there where the trace is a lasso, false where it
-    stops for ever.
+    `distinct` counts states without symmetry reduction. `loop` is set only for a lasso, and is false if the
+    lasso ends by stuttering forever.
     """
 
     spec: str
@@ -33,22 +31,24 @@ class Expected:
 
 
 def instances() -> list[Expected]:
-    """Every instance of the manifest, in its order."""
+    """Return all instances in the manifest, in file order."""
     text = Path(ROOT, "specs", "models.toml").read_text(encoding="utf-8")
     return [_expected(entry) for entry in tomllib.loads(text)["model"]]
 
 
 def expected_of(spec: str, defaults: dict[str, Any]) -> Expected | None:
-    """What the manifest says of a spec with its default constants, or else of its first instance."""
-    found = [one for one in instances() if one.spec == spec]
-    usual = [
-        one for one in found if all(defaults.get(name) == value for name, value in one.constants.items())
+    """Return the manifest entry for a spec with its default constants, or else the spec's first entry."""
+    entries = [entry for entry in instances() if entry.spec == spec]
+    with_defaults = [
+        entry
+        for entry in entries
+        if all(defaults.get(name) == value for name, value in entry.constants.items())
     ]
-    return next(iter((*usual, *found)), None)
+    return next(iter((*with_defaults, *entries)), None)
 
 
 def _expected(entry: dict[str, Any]) -> Expected:
-    asked = entry.get("properties")
+    properties = entry.get("properties")
     return Expected(
         spec=entry["spec"],
         constants=entry["constants"],
@@ -57,5 +57,5 @@ def _expected(entry: dict[str, Any]) -> Expected:
         property=entry.get("property"),
         steps=entry.get("steps"),
         loop=entry.get("loop"),
-        properties=None if asked is None else tuple(asked),
+        properties=None if properties is None else tuple(properties),
     )

@@ -1,7 +1,8 @@
-"""Finds specs of the library by words in their names, families and descriptions.
+"""Searches the spec library by name, family and description.
 
-The rule it keeps: a word fits where another word begins with it, so `lock` finds locks and locking, and not blocking.  Of several
-words each has to fit.  What is searched is what a list shows, so that everybody sees why something was found.
+A search word matches the start of a word, so `lock` finds "locks" and "locking" but not "blocking". All
+search words must match. Only the text that `quorate list` shows is searched, so the reason for a match is
+always visible.
 """
 
 from __future__ import annotations
@@ -18,15 +19,15 @@ from checker.lang.model import Model
 from checker.library.finding import Entry, on_command_line, variant_of
 
 MANY = 8
-"""How many similar words are tried for a suggestion."""
+"""Maximum number of similar words to try for a suggestion."""
 
 SHORTEST = 4
-"""The least number of characters of a suggested word: shorter words are similar to anything."""
+"""Minimum length of a suggested word. Shorter words are similar to almost anything."""
 
 
 @frozen
 class Match:
-    """A spec that is no variant, whether the words fit it, and those of its variants that are to be shown."""
+    """A search result: a base spec, whether it matches itself (`fits`), and the variants to list under it."""
 
     entry: Entry
     fits: bool
@@ -34,72 +35,72 @@ class Match:
 
 
 def matches(entries: Sequence[Entry], words: Sequence[str] = ()) -> list[Match]:
-    """The specs that words fit, with all their variants; of other specs, the variants that words fit.
+    """Return the matching specs with all their variants, and the matching variants of other specs.
 
-    Without words that is everything.
+    With no words, everything matches.
     """
-    found = []
+    results = []
     for entry in entries:
         if entry.variant_of is None:
-            itself = fits(entry, words)
+            is_match = fits(entry, words)
             variants = tuple(
-                other for other in entries if _varies(other, entry.cls) and (itself or fits(other, words))
+                other for other in entries if _varies(other, entry.cls) and (is_match or fits(other, words))
             )
-            if itself or variants:
-                found.append(Match(entry, itself, variants))
-    return found
+            if is_match or variants:
+                results.append(Match(entry, is_match, variants))
+    return results
 
 
 def fits(entry: Entry, words: Iterable[str]) -> bool:
-    """Whether each of some words begins a word of the entry."""
+    """True if each search word is a prefix of a word in the entry."""
     text = f" {_plain(_text(entry))}"
     return all(any(f" {form}" in text for form in _singular(_plain(word))) for word in words)
 
 
 def description(entry: Entry) -> str:
-    """The first line of what a spec says of itself."""
+    """Return the first line of a spec's docstring."""
     return (entry.cls.__doc__ or "").strip().partition("\n")[0]
 
 
 def nothing_fits(entries: Sequence[Entry], words: Sequence[str]) -> CallError:
-    """What is said where `matches` finds nothing: which word fits nothing, and what to write instead."""
-    said = " ".join(words)
+    """Build the error for a search without results, which names the word at fault and suggests a fix."""
+    query = " ".join(words)
     why = "Each word has to begin a word in the name, the family or the description of a spec."
-    numbers = [sum(fits(entry, [word]) for entry in entries) for word in words]
-    if 0 in numbers:
-        place = numbers.index(0)
-        start = len(" ".join([*words[:place], ""]))
-        at = on_command_line(said, start, start + len(words[place]))
-        instead = _instead(entries, words, place)
+    counts = [sum(fits(entry, [word]) for entry in entries) for word in words]
+    if 0 in counts:
+        index = counts.index(0)
+        start = len(" ".join([*words[:index], ""]))
+        at = on_command_line(query, start, start + len(words[index]))
+        instead = _instead(entries, words, index)
     else:
         alone = [
-            f"`{word}` fits {counted(number, 'spec')}" for word, number in zip(words, numbers, strict=True)
+            f"`{word}` fits {counted(number, 'spec')}" for word, number in zip(words, counts, strict=True)
         ]
         why += f" Alone, {', and '.join(alone)}; together they fit none."
-        at = on_command_line(said)
+        at = on_command_line(query)
         instead = "Leave out a word, since each narrows the list."
     return CallError(
-        "call/nothing-fits", f"no spec of the library fits `{said}`", why=why, instead=instead, at=at
+        "call/nothing-fits", f"no spec of the library fits `{query}`", why=why, instead=instead, at=at
     )
 
 
-def _instead(entries: Sequence[Entry], words: Sequence[str], place: int) -> str:
-    """Words that fit something: with a similar word in the place of one that fits nothing, or without that one."""
-    rest = [*words[:place], *words[place + 1 :]]
-    known = {word for entry in entries for word in (entry.id, *_plain(_text(entry)).split())}
-    long = sorted(word for word in known if len(word) >= SHORTEST)
-    for near in get_close_matches(words[place].casefold(), long, n=MANY, cutoff=0.6):
-        others = [*words[:place], near, *words[place + 1 :]]
+def _instead(entries: Sequence[Entry], words: Sequence[str], index: int) -> str:
+    """Suggest a search that has results, by replacing or dropping the word at `index`."""
+    rest = [*words[:index], *words[index + 1 :]]
+    vocabulary = {word for entry in entries for word in (entry.id, *_plain(_text(entry)).split())}
+    candidates = sorted(word for word in vocabulary if len(word) >= SHORTEST)
+    for similar in get_close_matches(words[index].casefold(), candidates, n=MANY, cutoff=0.6):
+        others = [*words[:index], similar, *words[index + 1 :]]
         if any(fits(entry, others) for entry in entries):
             return f"Did you mean `quorate list {' '.join(others)}`?"
     if rest and any(fits(entry, rest) for entry in entries):
-        return f"Leave out `{words[place]}`."
+        return f"Leave out `{words[index]}`."
     families = ", ".join(sorted({entry.family for entry in entries if entry.family}))
-    return f"Take a family ({families}), or `quorate list` alone, which shows everything."
+    return f"Try a family ({families}), or `quorate list` alone, which shows everything."
 
 
 def _varies(entry: Entry, original: type[Model[Any]]) -> bool:
-    """Whether an entry is a variant of a model, or a variant of such a variant."""
+    """True if an entry is a direct or indirect variant of `original`."""
     cls: type[Model[Any]] | None = entry.cls
     while cls is not None:
         if original in cls.__mro__[1:]:
@@ -111,17 +112,17 @@ def _varies(entry: Entry, original: type[Model[Any]]) -> bool:
 
 
 def _text(entry: Entry) -> str:
-    """Where words are looked for."""
+    """Return the searchable text of an entry."""
     return f"{entry.id} {entry.family} {description(entry)}"
 
 
 def _plain(text: str) -> str:
-    """A text in lower case, with one space for all that is no letter and no digit."""
+    """Convert text to lower case, and replace each run of non-alphanumeric characters with one space."""
     return re.sub(r"[\W_]+", " ", text.casefold()).strip()
 
 
 def _singular(word: str) -> Iterator[str]:
-    """A word, and what it may be the plural of."""
+    """Yield a word and, if it looks like a plural, its singular."""
     yield word
     if word.endswith("ies"):
         yield word[:-3] + "y"

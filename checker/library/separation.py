@@ -1,7 +1,8 @@
-"""Keeps specs of one run apart: each may import neighbours, and neighbours of two specs may have the same name.
+"""Isolates the specs of one run from each other, since they may import different local modules with the same name.
 
-Invariant: after a spec, Python has forgotten the modules that the spec loaded, so the next spec reads them again and sees no
-change that this one made to them.  Objects that are still in use keep working, since they hold what they need.
+Invariant: the modules that a spec loaded are removed from `sys.modules` afterwards, so the next spec reloads
+them and sees none of its changes. Objects that are still in use keep working, because they hold references to
+what they need.
 """
 
 from __future__ import annotations
@@ -22,13 +23,13 @@ from checker.library.spec_imports import spec_folders
 def separate_modules() -> Iterator[Dependencies]:
     """On exit, forget the modules of the user and of the library that were loaded meanwhile.
 
-    Installed packages are forgotten only if they were recorded in the yielded object and found to be plain Python.  Others may
+    Installed packages are forgotten only if they were recorded in the yielded object and found to be plain Python. Others may
     not survive a second import.
     """
-    known, dependencies = finder(), Dependencies()
+    library_finder, dependencies = finder(), Dependencies()
     modules, folders, path, neighbours = (
         set(sys.modules),
-        list(known.folders),
+        list(library_finder.folders),
         list(sys.path),
         set(spec_folders),
     )
@@ -38,17 +39,17 @@ def separate_modules() -> Iterator[Dependencies]:
         owners = {name: owner_of_module(sys.modules[name]) for name in sys.modules.keys() - modules}
         if "impl" in owners:  # it stays loaded, and holds classes of the library
             owners = {name: owner for name, owner in owners.items() if owner is not Owner.LIBRARY}
-        plain = dependencies.searched if dependencies.certain else set()
+        reloadable = dependencies.searched if dependencies.certain else set()
         remove_modules(
             name
             for name, owner in owners.items()
-            if owner in (Owner.USER, Owner.LIBRARY) or (owner is Owner.INSTALLED and name in plain)
+            if owner in (Owner.USER, Owner.LIBRARY) or (owner is Owner.INSTALLED and name in reloadable)
         )
-        known.folders[:], sys.path[:] = folders, path
+        library_finder.folders[:], sys.path[:] = folders, path
         spec_folders.intersection_update(neighbours)
         for name in PACKAGES:
             if name in sys.modules:
-                sys.modules[name].__path__ = known.places(name)
+                sys.modules[name].__path__ = library_finder.places(name)
 
 
 def remove_modules(names: Iterable[str]) -> dict[str, ModuleType]:
@@ -72,15 +73,15 @@ def restore_modules(modules: Mapping[str, ModuleType]) -> None:
 
 def rename_module(module: ModuleType, name: str, importers: Iterable[ModuleType]) -> None:
     """Rename a module with all that it defines, including the classes that its functions have built for `importers`."""
-    before, module.__name__ = module.__name__, name
-    values = [value for each in (module, *importers) for value in vars(each).values()]
+    old_name, module.__name__ = module.__name__, name
+    values = [value for source in (module, *importers) for value in vars(source).values()]
     for value in (*values, *(base for cls in values if isinstance(cls, type) for base in cls.__mro__)):
-        if getattr(value, "__module__", None) != before:
+        if getattr(value, "__module__", None) != old_name:
             continue
         if isinstance(value, type):
             value.__module__ = name
-            for one in vars(value).values():
-                function = inside(one)
+            for attribute in vars(value).values():
+                function = inside(attribute)
                 if isinstance(function, FunctionType):
                     function.__module__ = name
         elif isinstance(value, FunctionType):

@@ -1,7 +1,7 @@
-"""Two rules for the modules that specs import, at load time or later: they run their current source, and they find neighbours.
+"""Import hooks for specs: modules always run their current source, and a spec can import the modules beside it.
 
 Python validates bytecode by the size of the source and its modification time in whole seconds, so it misses a quick edit of the
-same size.  The rule is enforced in `SourceFileLoader` and not in a finder, because `spec_from_file_location` bypasses finders.
+same size. The rule is enforced in `SourceFileLoader` and not in a finder, because `spec_from_file_location` bypasses finders.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ _cached_code = SourceFileLoader.get_code
 
 
 def install() -> None:
-    """Apply both rules for the rest of the process."""
+    """Install both hooks for the rest of the process."""
     SourceFileLoader.get_code = _current_code  # type: ignore[method-assign, assignment]
     if _NEIGHBOURS not in sys.meta_path:
         sys.meta_path.append(_NEIGHBOURS)
 
 
 def _current_code(loader: SourceFileLoader, fullname: str) -> CodeType | None:
-    """A user's module is always compiled from source, so the user's folders get no bytecode either."""
+    """Return a module's up-to-date code. A user's module is always compiled from source, and no bytecode is written."""
     path = loader.get_filename(fullname)
     owner = owner_of(path)
     if owner is Owner.USER or (owner in (Owner.LIBRARY, Owner.INSTALLED) and _hides_edit(path)):
@@ -53,7 +53,7 @@ def _hides_edit(path: str) -> bool:
 
 
 def neighbour_folders(frame: FrameType | None) -> list[str]:
-    """The folder of the spec that a frame belongs to, as a list of at most one."""
+    """Return the folder of the spec that a frame belongs to, as a list of at most one item."""
     file = "" if frame is None else file_of(frame)
     return sorted((folder for folder in spec_folders if is_within(file, folder)), key=len)[-1:]
 
@@ -64,7 +64,7 @@ class _NeighbourFinder(MetaPathFinder):
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """The neighbour of this name, if there is one."""
+        """Find a top-level module in the folder of the spec that is importing it."""
         folders = neighbour_folders(spec_frame(sys._getframe().f_back))
         return PathFinder.find_spec(name, folders) if path is None and folders else None
 

@@ -16,7 +16,7 @@ def test_recorded_constants_make_the_model_and_assignments_go_before_them() -> N
 
 def test_a_recorded_constant_that_the_model_has_not_is_named() -> None:
     with pytest.raises(
-        CallError, match="the trace gives the constant `rm`, which `TwoPhaseCommit` has not"
+        CallError, match="the trace gives the constant `rm`, which `TwoPhaseCommit` does not have"
     ) as raised:
         instantiate_recorded(TwoPhaseCommit, {"rm": 4})
     assert "rms" in raised.value.problem.instead
