@@ -1,1 +1,1 @@
-"""Symmetry: states that differ only in the names of identities, explored once for all of them."""
+"""Symmetry reduction: explores one representative of all states that differ only by a permutation of identities."""

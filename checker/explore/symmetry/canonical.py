@@ -1,36 +1,35 @@
-"""One representative of each orbit, exactly, by colour refinement and search; and the orbit's size.
+"""Computes the exact canonical form and the size of an orbit, by individualisation and colour refinement.
 
-An *orbit* is all that one object becomes when identities are exchanged.  This module knows nothing
-of the object but what `Structure` says: how each identity is seen when all others are known by
-their colours only, what a permutation makes of the object, and a total order of such images.
+The *orbit* of an object is the set of its images under all permutations of identities. The object is accessed
+only through `Structure`, which provides each identity's signature under a colouring, the image under a
+permutation, and a total order on images.
 
-A *colouring* gives each identity the number of identities in the cells before its own.  So cells
-are in order, a finer colouring keeps the order of the cells that it splits, and a colouring without
-two of one colour is itself a permutation: it sends each identity to its colour.
+A *colouring* assigns each identity the number of identities in the cells before its own. So cells are
+ordered, refinement preserves their order, and a colouring in which all colours differ is itself a
+permutation: it maps each identity to its colour.
 
-The search.  `_refined` splits cells by signatures until nothing more splits.  If a cell remains
-whose members differ, each of them is set apart in turn, and so on: a tree, whose leaves are
-permutations.  The representative is the least image of the object over all leaves.
+Search: `refine` splits cells by signature until a fixed point. If a cell with distinguishable members
+remains, each member is individualised in turn, and the process recurses. This forms a tree whose leaves are
+permutations. The canonical form is the least image of the object over all leaves.
 
-Why it is exact.  Signatures move along when identities are exchanged, and so do colourings, cells,
-the cell that is chosen, and the whole tree.  Call the object s and a permutation of it g(s): the
-leaves for g(s) are the leaves p for s as p after g-inverse, and (p after g-inverse)(g(s)) is p(s).
-So all members of an orbit have the same set of images at their leaves, and the same least one; and
-this is a member of the orbit, so different orbits have different ones.  For the same reason, if p is
-a leaf for s and a(s) = s, then p after a is a leaf; and if p and q are leaves with p(s) = q(s), then
-p-inverse after q leaves s as it is.  So there are just as many leaves with the least image as there
-are permutations that leave s as it is, and the orbit's size is the order of the group divided by
-that number.  None of this needs signatures to tell apart all that could be told apart.
+Correctness: signatures are equivariant under permutation, and therefore so are colourings, cells, the target
+cell and the whole tree. For an object s and a permutation g, the leaves for g(s) are p * inverse(g) for each
+leaf p of s, and (p * inverse(g))(g(s)) = p(s). So all members of an orbit have the same set of leaf images
+and the same least image. That image belongs to the orbit, so different orbits have different canonical forms.
+Likewise, if p is a leaf for s and a(s) = s, then p * a is a leaf; and if p and q are leaves with p(s) = q(s),
+then inverse(p) * q fixes s. So the number of leaves with the least image is the order of the stabiliser of s,
+and the orbit's size is the order of the group divided by that number. None of this requires signatures to
+distinguish everything that could be distinguished.
 
-What is left out.  Not the whole tree is walked:
+Pruning:
 
-- Twins: two identities whose exchange leaves s as it is.  Setting apart one or the other gives
-  subtrees with the same images, so one is walked, and its count is taken for both.  A cell in which
-  all are twins is put into any order at once, for the same reason; that stands for m! leaves.
-- Two leaves with one image, p(s) = q(s), give a = p-inverse after q with a(s) = s.  If both lie below
-  one node, both keep its cells in their places, and so a keeps its colouring: the subtrees of x and
-  a(x) at that node have the same images, and one is walked.  To find such leaves soon, the first leaf
-  below x is made before anything else below x.
+- Two identities are *twins* if swapping them fixes s. Individualising either gives subtrees with the same
+  images, so only one is searched and its count is used for both. For the same reason, a cell of m twins is
+  put in an arbitrary order at once, which represents m! leaves.
+- Two leaves with p(s) = q(s) give an automorphism a = inverse(p) * q. If both lie below one node, both
+  preserve its cells, so a preserves its colouring. The subtrees of x and a(x) at that node then have the same
+  images, and only one is searched. To find such pairs early, the first leaf below x is computed before the
+  rest of its subtree.
 """
 
 from __future__ import annotations
@@ -51,31 +50,31 @@ class Structure(Protocol):
 
     @property
     def start(self) -> Colouring:
-        """The colouring that tells only the sorts apart."""
+        """The initial colouring, which distinguishes only the sorts."""
 
     @property
     def repeats(self) -> bool:
-        """Whether signatures may tell more once colours do; False if one look is enough."""
+        """True if finer colours can give finer signatures; False if one refinement pass is enough."""
 
     def signatures(self, colours: Colouring) -> Sequence[Any]:
-        """For each identity how it occurs, the others being known by their colours; can be ordered."""
+        """Return a sortable signature for each identity, in which other identities appear only by colour."""
 
     def fixed_by(self, permutation: Permutation) -> bool:
-        """Whether a permutation leaves the object as it is."""
+        """True if a permutation leaves the object unchanged."""
 
     def image(self, permutation: Permutation) -> Any:
-        """What a permutation makes of the object; images can be hashed and compared for equality."""
+        """Apply a permutation to the object. Images must be hashable and comparable for equality."""
 
     def key(self, image: Any) -> Any:
-        """What puts images into a total order."""
+        """Return a sort key that orders images totally."""
 
     def transposition(self, one: int, other: int) -> Permutation:
-        """The exchange of two identities."""
+        """Return the permutation that swaps two identities."""
 
 
 @frozen
 class Canonical:
-    """The representative, a permutation that leads to it, and how many leave the object as it is."""
+    """A canonical form, a permutation that maps the object to it, and the order of the object's stabiliser."""
 
     image: Any
     permutation: Permutation
@@ -83,7 +82,7 @@ class Canonical:
 
 
 def canonical(structure: Structure) -> Canonical:
-    """The representative of the orbit of an object."""
+    """Return the canonical form of an object."""
     search = _Search(structure)
     tree = search.walk(search.root, 1)
     return Canonical(tree.image, tree.permutation, tree.count)
@@ -91,7 +90,7 @@ def canonical(structure: Structure) -> Canonical:
 
 @frozen
 class _Tree:
-    """What is known of a subtree: its least image, how many leaves have it, and leaves by image."""
+    """The result for a subtree: its least image, the number of leaves with that image, and one leaf per image."""
 
     image: Any
     permutation: Permutation
@@ -100,7 +99,7 @@ class _Tree:
 
 
 class _Search:
-    """The search for one object."""
+    """The search for the canonical form of one object."""
 
     def __init__(self, structure: Structure) -> None:
         self.structure = structure
@@ -110,31 +109,34 @@ class _Search:
     # -- colours --
 
     def refined(self, colours: Colouring) -> Colouring:
-        """The colouring split by signatures until nothing more splits."""
+        """Split the cells of a colouring by signature until a fixed point."""
         while True:
             finer = _split(colours, self.structure.signatures(colours))
             if finer == colours or not self.structure.repeats:
                 return finer
             colours = finer
 
-    def _set_apart(self, colours: Colouring, one: int) -> Colouring:
-        """The colouring in which one identity goes before the rest of its cell."""
-        cell = colours[one]
-        apart = [c + 1 if c == cell and i != one else c for i, c in enumerate(colours)]
+    def _set_apart(self, colours: Colouring, identity: int) -> Colouring:
+        """Move one identity into its own cell, ahead of the rest of its old cell, and refine."""
+        cell = colours[identity]
+        apart = [c + 1 if c == cell and i != identity else c for i, c in enumerate(colours)]
         return self.refined(tuple(apart)) if self.structure.repeats else tuple(apart)
 
     def _all_twins(self) -> dict[int, int]:
-        """For each identity that has others of its colour, the first of its twins.
+        """Map each identity in a non-singleton cell to the first of its twins.
 
-        All of them at once, at the root: the shape of the tree depends on which identities are twins.
+        This is computed once, at the root, because the shape of the tree depends on which identities are
+        twins.
         """
         twins: dict[int, int] = {}
         for cell in _cells(self.root):
             firsts: list[int] = []
-            for one in cell:
-                twins[one] = next((first for first in firsts if self._are_twins(first, one)), one)
-                if twins[one] == one:
-                    firsts.append(one)
+            for identity in cell:
+                twins[identity] = next(
+                    (first for first in firsts if self._are_twins(first, identity)), identity
+                )
+                if twins[identity] == identity:
+                    firsts.append(identity)
         return twins
 
     def _are_twins(self, one: int, other: int) -> bool:
@@ -143,14 +145,14 @@ class _Search:
     # -- the tree --
 
     def walk(self, colours: Colouring, weight: int, *, first_only: bool = False) -> _Tree:
-        """The subtree below a colouring, each leaf counted `weight` times."""
+        """Search the subtree below a colouring, counting each leaf `weight` times."""
         ordered = list(colours)
         target: list[int] | None = None
         for cell in _cells(colours):
-            if all(self.twins[one] == self.twins[cell[0]] for one in cell):
+            if all(self.twins[identity] == self.twins[cell[0]] for identity in cell):
                 weight *= factorial(len(cell))
-                for place, one in enumerate(cell):
-                    ordered[one] = colours[one] + place
+                for offset, identity in enumerate(cell):
+                    ordered[identity] = colours[identity] + offset
             elif target is None or len(cell) < len(target):
                 target = cell
         node = tuple(ordered)
@@ -162,82 +164,90 @@ class _Search:
         return self._branch(node, target, weight)
 
     def _branch(self, colours: Colouring, target: list[int], weight: int) -> _Tree:
-        """The subtrees of the members of a cell, those that have the same images walked once."""
-        alike = _Partition(target)
+        """Search the subtree for each member of the target cell, skipping those that are equivalent to an
+        earlier one.
+        """
+        classes = _Partition(target)
         firsts: dict[int, int] = {}
-        for one in target:
-            alike.join(one, firsts.setdefault(self.twins[one], one))
-        walked: dict[int, _Tree] = {}
+        for identity in target:
+            classes.join(identity, firsts.setdefault(self.twins[identity], identity))
+        subtrees: dict[int, _Tree] = {}
         leaves: dict[Any, Permutation] = {}
-        for one in target:
-            if any(alike.same(one, other) for other in walked):
+        for identity in target:
+            if any(classes.same(identity, other) for other in subtrees):
                 continue
-            child = self._set_apart(colours, one)
-            if walked:
+            child = self._set_apart(colours, identity)
+            if subtrees:
                 first = self.walk(child, weight, first_only=True)
-                known = leaves.get(first.image)
-                if known is not None:
-                    alike.follow(composed(inverse(known), first.permutation))
-                    if any(alike.same(one, other) for other in walked):
+                earlier = leaves.get(first.image)
+                if earlier is not None:
+                    classes.follow(composed(inverse(earlier), first.permutation))
+                    if any(classes.same(identity, other) for other in subtrees):
                         continue
-            walked[one] = self.walk(child, weight)
-            for image, leaf in walked[one].leaves.items():
-                known = leaves.setdefault(image, leaf)
-                alike.follow(composed(inverse(known), leaf))
-        return self._least(walked, alike, leaves)
+            subtrees[identity] = self.walk(child, weight)
+            for image, leaf in subtrees[identity].leaves.items():
+                earlier = leaves.setdefault(image, leaf)
+                classes.follow(composed(inverse(earlier), leaf))
+        return self._least(subtrees, classes, leaves)
 
-    def _least(self, walked: dict[int, _Tree], alike: _Partition, leaves: dict[Any, Permutation]) -> _Tree:
-        """The least of some subtrees, with the leaves of all that have its image."""
-        best = _least_of(list(walked.values()), self.structure.key)
-        counts = {alike.first(one): tree.count for one, tree in walked.items() if tree.image == best.image}
-        count = sum(alike.size(first) * each for first, each in counts.items())
+    def _least(
+        self, subtrees: dict[int, _Tree], classes: _Partition, leaves: dict[Any, Permutation]
+    ) -> _Tree:
+        """Merge subtrees: keep the least image, and count its leaves in all of them, including the skipped ones."""
+        best = _least_of(list(subtrees.values()), self.structure.key)
+        counts = {
+            classes.first(identity): tree.count
+            for identity, tree in subtrees.items()
+            if tree.image == best.image
+        }
+        count = sum(classes.size(first) * leaf_count for first, leaf_count in counts.items())
         return _Tree(best.image, best.permutation, count, leaves)
 
 
 class _Partition:
-    """Which members of a cell are known to have subtrees with the same images."""
+    """A union-find structure over the members of a cell whose subtrees are known to have the same images."""
 
     def __init__(self, members: Sequence[int]) -> None:
-        self._first = {one: one for one in members}
+        self._first = {member: member for member in members}
 
-    def first(self, one: int) -> int:
-        """The member that stands for all that are alike to this one."""
-        while self._first[one] != one:
-            one = self._first[one]
-        return one
+    def first(self, member: int) -> int:
+        """Return the representative of a member's class."""
+        while self._first[member] != member:
+            member = self._first[member]
+        return member
 
     def same(self, one: int, other: int) -> bool:
-        """Whether two members are known to be alike."""
+        """True if two members are in the same class."""
         return self.first(one) == self.first(other)
 
-    def size(self, one: int) -> int:
-        """How many members are alike to this one, itself included."""
-        return sum(self.same(one, other) for other in self._first)
+    def size(self, member: int) -> int:
+        """Return the size of a member's class."""
+        return sum(self.same(member, other) for other in self._first)
 
     def join(self, one: int, other: int) -> None:
-        """Two members are alike."""
+        """Merge the classes of two members."""
         self._first[self.first(one)] = self.first(other)
 
     def follow(self, automorphism: Permutation) -> None:
-        """What is alike by a permutation that leaves the object, and the colouring here, as they are."""
-        for one in self._first:
-            self.join(one, automorphism[one])
+        """Merge each member with its image under an automorphism that preserves the current colouring."""
+        for member in self._first:
+            self.join(member, automorphism[member])
 
 
 def _split(colours: Colouring, signatures: Sequence[Any]) -> Colouring:
-    """The colouring in which cells are split by signatures, and the parts ordered by them."""
-    seen = list(zip(colours, signatures, strict=True))
-    places: dict[Any, int] = {}
-    for place, each in enumerate(sorted(seen)):
-        places.setdefault(each, place)
-    return tuple([places[each] for each in seen])
+    """Split each cell by signature, ordering the new cells by their signatures."""
+    keys = list(zip(colours, signatures, strict=True))
+    new_colours: dict[Any, int] = {}
+    for index, key in enumerate(sorted(keys)):
+        new_colours.setdefault(key, index)
+    return tuple([new_colours[key] for key in keys])
 
 
 def _cells(colours: Colouring) -> list[list[int]]:
-    """The cells of more than one identity, in order."""
+    """Return the cells with more than one identity, in order."""
     cells: dict[int, list[int]] = {}
-    for one, colour in enumerate(colours):
-        cells.setdefault(colour, []).append(one)
+    for identity, colour in enumerate(colours):
+        cells.setdefault(colour, []).append(identity)
     return [cells[colour] for colour in sorted(cells) if len(cells[colour]) > 1]
 
 

@@ -1,13 +1,12 @@
-"""Computes the signatures for colour refinement: describes a value by the colours of its identities alone.
+"""Computes the signatures for colour refinement, which describe a value using only the colours of its identities.
 
-`looker(kind, places)` makes a function of a value and a colouring.  It gives the *form* of the
-value, a number that tells what is left of the value when identities are replaced by their colours,
-and the *marks* of each identity in it: a number that tells where and in what company it occurs.
+`make_signer` builds a function of a value and a colouring. It returns the *form*, a hash of the value with
+each identity replaced by its colour, and a *mark* for each identity, a hash of the contexts in which that
+identity occurs.
 
-The rule it keeps, on which symmetry rests: exchange identities in the value and, in the same way,
-in the colouring, and the form stays while the marks move along.  So sets are summed, never taken in
-some order, and no number comes from the name of an identity or from an address in memory.  Two
-different values may get one number by accident: that costs time later, and never a wrong answer.
+Invariant, on which soundness depends: applying the same permutation to the value and to the colouring leaves
+the form unchanged and permutes the marks. So the hashes of set members are summed, and no hash depends on an
+identity's name or on a memory address. A hash collision only costs time; it never gives a wrong result.
 """
 
 from __future__ import annotations
@@ -38,118 +37,118 @@ Appearance = tuple[int, Marks]
 Look = Callable[[Any, Colours], Appearance]
 
 WORD = (1 << 61) - 2
-"""Sums are kept within these bits, where Python's hash of a number is the number itself."""
+"""Bit mask for sums. It keeps them in the range where Python's hash of an integer is the integer itself."""
 
 REMEMBERED = 50_000
-"""So many forms of values without identities are remembered before starting afresh."""
+"""Maximum number of cached forms of identity-free values. The cache is cleared when it is full."""
 
 
-def looker(kind: FiniteType, sorts: Sequence[SortType], places: Places) -> Look:
-    """How the identities in the values of a type are seen; `places` numbers the identities."""
+def looker(kind: FiniteType, sorts: Sequence[SortType], indices: Places) -> Look:
+    """Build the function that computes the form and marks for values of a type. `indices` numbers the identities."""
     if not occurrences(kind, sorts):
         return _plain()
-    return ROWS[type(kind)](kind, lambda inner: looker(inner, sorts, places), places)
+    return ROWS[type(kind)](kind, lambda inner: looker(inner, sorts, indices), indices)
 
 
 Inner = Callable[[FiniteType], Look]
 
 
 def _plain() -> Look:
-    """A value without identities is its own form."""
-    known: dict[Any, Appearance] = {}
+    """Build the signer for a type without identities, whose form is a hash of the value."""
+    cache: dict[Any, Appearance] = {}
 
-    def look(value: Any, colours: Colours) -> Appearance:
-        seen = known.get(value)
-        if seen is None:
-            if len(known) >= REMEMBERED:
-                known.clear()
-            seen = known[value] = (_number(value), {})
-        return seen
+    def sign(value: Any, colours: Colours) -> Appearance:
+        signature = cache.get(value)
+        if signature is None:
+            if len(cache) >= REMEMBERED:
+                cache.clear()
+            signature = cache[value] = (_number(value), {})
+        return signature
 
-    return look
+    return sign
 
 
 def _number(value: Any) -> int:
-    """A number for a value, the same in every process."""
+    """Return a hash of a value that is the same in every process."""
     text = repr(order(value)).encode()
     return int.from_bytes(blake2b(text, digest_size=8).digest(), "big") & WORD
 
 
-def _sort(kind: SortType, inner: Inner, places: Places) -> Look:
-    def look(value: Any, colours: Colours) -> Appearance:
-        place = places[value]
-        return colours[place], {place: 1}
+def _sort(kind: SortType, inner: Inner, indices: Places) -> Look:
+    def sign(value: Any, colours: Colours) -> Appearance:
+        index = indices[value]
+        return colours[index], {index: 1}
 
-    return look
+    return sign
 
 
-def _in_order(seen: Iterable[Appearance]) -> Appearance:
-    """Parts that have places of their own."""
+def _in_order(signatures: Iterable[Appearance]) -> Appearance:
+    """Combine the signatures of ordered components, mixing each one's position into its marks."""
     forms: list[int] = []
     marks: Marks = {}
-    for slot, (form, inner) in enumerate(seen):
+    for slot, (form, inner) in enumerate(signatures):
         forms.append(form)
-        for place, mark in inner.items():
-            marks[place] = (marks.get(place, 0) + hash((slot, mark))) & WORD
+        for index, mark in inner.items():
+            marks[index] = (marks.get(index, 0) + hash((slot, mark))) & WORD
     return hash(tuple(forms)) & WORD, marks
 
 
-def _gathered(seen: Iterable[Appearance]) -> Appearance:
-    """Members that have no order: each identity is seen with all of the member that holds it."""
+def _gathered(signatures: Iterable[Appearance]) -> Appearance:
+    """Combine the signatures of unordered members, mixing each member's form into the marks of its identities."""
     total = 0
     marks: Marks = {}
-    for form, inner in seen:
+    for form, inner in signatures:
         total += hash((1, form))
-        for place, mark in inner.items():
-            marks[place] = (marks.get(place, 0) + hash((form, mark))) & WORD
+        for index, mark in inner.items():
+            marks[index] = (marks.get(index, 0) + hash((form, mark))) & WORD
     return total & WORD, marks
 
 
-def _record(kind: RecordType, inner: Inner, places: Places) -> Look:
-    fields = [(name, inner(each)) for name, each in kind.fields]
-    return lambda value, colours: _in_order([look(getattr(value, name), colours) for name, look in fields])
+def _record(kind: RecordType, inner: Inner, indices: Places) -> Look:
+    fields = [(name, inner(field_type)) for name, field_type in kind.fields]
+    return lambda value, colours: _in_order([sign(getattr(value, name), colours) for name, sign in fields])
 
 
-def _union(kind: UnionType, inner: Inner, places: Places) -> Look:
+def _union(kind: UnionType, inner: Inner, indices: Places) -> Look:
     choose = chooser(kind)
-    looks = [inner(option) for option in kind.options]
+    signers = [inner(option) for option in kind.options]
 
-    def look(value: Any, colours: Colours) -> Appearance:
+    def sign(value: Any, colours: Colours) -> Appearance:
         option = choose(value)
-        form, marks = looks[option](value, colours)
+        form, marks = signers[option](value, colours)
         return hash((option, form)) & WORD, {p: hash((option, mark)) & WORD for p, mark in marks.items()}
 
-    return look
+    return sign
 
 
-def _tuple(kind: TupleType, inner: Inner, places: Places) -> Look:
-    looks = [inner(item) for item in kind.items]
+def _tuple(kind: TupleType, inner: Inner, indices: Places) -> Look:
+    signers = [inner(item) for item in kind.items]
     return lambda value, colours: _in_order(
-        [look(item, colours) for look, item in zip(looks, value, strict=True)]
+        [sign(item, colours) for sign, item in zip(signers, value, strict=True)]
     )
 
 
-def _sequence(kind: SeqType, inner: Inner, places: Places) -> Look:
-    look = inner(kind.item)
-    return lambda value, colours: _in_order([look(item, colours) for item in value])
+def _sequence(kind: SeqType, inner: Inner, indices: Places) -> Look:
+    sign = inner(kind.item)
+    return lambda value, colours: _in_order([sign(item, colours) for item in value])
 
 
-def _set(kind: SetType, inner: Inner, places: Places) -> Look:
-    look = inner(kind.item)
-    return lambda value, colours: _gathered([look(item, colours) for item in value])
+def _set(kind: SetType, inner: Inner, indices: Places) -> Look:
+    sign = inner(kind.item)
+    return lambda value, colours: _gathered([sign(item, colours) for item in value])
 
 
-def _map(kind: MapType, inner: Inner, places: Places) -> Look:
-    look_key, look = inner(kind.key), inner(kind.value)
+def _map(kind: MapType, inner: Inner, indices: Places) -> Look:
+    sign_key, sign = inner(kind.key), inner(kind.value)
     return lambda value, colours: _gathered(
-        [_in_order((look_key(key, colours), look(item, colours))) for key, item in value.pairs()]
+        [_in_order((sign_key(key, colours), sign(item, colours))) for key, item in value.pairs()]
     )
 
 
-def _bag(kind: BagType, inner: Inner, places: Places) -> Look:
-    look = inner(kind.item)
+def _bag(kind: BagType, inner: Inner, indices: Places) -> Look:
+    sign = inner(kind.item)
     return lambda value, colours: _gathered(
-        [_in_order((look(item, colours), (copies, {}))) for item, copies in value.items()]
+        [_in_order((sign(item, colours), (copies, {}))) for item, copies in value.items()]
     )
 
 
@@ -163,4 +162,4 @@ ROWS: dict[type[Any], Callable[[Any, Inner, Places], Look]] = {
     MapType: _map,
     BagType: _bag,
 }
-"""One row for each type whose values may hold identities."""
+"""The handler for each type whose values can hold identities."""

@@ -1,8 +1,8 @@
-"""The group under which a model is symmetric: every way to exchange the members of its sorts.
+"""The symmetry group of a model: all permutations of the members of its sorts.
 
-A permutation is a tuple over all members of all sorts of the group, in order: the place that each
-of them goes to.  It never leaves a sort.  Sorts of one member, and sorts that no state holds, have
-nothing to exchange and are not in the group.  Nothing here knows how a state is looked at.
+The members of all sorts in the group are numbered consecutively, and a permutation is a tuple that gives the
+new index of each. It never maps a member to another sort. Sorts with one member, and sorts that do not occur
+in the state, are not in the group.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ class Group:
     sorts: tuple[SortType, ...]
     members: tuple[Sort, ...] = field(init=False)
     starts: tuple[int, ...] = field(init=False)
-    """For each member, the place of the first member of its sort."""
+    """For each member, the index of the first member of its sort."""
 
     def __attrs_post_init__(self) -> None:
         members: list[Sort] = []
@@ -43,7 +43,7 @@ class Group:
 
     @property
     def order(self) -> int:
-        """How many permutations there are."""
+        """The number of permutations in the group."""
         return prod(factorial(sort.size) for sort in self.sorts)
 
     @property
@@ -52,72 +52,71 @@ class Group:
         return tuple(range(len(self.members)))
 
     def transposition(self, one: int, other: int) -> Permutation:
-        """The permutation that exchanges two members, by their places."""
-        places = list(range(len(self.members)))
-        places[one], places[other] = other, one
-        return tuple(places)
+        """Return the permutation that swaps the members at two indices."""
+        indices = list(range(len(self.members)))
+        indices[one], indices[other] = other, one
+        return tuple(indices)
 
     def transpositions(self) -> Iterator[Permutation]:
-        """Every exchange of two members of one sort; together they generate the group."""
-        for place, start in enumerate(self.starts):
-            for earlier in range(start, place):
-                yield self.transposition(earlier, place)
+        """Yield every swap of two members of the same sort. Together they generate the group."""
+        for index, start in enumerate(self.starts):
+            for earlier in range(start, index):
+                yield self.transposition(earlier, index)
 
     def generators(self) -> Iterator[Permutation]:
-        """Exchanges of neighbours only: few, and enough to generate the group."""
+        """Yield the swaps of adjacent members, a small set that generates the group."""
         for one, other in pairwise(range(len(self.members))):
             if self.starts[one] == self.starts[other]:
                 yield self.transposition(one, other)
 
     def random(self, random: Random) -> Permutation:
-        """Any permutation but the identity."""
+        """Return a random permutation other than the identity."""
         while True:
-            places: list[int] = []
+            indices: list[int] = []
             for sort in self.sorts:
-                block = list(range(len(places), len(places) + sort.size))
+                block = list(range(len(indices), len(indices) + sort.size))
                 random.shuffle(block)
-                places += block
-            if tuple(places) != self.identity:
-                return tuple(places)
+                indices += block
+            if tuple(indices) != self.identity:
+                return tuple(indices)
 
     def images(self, permutation: Permutation) -> dict[Sort, Sort]:
-        """Where each member goes."""
+        """Return a permutation as a mapping from each member to its image."""
         members = self.members
-        return {members[place]: members[goal] for place, goal in enumerate(permutation)}
+        return {members[index]: members[target] for index, target in enumerate(permutation)}
 
     def show(self, permutation: Permutation) -> str:
-        """A permutation as `n1 -> n2, n2 -> n1`: the members that it moves."""
+        """Format a permutation by the members that it moves: `n1 -> n2, n2 -> n1`."""
         images = self.images(permutation)
         return ", ".join(f"{old!r} -> {new!r}" for old, new in images.items() if old is not new)
 
 
 def inverse(permutation: Permutation) -> Permutation:
-    """The permutation that undoes another."""
-    places = [0] * len(permutation)
-    for place, goal in enumerate(permutation):
-        places[goal] = place
-    return tuple(places)
+    """Return the inverse of a permutation."""
+    indices = [0] * len(permutation)
+    for index, target in enumerate(permutation):
+        indices[target] = index
+    return tuple(indices)
 
 
 def composed(second: Permutation, first: Permutation) -> Permutation:
-    """The permutation that does the first, then the second."""
-    return tuple([second[place] for place in first])
+    """Return the permutation that applies `first` and then `second`."""
+    return tuple([second[index] for index in first])
 
 
 def group_of(
     declaration: Declaration, apart: Mapping[type[Sort], str] | None = None
 ) -> tuple[Group | None, tuple[str, ...]]:
-    """The group of a declared model, and remarks on sorts that are left out of it.
+    """Return a model's symmetry group, or None if it is trivial, and a note for each excluded sort.
 
-    None where no two identities can be exchanged.  A constant that names some members of a sort and
-    not others tells them apart, and so does what is asked of the model: `apart` says how, for each
-    such sort.  It is then left out: the search is larger, never wrong.
+    A sort is excluded if a constant distinguishes some of its members, or if it is in `apart`, which gives
+    the reason. Excluding a sort makes the search larger but never wrong.
     """
-    found = dict.fromkeys(kind for kind in all_parts(declaration.state) if isinstance(kind, SortType))
-    kept: list[SortType] = []
-    remarks: list[str] = []
-    for sort in (kind for kind in found if kind.size > 1):
-        why = next((how for cls, how in (apart or {}).items() if issubclass(sort.cls, cls)), None)
+    sorts = dict.fromkeys(kind for kind in all_parts(declaration.state) if isinstance(kind, SortType))
+    symmetric: list[SortType] = []
+    notes: list[str] = []
+    for sort in (kind for kind in sorts if kind.size > 1):
+        why = next((reason for cls, reason in (apart or {}).items() if issubclass(sort.cls, cls)), None)
         constant = _named_apart(declaration, Group((sort,)))
         if why is None and constant is not None:
             why = (
@@ -125,14 +124,14 @@ def group_of(
                 "only are all explored."
             )
         if why is None:
-            kept.append(sort)
+            symmetric.append(sort)
         else:
-            remarks.append(f"no symmetry over `{sort}`: {why}")
-    return (Group(tuple(kept)) if kept else None), tuple(remarks)
+            notes.append(f"no symmetry over `{sort}`: {why}")
+    return (Group(tuple(symmetric)) if symmetric else None), tuple(notes)
 
 
 def _named_apart(declaration: Declaration, group: Group) -> str | None:
-    """The first constant that some permutation of a group changes."""
+    """Return the name of the first constant that some permutation in the group changes, or None."""
     for constant in declaration.constants:
         move = mover(constant.type, group.sorts)
         for permutation in group.generators():

@@ -1,11 +1,15 @@
-"""The law that symmetry rests on, checked while a search runs: exchanging identities changes nothing.
+"""Validates, during a search, the assumption behind symmetry reduction: permuting identities changes nothing.
 
-For a state s and a permutation g: the transitions out of g(s) are those out of s, each successor
-with its identities exchanged by g, action by action and as often; every predicate says the same of
-both; and g of an initial state is an initial state.  The language has only equality for identities,
-so a spec keeps the law unless it names a member (`Node(1)`) or depends on the order in which Python
-iterates over a set or a map.  Sampling does not prove the law.  What it finds is told with the
-state, the permutation and what broke.
+For a state s and a permutation g:
+
+- The transitions from g(s) are the transitions from s with g applied to each successor, for the same actions
+  and with the same multiplicities.
+- Every predicate has the same value in s and g(s).
+- If s is an initial state, so is g(s).
+
+Identities can only be compared for equality, so a spec is symmetric unless it names a member (`Node(1)`) or
+depends on the iteration order of a set or map. Sampling cannot prove symmetry. A violation is reported with
+the state, the permutation and the difference.
 """
 
 from __future__ import annotations
@@ -26,11 +30,11 @@ from checker.lang.errors import SpecError
 from checker.lang.show import show
 
 WHY = (
-    "Symmetry explores one state for all that differ only in the names of identities. That is sound "
-    "only if exchanging identities turns every step into a step."
+    "Symmetry reduction treats states that differ only in the names of identities as one. That is sound "
+    "only if permuting identities turns every step into another valid step."
 )
 INSTEAD = (
-    "Compare identities for equality only: name no member such as Node(1), and let nothing depend on "
+    "Compare identities for equality only: do not name a member such as Node(1), and do not depend on "
     "the order in which a set or a map is iterated over. Or check without symmetry: --no-symmetry "
     "(symmetry=False)."
 )
@@ -38,7 +42,7 @@ INSTEAD = (
 
 @frozen
 class _Breach:
-    """What is not the same after an exchange, in words, and whose doing it is."""
+    """A violation of symmetry: the action or predicate responsible, and a description of the difference."""
 
     culprit: str
     function: Callable[..., Any] | None
@@ -46,9 +50,9 @@ class _Breach:
 
 
 class Law:
-    """Checks the law at states and permutations that a caller chooses.
+    """Checks symmetry for the states and permutations that the caller chooses.
 
-    `predicates` are asked of one state, `steps` of a state and a successor.
+    `predicates` take one state, and `steps` take a state and its successor.
     """
 
     def __init__(
@@ -67,19 +71,21 @@ class Law:
         self._last: tuple[State, list[tuple[int, State]]] | None = None
 
     def check(self, state: State, permutation: Permutation) -> None:
-        """Check one state against one permutation; SpecError with the simplest witness of a breach."""
+        """Check one state against one permutation. On a violation, raise SpecError, with a transposition as
+        witness if possible.
+        """
         if self._breach(state, permutation) is None:
             return
-        for simple in [*self._orbits.group.transpositions(), permutation]:
-            found = self._breach(state, simple)
-            if found is not None:
-                raise self._error(found, state, simple)
+        for witness in [*self._orbits.group.transpositions(), permutation]:
+            violation = self._breach(state, witness)
+            if violation is not None:
+                raise self._error(violation, state, witness)
 
     def check_initial(self) -> None:
-        """Check that exchanging identities in an initial state gives an initial state.
+        """Check that the set of initial states is closed under permutation.
 
-        Where a search begins with one state that somebody chose, there is nothing to check: from a state that differs from
-        it in names alone, the same happens under other names.
+        The check is skipped if the search starts from a given state: a permuted start state would have the
+        same behaviours under other names.
         """
         if self._declaration.first is not None:
             return
@@ -88,30 +94,30 @@ class Law:
             for state in states:
                 if self._orbits.moved(state, permutation) not in states:
                     initial = self._declaration.initial[0]
-                    how = "it makes the first an initial state, and nothing makes the second one."
+                    how = "the first state is an initial state, but the second is not."
                     raise self._error(_Breach(initial.name, initial.function, how), state, permutation)
 
     def lost(self, state: State, permutation: Permutation) -> SpecError:
-        """The error for a path through orbits that no behaviour follows."""
+        """Build the error for a path through orbits that corresponds to no real behaviour."""
         self.check(state, permutation)
-        how = "a step that was found from the one has no counterpart from the other."
+        how = "a step from one of the states has no counterpart from the other."
         return self._error(_Breach("some action", None, how), state, permutation)
 
-    # -- breaches --
+    # -- violations --
 
     def _breach(self, state: State, permutation: Permutation) -> _Breach | None:
-        """The first thing that is not the same, or None."""
+        """Return the first violation of symmetry for a state and a permutation, or None."""
         for breaches in (self._predicate_breaches, self._transition_breaches, self._step_breaches):
-            for found in breaches(state, self._orbits.moved(state, permutation), permutation):
-                return found
+            for violation in breaches(state, self._orbits.moved(state, permutation), permutation):
+                return violation
         return None
 
     def _predicate_breaches(self, state: State, moved: State, _: Permutation) -> Iterator[_Breach]:
         declaration = self._declaration
-        asked = [(p.name, p.holds) for p in self._predicates]
-        asked += [(p.name, self._system.inside) for p in declaration.boundary[:1]]
-        asked += [(p.name, self._system.final) for p in declaration.final[:1]]
-        for name, holds in asked:
+        predicates = [(p.name, p.holds) for p in self._predicates]
+        predicates += [(p.name, self._system.inside) for p in declaration.boundary[:1]]
+        predicates += [(p.name, self._system.final) for p in declaration.final[:1]]
+        for name, holds in predicates:
             before, after = holds(state), holds(moved)
             if before != after:
                 yield _Breach(
@@ -125,27 +131,31 @@ class Law:
         actual = Counter(self._transitions(moved))
         if expected == actual:
             return
-        # The missing ones come first where both are there: that is how a reader finds the cause.
+        # Report missing transitions before extra ones, since they point to the cause.
         missing, extra = expected - actual, actual - expected
-        for wrong, here, there in ((missing, "first", "second"), (extra, "second", "first")):
-            for action, successor in sorted(wrong, key=lambda each: each[0])[:1]:
+        for unmatched, source_side, other_side in ((missing, "first", "second"), (extra, "second", "first")):
+            for action, successor in sorted(unmatched, key=lambda transition: transition[0])[:1]:
                 name = self._system.action_names[action]
                 leads = {
                     "first": _led(state, self._orbits.moved(successor, inverse(permutation))),
                     "second": _led(moved, successor),
                 }
-                others = [one for by, one in extra if by == action and here == "first"]
+                others = [
+                    candidate
+                    for other_action, candidate in extra
+                    if other_action == action and source_side == "first"
+                ]
                 does = "and does not, or not as often"
                 if others:
-                    nearest = min(others, key=lambda one: len(changes(successor, one)))
+                    nearest = min(others, key=lambda candidate: len(changes(successor, candidate)))
                     does = f"and {_led(moved, nearest)} instead"
-                how = f"from the {here} it {leads[here]}; so from the {there} it should {_should(leads[there])}, {does}."
+                how = f"from the {source_side} it {leads[source_side]}; so from the {other_side} it should {_should(leads[other_side])}, {does}."
                 yield _Breach(name, self._function(name), how)
 
     def _step_breaches(self, state: State, moved: State, permutation: Permutation) -> Iterator[_Breach]:
         for _, successor in self._listed(state) if self._steps else ():
             if successor == state or self._system.fault(successor, None) is not None:
-                continue  # no step of a behaviour, so a search does not ask about it either
+                continue  # not a step of any behaviour, so the search does not check it either
             after = self._orbits.moved(successor, permutation)
             for predicate in self._steps:
                 before = predicate.holds(state, successor)
@@ -157,13 +167,13 @@ class Law:
                     yield _Breach(predicate.name, self._function(predicate.name), how)
 
     def _listed(self, state: State) -> list[tuple[int, State]]:
-        """The transitions out of a state that is asked about several times in a row."""
+        """Return the transitions from a state, caching those of the most recent one."""
         if self._last is None or self._last[0] is not state:
             self._last = state, list(self._transitions(state))
         return self._last[1]
 
     def _transitions(self, state: State) -> Iterator[tuple[int, State]]:
-        """The transitions out of a state, with successors that can be hashed and compared."""
+        """Yield the transitions from a state. Raises an error for a successor that is unhashable or ill-typed."""
         for action, arguments, successor in self._system.successors(state):
             try:
                 fault = self._system.fault(successor, None)
@@ -173,10 +183,10 @@ class Law:
                 raise self._system.not_in_type(fault, successor, state, action, arguments)
             yield action, successor
 
-    # -- words --
+    # -- messages --
 
     def _function(self, name: str) -> Callable[..., Any] | None:
-        """The function of an action or a predicate."""
+        """Return the function of the action or predicate called `name`."""
         declared = self._declaration
         groups = (
             declared.actions,
@@ -185,11 +195,11 @@ class Law:
             declared.boundary,
             declared.final,
         )
-        known = {each.name: each.function for each in (each for group in groups for each in group)}
-        return known.get(name)
+        functions = {item.name: item.function for item in (item for group in groups for item in group)}
+        return functions.get(name)
 
     def _since_the_beginning(self, state: State) -> str:
-        """A state that is too long to be shown, by what is different in an initial one."""
+        """Describe a state that is too long to print by its differences from an initial state."""
         initial = next(iter(self._system.initial()))
         return "initial" if initial == state else f"an initial one but for {differences(initial, state)}"
 
@@ -198,11 +208,11 @@ class Law:
         images = self._orbits.images(permutation)
         sorts = [str(sort) for sort in group.sorts if any(images[m] is not m for m in sort.members())]
         moved = self._orbits.moved(state, permutation)
-        whole = _is_short(state)
+        is_short = _is_short(state)
         becomes = "it stays as it is, so the second is the first"
         if moved != state:
             becomes = (
-                f"it becomes the second{f', {show(moved)}' if whole else f': {differences(state, moved)}'}"
+                f"it becomes the second{f', {show(moved)}' if is_short else f': {differences(state, moved)}'}"
             )
         return SpecError(
             "symmetry/broken",
@@ -212,7 +222,7 @@ class Law:
             instead=INSTEAD,
             at=source.at_function(breach.function) if breach.function else None,
             notes=(
-                f"The first state is {show(state) if whole else self._since_the_beginning(state)}.",
+                f"The first state is {show(state) if is_short else self._since_the_beginning(state)}.",
                 f"Under {group.show(permutation)} {becomes}.",
                 f"`{breach.culprit}`: {breach.how}",
             ),
@@ -220,39 +230,39 @@ class Law:
 
 
 def _led(state: State, successor: State) -> str:
-    """What a step does: where it leads, or where that is long what it changes."""
+    """Describe a step by its successor or, if that is too long, by its changes."""
     return (
         f"leads to {show(successor)}" if _is_short(successor) else f"changes {differences(state, successor)}"
     )
 
 
 def _should(leads: str) -> str:
-    """The same after `should`."""
+    """Convert a description from `_describe_step` to the infinitive: "leads to" becomes "lead to"."""
     verb, rest = leads.split(" ", 1)
     return f"{verb.removesuffix('s')} {rest}"
 
 
-READABLE = 160
-"""States are shown whole if their text is no longer than this."""
+MAX_STATE_LENGTH = 160
+"""Maximum length of a state that is printed in full."""
 
 MOST_CHANGES = 6
-"""So many differences are named, and of the others the number."""
+"""Maximum number of differences to list; the rest are only counted."""
 
 LONGEST = 80
-"""Longer values are cut."""
+"""Maximum length of a printed value; longer ones are truncated."""
 
 
 def _is_short(state: State) -> bool:
-    """Whether a state can be shown whole."""
-    return len(show(state)) <= READABLE
+    """True if a state is short enough to print in full."""
+    return len(show(state)) <= MAX_STATE_LENGTH
 
 
 def differences(before: State, after: State) -> str:
-    """What changes from one state to another: fields with both values, as deep inside as the difference goes."""
-    found = changes(before, after)
-    named = ", ".join(map(_format_change, found[:MOST_CHANGES]))
-    more = len(found) - MOST_CHANGES
-    return f"{named}, and {more:,} more" if more > 0 else named or "nothing"
+    """Format the differences between two states on one line, with old and new values."""
+    all_changes = changes(before, after)
+    listed = ", ".join(map(_format_change, all_changes[:MOST_CHANGES]))
+    more = len(all_changes) - MOST_CHANGES
+    return f"{listed}, and {more:,} more" if more > 0 else listed or "nothing"
 
 
 def _format_change(change: Change) -> str:

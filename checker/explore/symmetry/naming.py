@@ -1,11 +1,12 @@
 """Finds the sorts whose members a model can tell apart, by walking the code that its functions reach.
 
-A function names a member if it, or a function that it may call, refers to one (`FIRST = Node(1)`, a closure, a default),
-constructs one (`Node(1)`), or reads the name of one (`repr`, `hash`). Code that cannot be inspected, such as a function
-without source, may name members of any sort; `Sort` itself represents all sorts.
+A function names a member if it, or a function that it may call, refers to one (`FIRST = Node(1)`, a closure,
+a default), constructs one (`Node(1)`), or reads the name of one (`repr`, `hash`). Code that cannot be
+inspected, such as a function without source, may name members of any sort; `Sort` itself represents all
+sorts.
 
-Finding nothing does not prove symmetry. `order_choices` finds code that depends on the order of a set, and `law` tests
-samples of states during the search.
+Finding nothing does not prove symmetry. `order_choices` finds code that depends on the order of a set, and
+`validation` tests samples of states during the search.
 """
 
 from __future__ import annotations
@@ -46,12 +47,14 @@ REVEALING_ATTRIBUTES = {
 
 
 MADE_IN_PYTHON = 1 << 9
-"""The flag of types that a class statement makes (Py_TPFLAGS_HEAPTYPE)."""
+"""The flag of types created by a class statement (Py_TPFLAGS_HEAPTYPE)."""
 
 
 @frozen
 class Named:
-    """The code that names members of a sort, how, and where; `at` is empty for what a closure or an argument holds."""
+    """Describes the code that names a member of a sort. `at` is empty if the member came from a closure or an
+    argument.
+    """
 
     who: str
     how: str
@@ -61,32 +64,32 @@ class Named:
         return f"{self.who} {self.how}{self.at}"
 
 
-def named_by(declaration: Declaration, asked: Sequence[Predicate]) -> dict[type[Sort], Named]:
-    """The sorts of which something that a search relies on names members: which code, how and where.
+def named_by(declaration: Declaration, predicates: Sequence[Predicate]) -> dict[type[Sort], Named]:
+    """Return the sorts whose members are named by code that the search runs, each with the first such use.
 
-    That is how the model begins and goes on, and the predicates that are asked; of a refinement also the
-    abstract model.
+    That code is the initial states, the actions, the given predicates and, for a refinement, the abstract
+    model.
     """
     naming = Naming.of(declaration)
-    _walk_model(naming, declaration, {predicate.name for predicate in asked})
-    for predicate in asked:
+    _walk_model(naming, declaration, {predicate.name for predicate in predicates})
+    for predicate in predicates:
         abstract = getattr(getattr(predicate.holds, "__self__", None), "abstract", None)
         if isinstance(abstract, Declaration):
             naming.add_model(abstract)
             _walk_model(naming, abstract, set())
-            same = {(one.name, one.value) for one in declaration.constants}
+            shared = {(own.name, own.value) for own in declaration.constants}
             for constant in abstract.constants:
-                if (constant.name, constant.value) not in same:
+                if (constant.name, constant.value) not in shared:
                     naming.look(constant.value, f"the constant `{constant.name}` of `{abstract.name}`")
     return naming.found
 
 
 @once_per_class
 def chosen_by_order(declaration: Declaration) -> tuple[str, ...]:
-    """Where an action takes one of several in the order in which Python comes to them.
+    """Describe each place where an action picks an item by Python's iteration order.
 
-    The search then sees the one choice and none of the others.  An initial state may choose: others differ from it
-    in names only.
+    The search would explore that one choice and miss the others. Initial states are exempt, because the other
+    choices differ only by a permutation.
     """
     naming = Naming.of(declaration)
     for step in declaration.actions:
@@ -95,11 +98,11 @@ def chosen_by_order(declaration: Declaration) -> tuple[str, ...]:
 
 
 def _walk_model(naming: Naming, declaration: Declaration, names: Collection[str]) -> None:
-    """Look at all functions of a model that a search runs, of predicates those with these names."""
-    asked = [one for one in (*declaration.properties, *declaration.lemmas) if one.name in names]
-    mappings = [one for one in declaration.refinements if one.name in names]
-    for one in (*declaration.boundary, *declaration.final, *asked):
-        naming.look(one.function, f"`{one.name}`")
+    """Walk all functions of a model that a search runs. Of its properties, walk only those in `names`."""
+    properties = [item for item in (*declaration.properties, *declaration.lemmas) if item.name in names]
+    mappings = [item for item in declaration.refinements if item.name in names]
+    for item in (*declaration.boundary, *declaration.final, *properties):
+        naming.look(item.function, f"`{item.name}`")
     for mapping in mappings:
         naming.look(mapping.function, f"`{mapping.name}`")
     for step in (*declaration.initial, *declaration.actions):
@@ -155,7 +158,7 @@ class Naming(Walker):
         elif isinstance(value, type) and issubclass(value, Sort):
             self._add(value, f"uses `{value.__name__}`", origin)
         elif any(value is function for function in REVEALING):
-            self._add(Sort, f"asks for names by `{value.__name__}`", origin)
+            self._add(Sort, f"reads names with `{value.__name__}`", origin)
         elif told_apart is not None:
             for sort in told_apart:
                 self._add(sort, f"names members of `{sort.__name__}`", origin)
@@ -166,7 +169,7 @@ class Naming(Walker):
         """Give up on an object of an extension type whose contents are hidden."""
         cls = type(value)
         if is_user_class(cls) and not cls.__flags__ & MADE_IN_PYTHON and not contents(value):
-            self._add(Sort, f"uses `{cls.__name__}`, which cannot be looked into", origin)
+            self._add(Sort, f"uses `{cls.__name__}`, which cannot be inspected", origin)
         super().visit_object(value, origin)
 
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
@@ -176,7 +179,7 @@ class Naming(Walker):
             return
         code = function.__code__
         for line in scan(code).format_lines:
-            self._add(Sort, "makes text of a value", origin.in_line(function, line))
+            self._add(Sort, "formats a value as a string", origin.in_line(function, line))
         for how, line in find_order_choices(function, self._fields):
             self.choices[str(self._add(Sort, how, origin.in_line(function, line)))] = None
         for name, line in attributes_read(function):
@@ -196,7 +199,7 @@ class Naming(Walker):
             self._check_attribute(name, origin)
             self.read_attribute(name, origin)
         if value is type and reference.is_result_called:
-            self._add(Sort, "calls what `type` gives", origin)
+            self._add(Sort, "calls the result of `type`", origin)
         if isinstance(value, type) and (issubclass(value, Sort) or value in REVEALING):
             if not reference.is_type_argument:
                 sort = value if issubclass(value, Sort) else Sort

@@ -1,8 +1,7 @@
-"""The orbits of the states of a model: which state stands for each, and how many states it has.
+"""Computes the orbit of a state: its canonical form and its size.
 
-What the search of `checker.explore.symmetry.canonical` asks of a state is answered field by field, and each
-answer is remembered for the value of the field: from one state to the next, most fields are the
-same, so that little is looked at or exchanged anew.
+The signatures and permuted images that `canonical` needs are computed field by field and cached by field
+value. Most fields are unchanged from one state to the next, so little is recomputed.
 """
 
 from __future__ import annotations
@@ -24,12 +23,12 @@ from checker.lang.values import order
 State = Any
 
 REMEMBERED = 200_000
-"""So many answers are remembered before starting afresh."""
+"""Maximum number of entries in each cache. A cache is cleared when it is full."""
 
 
 @frozen
 class Orbit:
-    """The state that stands for an orbit, how many states the orbit has, and how one gets there."""
+    """An orbit: its canonical form, its number of states, and a permutation that maps the given state to the form."""
 
     form: State
     size: int
@@ -50,12 +49,12 @@ class Orbits:
         self._transpositions: dict[tuple[int, int], Permutation] = {}
 
     def orbit(self, state: State) -> Orbit:
-        """The orbit of a state."""
-        found = canonical(_Structure(self, state))
-        return Orbit(found.image, self._order // found.stabiliser, found.permutation)
+        """Return the orbit of a state."""
+        result = canonical(_Structure(self, state))
+        return Orbit(result.image, self._order // result.stabiliser, result.permutation)
 
     def moved(self, state: State, permutation: Permutation) -> State:
-        """A state with its identities exchanged."""
+        """Apply a permutation to a state."""
         images = self.images(permutation)
         changes = {}
         for field in self._fields:
@@ -66,18 +65,18 @@ class Orbits:
         return evolve(state, **changes) if changes else state
 
     def images(self, permutation: Permutation) -> Images:
-        """Where a permutation sends each identity."""
-        found = self._images.get(permutation)
-        if found is None:
+        """Return a permutation as a cached mapping from each identity to its image."""
+        cached = self._images.get(permutation)
+        if cached is None:
             if len(self._images) >= REMEMBERED:
                 self._images.clear()
-            found = self._images[permutation] = self.group.images(permutation)
-        return found
+            cached = self._images[permutation] = self.group.images(permutation)
+        return cached
 
     def signatures(self, state: State, colours: Colouring) -> Sequence[Any]:
-        """How each identity occurs in a state, field by field.
+        """Return each identity's signature in a state, with one entry per field.
 
-        Fields in which no identity is seen beside another are looked at once, by the first colouring.
+        Fields in which identities never occur together are only needed for the initial colouring.
         """
         fields = self._fields if colours == self.group.starts else self._joint
         if not fields:
@@ -85,7 +84,7 @@ class Orbits:
         return list(zip(*[f.signatures(getattr(state, f.name), colours) for f in fields], strict=True))
 
     def fixed_by(self, state: State, permutation: Permutation) -> bool:
-        """Whether exchanging identities leaves a state as it is."""
+        """True if a permutation leaves a state unchanged."""
         images = self.images(permutation)
         for field in self._fields:
             value = getattr(state, field.name)
@@ -95,55 +94,55 @@ class Orbits:
 
     @property
     def repeats(self) -> bool:
-        """Whether identities are ever seen beside others, so that the others' colours matter."""
+        """True if identities can occur together, so that colour refinement needs more than one pass."""
         return bool(self._joint)
 
     def transposition(self, one: int, other: int) -> Permutation:
-        """The exchange of two identities."""
-        found = self._transpositions.get((one, other))
-        if found is None:
-            found = self._transpositions[one, other] = self.group.transposition(one, other)
-        return found
+        """Return the permutation that swaps two identities."""
+        cached = self._transpositions.get((one, other))
+        if cached is None:
+            cached = self._transpositions[one, other] = self.group.transposition(one, other)
+        return cached
 
 
 class _Field:
-    """A field that holds identities, with what is remembered of its values."""
+    """A state field that holds identities, with caches for its signatures and permuted values."""
 
     def __init__(self, name: str, kind: FiniteType, group: Group) -> None:
         self.name = name
         self.joint = is_joint(kind, group.sorts)
         self._identities = range(len(group.members))
-        self._look = looker(kind, group.sorts, {member: place for place, member in enumerate(group.members)})
+        self._look = looker(kind, group.sorts, {member: index for index, member in enumerate(group.members)})
         self._move = mover(kind, group.sorts)
         self._signatures: dict[tuple[Any, Colouring], tuple[int, ...]] = {}
         self._moved: dict[tuple[Any, Permutation], Any] = {}
 
     def signatures(self, value: Any, colours: Colouring) -> tuple[int, ...]:
-        """A number for each identity: how it occurs in the value."""
-        known = self._signatures.get((value, colours))
-        if known is None:
+        """Return, for each identity, a hash of the contexts in which it occurs in the value."""
+        cached = self._signatures.get((value, colours))
+        if cached is None:
             if len(self._signatures) >= REMEMBERED:
                 self._signatures.clear()
             _, marks = self._look(value, colours)
-            known = tuple([marks.get(one, 0) for one in self._identities])
-            self._signatures[value, colours] = known
-        return known
+            cached = tuple([marks.get(identity, 0) for identity in self._identities])
+            self._signatures[value, colours] = cached
+        return cached
 
     def moved(self, value: Any, permutation: Permutation, images: Images) -> Any:
-        """The value with its identities exchanged; the very same object where nothing changes."""
-        known = self._moved.get((value, permutation), self)
-        if known is self:
+        """Apply a permutation to a value. Returns the same object if nothing changes."""
+        cached = self._moved.get((value, permutation), self)
+        if cached is self:
             if len(self._moved) >= REMEMBERED:
                 self._moved.clear()
-            known = self._move(value, images)
-            if known == value:
-                known = value
-            self._moved[value, permutation] = known
-        return known
+            cached = self._move(value, images)
+            if cached == value:
+                cached = value
+            self._moved[value, permutation] = cached
+        return cached
 
 
 class _Structure:
-    """A state as the search for its representative sees it."""
+    """Adapts a state to the `Structure` protocol that `canonical` uses."""
 
     __slots__ = ("_orbits", "_state", "repeats", "start", "transposition")
 

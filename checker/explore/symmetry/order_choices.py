@@ -1,12 +1,12 @@
 """Finds code that picks an item by Python's iteration order, which can break symmetry.
 
-A set, a bag or a map of identities has an order in Python and none in the language: `next(iter(nodes))`,
-`min(nodes, key=...)` where several are least, `tuple(nodes)[0]` and an unconditional `return` out of a loop over
-nodes tell members apart without naming one.  They tell nobody apart where the order is that of a sequence, or where
-what is gone through holds no identities; that is read from the fields that the source names.
+A set, bag or map of identities is unordered in the language, but Python iterates over it in some order. So
+`next(iter(nodes))`, `min(nodes, key=...)` with ties, `tuple(nodes)[0]` and an unconditional `return` from a
+loop over nodes all distinguish members without naming one. They are harmless for a sequence, or for a
+collection without identities; the types of the fields that the source mentions decide which case applies.
 
-A condition says which one is meant, as CHOOSE does: `next(n for n in nodes if leads(n))` is no choice by order as long
-as one alone is like that.  Whether that is so only the law can find, in samples.
+A filter selects an item the way CHOOSE does: `next(n for n in nodes if leads(n))` does not depend on order if
+only one item matches. Only the sampling in `validation` can test whether that is so.
 """
 
 from __future__ import annotations
@@ -32,18 +32,18 @@ from checker.lang.types import (
 )
 
 BY_KEY = {"min", "max", "sorted"}
-"""Functions that leave values with equal keys in the order in which they come."""
+"""Functions that break ties between equal keys by input order."""
 
 KEEPS_ORDER = {"enumerate", "filter", "iter", "list", "map", "reversed", "sorted", "tuple", "zip"}
-"""Functions whose results come in the order of what they are given."""
+"""Functions whose output order depends on their input order."""
 
 VIEWS = {"elements", "items", "keys", "pairs", "values"}
-"""What goes through a map or a bag in the order of its keys."""
+"""Methods that iterate over a map or bag in the order of its keys."""
 
 COUNTS_OFF = {
     "accumulate", "batched", "dropwhile", "enumerate", "groupby", "islice", "pairwise", "reduce", "takewhile", "zip",
 }  # fmt: skip
-"""Functions that give each item a place, or take them one after the other."""
+"""Functions whose results depend on the position of each item."""
 
 
 CHOOSING = {"next", "pop", "list", "tuple", *BY_KEY, *COUNTS_OFF}
@@ -63,7 +63,7 @@ def find_order_choices(function: FunctionType, fields: Mapping[str, Types]) -> I
     if definition is None:
         if _may_choose(code):
             yield (
-                "may take one of several by their order, and has no source to look into",
+                "may take one of several by their order, and has no source to inspect",
                 code.co_firstlineno,
             )
         return
@@ -83,115 +83,130 @@ def _may_choose(code: CodeType) -> bool:
 
 
 class _Reader(FieldTypes):
-    """Reads one function: what its expressions go through, and in which order."""
+    """Analyses the expressions of one function for dependence on iteration order."""
 
-    # -- what chooses --
+    # -- choices by order --
 
     def choice(self, node: ast.AST) -> str | None:
-        """How a node takes one of several by their order, in words; None if it does not."""
+        """Describe how a syntax node picks an item by iteration order; None if it does not."""
         match node:
-            case ast.Call(func=ast.Name(id="next"), args=[given, *_]) if not self.in_order(given):
+            case ast.Call(func=ast.Name(id="next"), args=[argument, *_]) if not self.in_order(argument):
                 return "takes one of several by `next`"
-            case ast.Call(func=ast.Name(id=name), args=[given], keywords=named) if name in BY_KEY:
-                if any(one.arg == "key" for one in named) and self.are_members(given):
+            case ast.Call(func=ast.Name(id=name), args=[argument], keywords=keywords) if name in BY_KEY:
+                if any(keyword.arg == "key" for keyword in keywords) and self.are_members(argument):
                     return f"takes one of several by `{name}` with a key, where keys can be equal"
             case ast.Call(func=ast.Attribute(value=owner, attr="pop"), args=[]) if not self.in_order(owner):
                 return "takes one of several by `pop`"
-            case ast.Subscript(value=ast.Call(func=ast.Name(id=name), args=[given])) if name in KEEPS_ORDER:
-                if not self.in_order(given):
-                    return f"takes one of several by its place in `{name}(...)`"
-            case ast.For(iter=given) if self._leaves(node) and not self.in_order(given):
-                return "keeps of a loop what it came to first or last"
-            case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name), args=given) if (
+            case ast.Subscript(value=ast.Call(func=ast.Name(id=name), args=[argument])) if (
+                name in KEEPS_ORDER
+            ):
+                if not self.in_order(argument):
+                    return f"takes one of several by its position in `{name}(...)`"
+            case ast.For(iter=argument) if self._leaves(node) and not self.in_order(argument):
+                return "keeps the first or last item of a loop"
+            case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name), args=argument) if (
                 name in COUNTS_OFF
             ):
-                if any(map(self.has_none, given)):
-                    return f"counts off by `{name}` what has no order"
-            case ast.Assign(targets=[ast.Tuple(elts=[_, _, *_] as names)], value=given):
+                if any(map(self.has_none, argument)):
+                    return f"applies `{name}` to an unordered collection"
+            case ast.Assign(targets=[ast.Tuple(elts=[_, _, *_] as names)], value=argument):
                 rest = any(isinstance(name, ast.Starred) for name in names)
-                if self.has_none(given) or (rest and not self.in_order(given)):
-                    return "gives names to members by their order"
+                if self.has_none(argument) or (rest and not self.in_order(argument)):
+                    return "unpacks an unordered collection"
         return None
 
     def arrangement(self, node: ast.AST) -> str | None:
-        """How a node depends on the places in a sequence that was made of what has no order, in words."""
+        """Describe how a syntax node depends on positions in a sequence built from an unordered collection,
+        or return None.
+        """
         for part in ast.iter_child_nodes(node):
             use = _position_matters(node, part)
             if use == "never" or not isinstance(part, ast.expr) or not self.is_arranged(part):
                 continue
             if use == "always" or self.has_none(part):
-                return "depends on places in a sequence that was made of what has no order"
+                return "depends on positions in a sequence built from an unordered collection"
         return None
 
     def _leaves(self, loop: ast.For) -> bool:
-        """Whether a loop leaves something behind, under no condition, that depends on where it began or ended."""
+        """True if a loop unconditionally returns a computed value or keeps its item, so that the result
+        depends on order.
+        """
         item = loop.target.id if isinstance(loop.target, ast.Name) else ""
         body = list(_whatever_comes(loop.body, item))
         returned = [node.value for node in body if isinstance(node, ast.Return)]
-        kept = any(isinstance(node, ast.Assign) and _is_name(node.value, item) for node in body)
-        return kept or any(not isinstance(value, ast.Constant | None) for value in returned)
+        keeps_item = any(isinstance(node, ast.Assign) and _is_name(node.value, item) for node in body)
+        return keeps_item or any(not isinstance(value, ast.Constant | None) for value in returned)
 
-    # -- what has an order --
+    # -- the order of expressions --
 
     def in_order(self, node: ast.expr) -> bool:
-        """Whether the order of an expression's items is independent of the names of identities, as far as can be seen."""
+        """True if the order of an expression's items appears to be independent of the names of identities."""
         match node:
             case ast.Tuple(elts=items) | ast.List(elts=items):
-                return all(not isinstance(one, ast.Starred) or self.in_order(one.value) for one in items)
+                return all(
+                    not isinstance(child, ast.Starred) or self.in_order(child.value) for child in items
+                )
             case ast.Constant():
                 return True
             case ast.GeneratorExp(generators=generators) | ast.ListComp(generators=generators):
-                return any(one.ifs for one in generators) or all(
-                    self.in_order(one.iter) for one in generators
+                return any(child.ifs for child in generators) or all(
+                    self.in_order(child.iter) for child in generators
                 )
             case ast.Call(func=ast.Name(id="range")):
                 return True
-            case ast.Call(func=ast.Name(id=name), args=given) if name in KEEPS_ORDER:
-                return all(self.in_order(one) for one in given if not isinstance(one, ast.Lambda))
+            case ast.Call(func=ast.Name(id=name), args=arguments) if name in KEEPS_ORDER:
+                return all(self.in_order(child) for child in arguments if not isinstance(child, ast.Lambda))
             case ast.Call(func=ast.Attribute(value=owner, attr=name), args=[]) if name in VIEWS:
-                kinds = self.types(owner)
-                return bool(kinds) and not any(map(_is_ordered_by_name, kinds))
+                types = self.types(owner)
+                return bool(types) and not any(map(_is_ordered_by_name, types))
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
                 return self.in_order(left) and self.in_order(right)
             case _:
-                kinds = self._collections(node)
-                return bool(kinds) and all(
-                    isinstance(kind, SeqType | TupleType) or not _is_ordered_by_name(kind) for kind in kinds
+                types = self._collections(node)
+                return bool(types) and all(
+                    isinstance(kind, SeqType | TupleType) or not _is_ordered_by_name(kind) for kind in types
                 )
 
     def are_members(self, node: ast.expr) -> bool:
-        """Whether what an expression gives one by one is known to be members of a sort."""
+        """True if an expression is known to yield members of a sort."""
         match node:
             case ast.GeneratorExp(elt=ast.Name(id=name)) | ast.ListComp(elt=ast.Name(id=name)):
                 return any(
-                    through and self.are_members(value) for value, through in self.assigned.get(name, ())
+                    is_loop and self.are_members(value) for value, is_loop in self.assigned.get(name, ())
                 )
             case ast.Call(func=ast.Attribute(attr="every")):
                 return True
             case ast.Call(func=ast.Attribute(value=owner, attr="items" | "keys" | "pairs"), args=[]):
                 return self.are_members(owner)
-            case ast.Call(func=ast.Name(id=name), args=[given]) if name in {*KEEPS_ORDER, "set", "frozenset"}:
-                return self.are_members(given)
+            case ast.Call(func=ast.Name(id=name), args=[argument]) if name in {
+                *KEEPS_ORDER,
+                "set",
+                "frozenset",
+            }:
+                return self.are_members(argument)
             case ast.BinOp(left=left):
                 return self.are_members(left)
         items = self.item_types(node)
         return not self.in_order(node) and any(isinstance(item, SortType) for item in items)
 
     def has_none(self, node: ast.expr) -> bool:
-        """Whether what an expression gives is known to have no order but that of names."""
+        """True if the order of an expression's items is known to depend on the names of identities."""
         match node:
             case ast.Call(func=ast.Attribute(attr="every")):
                 return True
             case ast.Call(func=ast.Attribute(value=owner, attr=name), args=[]) if name in VIEWS:
                 return self.has_none(owner)
-            case ast.Call(func=ast.Name(id=name), args=given) if name in KEEPS_ORDER - {"filter", "sorted"}:
-                return any(map(self.has_none, given))
+            case ast.Call(func=ast.Name(id=name), args=arguments) if name in KEEPS_ORDER - {
+                "filter",
+                "sorted",
+            }:
+                return any(map(self.has_none, arguments))
             case ast.GeneratorExp(generators=generators) | ast.ListComp(generators=generators):
-                return not any(one.ifs for one in generators) and any(
-                    self.has_none(one.iter) for one in generators
+                return not any(child.ifs for child in generators) and any(
+                    self.has_none(child.iter) for child in generators
                 )
             case ast.Tuple(elts=items) | ast.List(elts=items):
-                return any(isinstance(one, ast.Starred) and self.has_none(one.value) for one in items)
+                return any(isinstance(child, ast.Starred) and self.has_none(child.value) for child in items)
             case ast.Subscript(value=owner, slice=ast.Slice()):
                 return self.has_none(owner)
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
@@ -201,7 +216,7 @@ class _Reader(FieldTypes):
         return bool(self._collections(node)) and not self.in_order(node)
 
     def is_arranged(self, node: ast.expr) -> bool:
-        """Whether an expression gives a sequence that was made of something which is not known to have an order."""
+        """True if an expression is a sequence built from a collection that is not known to be ordered."""
         match node:
             case ast.Name(id=name):
                 return self.any_assigned(name, self.is_arranged)
@@ -214,7 +229,7 @@ class _Reader(FieldTypes):
         return False
 
     def _collections(self, node: ast.expr) -> Types:
-        """The types that an expression may have, without those that have no items."""
+        """Return the types that an expression may have, excluding records and sorts."""
         return tuple(kind for kind in self.types(node) if not isinstance(kind, RecordType | SortType))
 
 
@@ -231,27 +246,27 @@ def _is_name(node: ast.expr, name: str) -> bool:
 
 
 def _whatever_comes(body: Iterable[ast.stmt], item: str) -> Iterator[ast.stmt]:
-    """The statements of a loop that run under no condition on the item in hand."""
+    """Yield the statements of a loop body that are not guarded by a condition on the loop variable."""
     for node in body:
         yield node
-        if isinstance(node, ast.If) and not any(_is_name(one, item) for one in ast.walk(node.test)):  # type: ignore[arg-type]
+        if isinstance(node, ast.If) and not any(_is_name(child, item) for child in ast.walk(node.test)):  # type: ignore[arg-type]
             yield from _whatever_comes([*node.body, *node.orelse], item)
 
 
 _POSITIONAL_METHODS = {"index", "pop"}
-"""Methods of a sequence that say or take a place."""
+"""Sequence methods that take or return a position."""
 
 _UNORDERED_CLASSES = {"Bag", "Map"}
-"""Classes that forget the places of what they are made of; a record keeps them."""
+"""Classes whose constructors discard the order of their argument. A record would preserve it."""
 
 
-def _position_matters(user: ast.AST, part: ast.AST) -> Literal["always", "perhaps", "never"]:
-    """Whether the places of items in a part of an expression or a statement matter to the whole.
+def _position_matters(parent: ast.AST, part: ast.AST) -> Literal["always", "perhaps", "never"]:
+    """Classify whether the order of the items in `part` affects its parent node, `parent`.
 
-    They do in `nodes[0]`, and do not in `len(nodes)` or `n in nodes`. A sequence that is returned or passed to a function
-    is not followed: a node sends one message to each of the others, in any order.
+    It does in `nodes[0]`, but not in `len(nodes)` or `n in nodes`. A sequence that is returned or passed to a
+    function is not tracked: a node may send one message to each of its peers in any order.
     """
-    match user:
+    match parent:
         case ast.Subscript(value=value) if value is part:
             return "always"
         case ast.Attribute(attr=name):

@@ -1,7 +1,6 @@
-"""Exchanging identities in a value: the action of a permutation on the values of the language.
+"""Applies a permutation of identities to spec values.
 
-`mover(kind, sorts)` makes a function of a value and of the image of each identity.  The rule it
-keeps: what holds no identity of these sorts is handed back as it is, never copied.
+Invariant: a value whose type holds no identity of the permuted sorts is returned as it is, never copied.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ Move = Callable[[Any, Images], Any]
 
 
 def mover(kind: FiniteType, sorts: Sorts) -> Move:
-    """How to exchange identities in the values of a type."""
+    """Build the function that permutes values of a type. It takes a value and the image of each identity."""
     if not occurrences(kind, sorts):
         return _stay
     return ROWS[type(kind)](kind, sorts)
@@ -50,8 +49,8 @@ def _sort(kind: SortType, sorts: Sorts) -> Move:
 
 def _record(kind: RecordType, sorts: Sorts) -> Move:
     cls = kind.cls
-    given = {a.name: a.alias or a.name for a in attrs.fields(cls)}
-    fields = [(name, given[name], mover(inner, sorts)) for name, inner in kind.fields]
+    aliases = {a.name: a.alias or a.name for a in attrs.fields(cls)}
+    fields = [(name, aliases[name], mover(inner, sorts)) for name, inner in kind.fields]
 
     def move(value: Any, images: Images) -> Any:
         return cls(**{alias: inner(getattr(value, name), images) for name, alias, inner in fields})
@@ -105,13 +104,13 @@ ROWS: dict[type[Any], Callable[[Any, Sorts], Move]] = {
     MapType: _map,
     BagType: _bag,
 }
-"""One row for each type whose values may hold identities."""
+"""The handler for each type whose values can hold identities."""
 
 
 def chooser(kind: UnionType) -> Callable[[Any], int]:
-    """Which option of a union a value belongs to, by its place: its class tells."""
-    places = {_class_of(option): place for place, option in enumerate(kind.options)}
-    return lambda value: places[type(value)]
+    """Build a function that returns the index of the union option that a value belongs to, based on its class."""
+    indices = {_class_of(option): index for index, option in enumerate(kind.options)}
+    return lambda value: indices[type(value)]
 
 
 _CLASSES: dict[type[Any], type[Any]] = {
@@ -127,7 +126,7 @@ _CLASSES: dict[type[Any], type[Any]] = {
 
 
 def _class_of(option: FiniteType) -> type[Any]:
-    """The class of the values of a type that is no union."""
+    """Return the Python class of the values of a non-union type."""
     if isinstance(option, EnumType | SortType | RecordType):
         return option.cls
     return _CLASSES[type(option)]

@@ -1,8 +1,8 @@
-"""What a search uses of symmetry: orbits instead of states, and the law checked as it goes.
+"""The search's interface to symmetry reduction: maps states to orbits, and validates symmetry on a sample of states.
 
-The first states that are expanded are all checked against the law, later ones in samples, each
-against one permutation chosen at random, and the very first against several exchanges of two members
-as well: a small model has no others.  The choice is the same in every run.
+The first states to be expanded are all validated, and later ones are sampled, each against one random
+permutation. The very first are also validated against several transpositions, since a small model has no
+other states. The seed is fixed.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ from checker.explore.system import Predicate, State, System
 from checker.lang.declarations import Declaration
 from checker.lang.values import Sort
 
-ALWAYS = 100
-"""So many of the first states are all checked against the law."""
+VALIDATE_FIRST = 100
+"""Number of states at the start of a search that are all validated."""
 
 THOROUGHLY, EXCHANGES = 16, 6
-"""So many of the first states are checked against so many exchanges of two members each."""
+"""Number of states at the start that are also validated against transpositions, and transpositions per state."""
 
-ONE_IN = 128
-"""After those, one state in so many: a check costs a few times what expanding a state does."""
+SAMPLE_INTERVAL = 128
+"""Sampling interval for later states. Validating a state costs several times as much as expanding it."""
 
 
 class Reduction:
-    """The symmetry of one model, as a search sees it."""
+    """The symmetry reduction for one search of a model."""
 
     def __init__(self, orbits: Orbits, law: Law) -> None:
         self.samples = 0
@@ -41,39 +41,39 @@ class Reduction:
 
     @property
     def group(self) -> Group:
-        """The group of all exchanges."""
+        """The symmetry group."""
         return self._orbits.group
 
     @property
     def sorts(self) -> tuple[tuple[str, int], ...]:
-        """The sorts whose members may be exchanged, with their sizes."""
+        """The name and size of each symmetric sort."""
         return tuple((str(sort), sort.size) for sort in self._orbits.group.sorts)
 
     def orbit(self, state: State) -> Orbit:
-        """The orbit of a state that lies within its types."""
+        """Return the orbit of a state, which must be within its types."""
         return self._orbits.orbit(state)
 
     def begun(self) -> None:
-        """All initial states are known to be within their types: check that their set is symmetric."""
+        """Check that the set of initial states is symmetric. Call this once they are known to be within their types."""
         self._law.check_initial()
 
     def expanded(self, state: State) -> None:
-        """A state was expanded: check it against the law, if its turn has come."""
+        """Record that a state was expanded, and validate it if it is in the sample."""
         self._expanded += 1
-        if self._expanded <= ALWAYS or not self._expanded % ONE_IN:
+        if self._expanded <= VALIDATE_FIRST or not self._expanded % SAMPLE_INTERVAL:
             for permutation in self._chosen():
                 self._law.check(state, permutation)
             self.samples += 1
 
     def _chosen(self) -> Iterator[Permutation]:
-        """The permutations for a state whose turn has come."""
+        """Yield the permutations to validate the current state against."""
         if self._expanded <= THOROUGHLY:
-            exchanges = list(self._group.transpositions())
-            yield from self._random.sample(exchanges, min(EXCHANGES, len(exchanges)))
+            transpositions = list(self._group.transpositions())
+            yield from self._random.sample(transpositions, min(EXCHANGES, len(transpositions)))
         yield self._group.random(self._random)
 
     def lost(self, form: State, state: State) -> Exception:
-        """The error for a step from the form of an orbit that another state of it does not have."""
+        """Build the error for a step from the canonical form of an orbit that has no counterpart from `state`."""
         return self._law.lost(form, inverse(self._orbits.orbit(state).permutation))
 
 
@@ -84,21 +84,21 @@ def reduction_of(
     steps: Sequence[Predicate],
     apart: Mapping[type[Sort], str] | None = None,
 ) -> tuple[Reduction | None, tuple[str, ...]]:
-    """The symmetry of a model, None where it has none, and remarks about what it leaves out.
+    """Return the symmetry reduction for a model, or None if it has none, and notes on the sorts that were excluded.
 
-    `predicates` and `steps` are the properties that the search will ask, of one state and of two; `apart`
-    are sorts whose members something else tells apart, with the words for it.
+    `predicates` and `steps` are the state and step properties that the search checks. `apart` maps additional
+    sorts to exclude to a description of the code that distinguishes their members.
     """
     reasons = {
-        sort: f"{who} tells its members apart, and what is asked of behaviours depends on it."
-        for sort, who in (apart or {}).items()
+        sort: f"{culprit} tells its members apart, and the temporal check depends on that."
+        for sort, culprit in (apart or {}).items()
     }
-    group, remarks = group_of(declaration, reasons)
+    group, notes = group_of(declaration, reasons)
     if group is not None:
-        for sort, how in named_by(declaration, [*predicates, *steps]).items():
-            reasons.setdefault(sort, f"{how}, so states that differ in their names only are all explored.")
-        group, remarks = group_of(declaration, reasons)
+        for sort, use in named_by(declaration, [*predicates, *steps]).items():
+            reasons.setdefault(sort, f"{use}, so states that differ in their names only are all explored.")
+        group, notes = group_of(declaration, reasons)
     if group is None:
-        return None, remarks
+        return None, notes
     orbits = Orbits(group, declaration.state)
-    return Reduction(orbits, Law(declaration, system, orbits, predicates, steps)), remarks
+    return Reduction(orbits, Law(declaration, system, orbits, predicates, steps)), notes

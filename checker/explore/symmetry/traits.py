@@ -1,8 +1,7 @@
-"""Static facts about a type: how many identities its values may hold, and whether two can occur together.
+"""Static facts about a type: how many identities a value can hold, and whether two can occur together.
 
-`occurrences` is how many identities a value may hold, as far as it matters;
-`is_joint` says whether a value can put two identities into one member of a set, so that what is
-seen of one of them depends on which the other is.
+If two identities can occur in the same member of a set (`is_joint`), the signature of one depends on the
+colour of the other.
 """
 
 from __future__ import annotations
@@ -24,24 +23,24 @@ from checker.lang.types import (
 Sorts = Collection[SortType]
 
 MANY = 2
-"""Two identities or more: how many makes no difference."""
+"""Represents two or more identities; the exact number does not matter."""
 
 
 def occurrences(kind: FiniteType, sorts: Sorts) -> int:
-    """How many identities one value may hold: none, one, or MANY."""
+    """Return how many identities a value of the type can hold: 0, 1 or MANY."""
     if isinstance(kind, SortType):
         return int(kind in sorts)
-    each = [occurrences(inner, sorts) for inner in direct_parts(kind)]
+    counts = [occurrences(inner, sorts) for inner in direct_parts(kind)]
     if isinstance(kind, UnionType):
-        return max(each, default=0)
+        return max(counts, default=0)
     if isinstance(kind, RecordType | TupleType):
-        return min(MANY, sum(each))
-    return MANY if any(each) else 0
+        return min(MANY, sum(counts))
+    return MANY if any(counts) else 0
 
 
 def is_joint(kind: FiniteType, sorts: Sorts) -> bool:
-    """Whether a member of some set, bag or map in the value may hold two identities."""
+    """True if one member of a set or bag, or one entry of a map, anywhere in the type can hold two identities."""
     if any(is_joint(inner, sorts) for inner in direct_parts(kind)):
         return True
-    gathers = isinstance(kind, SetType | BagType | MapType)
-    return gathers and sum(occurrences(inner, sorts) for inner in direct_parts(kind)) > 1
+    is_unordered = isinstance(kind, SetType | BagType | MapType)
+    return is_unordered and sum(occurrences(inner, sorts) for inner in direct_parts(kind)) > 1

@@ -8,7 +8,7 @@ from itertools import combinations
 import pytest
 
 import checker
-from checker.explore.symmetry import reduction, telling
+from checker.explore.symmetry import law, reduction
 from checker.lang import Map, frozen
 from checker.lang.errors import SpecError
 from checker.report.errors import render_error
@@ -101,8 +101,8 @@ def test_a_breach_as_a_reader_sees_it(flaw: Flaw, golden: Golden) -> None:
 
 def test_later_states_are_sampled(monkeypatch: pytest.MonkeyPatch) -> None:
     """The first ones all, then one in so many."""
-    monkeypatch.setattr(reduction, "ALWAYS", 5)
-    monkeypatch.setattr(reduction, "ONE_IN", 10)
+    monkeypatch.setattr(reduction, "VALIDATE_FIRST", 5)
+    monkeypatch.setattr(reduction, "SAMPLE_INTERVAL", 10)
     rules = ((0, 0, 1, 1), (1, 0, 2, 0), (2, 1, 0, 2), (1, 1, 1, 1))
     result = check(Web(rules=rules), keep_going=True)
     assert result.symmetry is not None
@@ -111,8 +111,8 @@ def test_later_states_are_sampled(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_a_breach_that_no_sample_met_gives_no_false_behaviour(monkeypatch: pytest.MonkeyPatch) -> None:
     """A path through orbits that nothing follows is the same error, not a trace."""
-    monkeypatch.setattr(reduction, "ALWAYS", 0)
-    monkeypatch.setattr(reduction, "ONE_IN", 10**9)
+    monkeypatch.setattr(reduction, "VALIDATE_FIRST", 0)
+    monkeypatch.setattr(reduction, "SAMPLE_INTERVAL", 10**9)
     told = []
     for gate in (1, 2, 3):
         model = Waiting(flaw=Flaw.GATE, gate=gate)
@@ -155,7 +155,7 @@ def test_a_sort_of_one_has_nothing_to_exchange() -> None:
 
 def test_of_a_long_state_only_what_differs_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
     """What is the same in both states is left out."""
-    monkeypatch.setattr(telling, "READABLE", 5)
+    monkeypatch.setattr(law, "MAX_STATE_LENGTH", 5)
     with pytest.raises(SpecError) as raised:
         check(Waiting(flaw=Flaw.PROPERTY), keep_going=True)
     assert raised.value.problem.notes == (
@@ -176,12 +176,10 @@ def test_a_field_deep_inside_is_named_with_both_values() -> None:
     idle = Record(0, None)
     world = Map({peer: Map({0: idle, 1: idle}) for peer in (Peer(1), Peer(2))})
     voted = world.set(Peer(2), Map({0: idle, 1: Record(1, Peer(1))}))
-    assert (
-        telling.differences(World(world), World(voted)) == "at[p2][1].term 0 → 1, at[p2][1].voted None → p1"
-    )
+    assert law.differences(World(world), World(voted)) == "at[p2][1].term 0 → 1, at[p2][1].voted None → p1"
     many = (
         World(Map({number: number for number in range(9)})),
         World(Map(dict.fromkeys(range(9), 10))),
     )
-    assert telling.differences(*many).endswith("at[5] 5 → 10, and 3 more")
-    assert len(telling.differences(World("a"), World("b" * 1000))) < 100
+    assert law.differences(*many).endswith("at[5] 5 → 10, and 3 more")
+    assert len(law.differences(World("a"), World("b" * 1000))) < 100
