@@ -408,7 +408,7 @@ class _Comparison:
         both = [prop.name for prop in diff.properties if prop.old is not None and prop.new is not None]
         names = [name for name in both if name != DEADLOCK]
         needs, decided = newly_needed(
-            self.old_model, self.new_model, names, self.asked.progress, self.asked.stopped
+            self.old_model, self.new_model, names, self.asked.progress, self.asked.stopped, self.asked.workers
         )
         return attrs.evolve(diff, needs=needs, needs_decided=decided)
 

@@ -15,6 +15,7 @@ from checker.result.assumptions import Audit
 from checker.result.difference import NewNeed
 from checker.result.result import Evidence
 from checker.surveys.assumptions.audit import audit
+from checker.surveys.budgeted import Limits
 
 
 def newly_needed(
@@ -23,12 +24,16 @@ def newly_needed(
     properties: Sequence[str],
     progress: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
+    workers: int | None = None,
 ) -> tuple[tuple[NewNeed, ...], bool]:
     """Return the assumptions that only the new version needs for `properties`, and whether all checks were
     conclusive.
     """
     before, after = (
-        audit(model, properties=properties, progress=progress, stopped=stopped) for model in (old, new)
+        audit(
+            model, properties=properties, limits=Limits(workers=workers), progress=progress, stopped=stopped
+        )
+        for model in (old, new)
     )
     needed_before, needed = _needed(before), _needed(after)
     needs = []

@@ -33,8 +33,8 @@ NOT_READY = Diagnostic(
 )
 
 RESTARTED = (
-    "the search in {folder} was started again from the initial states: the version of Quorate that saved it did not check "
-    "invariants on states out of bounds."
+    "the search in {folder} was started again from the initial states: it was saved by a different version of "
+    "the spec or of Quorate, so its states cannot be reused."
 )
 
 
@@ -51,7 +51,7 @@ def search_by_native_code(task: Task) -> Explored:
     if task.options.disk is not None and task.options.disk.resume:
         from checker.native.parts.folder import discard_outdated
 
-        if fresh := discard_outdated(task.options.disk, identify(type(task.declaration.model))):
+        if fresh := discard_outdated(task.options.disk, identify(type(task.declaration.model)), model):
             task = evolve(task, options=evolve(task.options, disk=fresh))
             notes = (*notes, Diagnostic(NoteCode.SEARCH_RESTARTED, RESTARTED.format(folder=fresh.folder)))
     try:

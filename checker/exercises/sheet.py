@@ -55,8 +55,8 @@ def exercise_text(
 
 def judgement_text(grade: Judgement, width: int = WIDTH, colour: bool = False) -> str:
     """Format a grade with its feedback and trace."""
-    head, style = ("right", "green") if grade.right else ("not yet", "red")
-    lines = [line(head, style), *wrapped(f"{grade.said}.", width)]
+    style = "green" if grade.right else "red"
+    lines = wrapped(f"{grade.said}.", width, 0, style)
     text = render_lines(lines, width=width, colour=colour)
     if grade.run is None:
         return text

@@ -319,7 +319,7 @@ class _Case:
                 f"causal consistency cannot be checked for {these} {self.name}",
                 why="It is defined for operations that either read or write: `read` and `write`, or `get`, `put` "
                 "and `delete`, without versions.",
-                instead=f"Ask for --model {', '.join(others)} or {last}.",
+                instead=f"Ask for --consistency {', '.join(others)} or {last}.",
             )
         return causal_violation(self.operations, self._first(), meter)
 

@@ -197,6 +197,6 @@ def _no_trace(why: str) -> CallError:
     return CallError(
         "replay/no-trace",
         f"the file holds no trace to replay: {why}",
-        why="A trace is what `quorate check --trace FILE.json` or `--format json` writes, or one in ITF.",
+        why="A trace is what `quorate check --save-trace FILE.json` or `--format json` writes, or one in ITF.",
         instead="Give such a file; docs/results.md documents both.",
     )

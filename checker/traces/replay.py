@@ -128,7 +128,7 @@ class _Run:
                 raise CallError(
                     "replay/no-trace",
                     f"the run does not say where it begins, and the spec has {len(initial):,} initial states",
-                    instead="Write the `state` of the first step, as a trace of `quorate check --trace` has it.",
+                    instead="Write the `state` of the first step, as a trace of `quorate check --save-trace` has it.",
                 )
             state = initial[0]
         if state in initial:

@@ -1,7 +1,7 @@
 """The store's Raft: all the layers that it runs, combined in one server.
 
 `impl.store` runs this server. A model of the whole is too large for an exhaustive search within useful
-bounds, so each layer is checked separately, and the whole by `quorate sim store`.
+bounds, so each layer is checked separately, and the whole by `quorate cluster simulate store`.
 """
 
 from __future__ import annotations

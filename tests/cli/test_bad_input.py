@@ -169,5 +169,5 @@ def test_a_fault_of_ours_says_so(monkeypatch, quorate, specs):
     monkeypatch.setattr("checker.checking.one_check.declare", broken)
     result = quorate("check", specs / "counter.py")
     assert result.exit_code == 70
-    assert "fault of Quorate, not of your spec: ZeroDivisionError: in an engine" in result.stderr
+    assert "bug in Quorate, not in your spec: ZeroDivisionError: in an engine" in result.stderr
     assert result.stdout == ""

@@ -31,7 +31,7 @@ def test_who_asks_for_a_model_that_is_not_judged_is_told_which_are(quorate) -> N
     skew = FILES / "write-skew.transactions.not-linearizable.not-serialisable.jsonl"
     done = quorate("history", "check", skew, "--consistency", "causal")
     assert done.exit_code == 2
-    assert "causal consistency is not judged for these transactions" in done.stderr
+    assert "causal consistency cannot be checked for these transactions" in done.stderr
     assert re.search(
         "linearizable, sequential, seriali[sz]able or strict-seriali[sz]able", " ".join(done.stderr.split())
     )

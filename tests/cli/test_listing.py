@@ -93,7 +93,7 @@ def test_words_without_letters_leave_nothing_out(quorate: Any) -> None:
         (["paxso"], "Did you mean `quorate list paxos`?"),
         (["raft", "sketh"], "Did you mean `quorate list raft sketch`?"),
         (["raft", "qqqq"], "Leave out `qqqq`."),
-        (["qqqq"], "Take a family (availability, consensus,"),
+        (["qqqq"], "Try a family (availability, consensus,"),
         (["locks", "raft"], "together they fit none."),
     ],
 )

@@ -44,7 +44,7 @@ def test_what_survives_has_an_exit_code_of_its_own(quorate: Quorate, tmp_path: P
     ("arguments", "said"),
     [
         (["transaction-commit-aborts-late", "--inherited"], "without any change"),
-        ([TURNS, "--since", "nowhere"], "is no revision"),
+        ([TURNS, "--since", "nowhere"], "is not a revision"),
         ([TURNS, "--property", "never_three"], "never_two"),
         (["no-such-spec"], "no-such-spec"),
     ],

@@ -257,9 +257,9 @@ def test_the_engine_is_chosen_by_the_size_of_the_model() -> None:
 
 def test_what_only_native_code_has_is_refused_by_the_reference_engine() -> None:
     """Not ignored in silence."""
-    with pytest.raises(CallError, match="knows no --compact"):
+    with pytest.raises(CallError, match="does not support --compact"):
         check(TwoPhaseCommit(), engine="python", compact_bits=40)
-    with pytest.raises(CallError, match="knows no --workers"):
+    with pytest.raises(CallError, match="does not support --workers"):
         check(TwoPhaseCommit(), engine="python", workers=2)
 
 

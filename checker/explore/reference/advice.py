@@ -52,8 +52,6 @@ _NAMED = re.compile(r"\b([A-Z]\w*)\b")
 """Matches possible class names in an error message, quoted or not."""
 _CONSTRUCTED = re.compile(r"(\w+)\.__init__\(\) (?:got an unexpected keyword argument '(\w+)'|takes|missing)")
 
-_NO_FIELD = re.compile(r"`(\w+)` has no field `(\w+)`")
-
 
 def advice(error: Exception) -> str:
     """Return a suggested fix for an exception; empty if there is nothing to add to Python's message."""
@@ -105,9 +103,9 @@ def _of_types(error: TypeError) -> str:
                 f"Values of `{left}` have no order, only == and !=. Members of a sort can be exchanged for one "
                 "another; where an order matters, keep a number for each, and compare the numbers."
             )
-    unknown = _NO_FIELD.match(text)
+    unknown = vars(error).get("unknown_field")
     if unknown:
-        return f"Name a field that `{unknown[1]}` has, or add `{unknown[2]}` to it, with its type."
+        return f"Name a field that `{unknown[0]}` has, or add `{unknown[1]}` to it, with its type."
     constructed = _CONSTRUCTED.match(text)
     if constructed:
         return _of_fields(_named_in(error, constructed[1]), constructed[2])

@@ -40,21 +40,19 @@ def claimed(disk: DiskOptions, model: NativeModel, spec: str, options: Options) 
                 part_files.remove(folder, made=saved.made_folder)
 
 
-def _is_outdated(saved: Checkpoint, spec: str, model: NativeModel | None) -> bool:
+def _is_outdated(saved: Checkpoint, spec: str, model: NativeModel) -> bool:
     """True if the same search was saved in an old format, or by different generated code or another runtime.
 
     Another spec or other constants mean another search, which a mistaken resume must not delete.
     """
     if saved.spec != spec:
         return False
-    if model is None:  # TEMPORARY
-        return saved.version == checkpoint.OUTDATED
     if any(saved.constants.get(name, value) != value for name, value in model.constants.items()):
         return False
     return saved.version == checkpoint.OUTDATED or saved.identity != model.source.identity
 
 
-def discard_outdated(disk: DiskOptions, spec: str, model: NativeModel | None = None) -> DiskOptions | None:
+def discard_outdated(disk: DiskOptions, spec: str, model: NativeModel) -> DiskOptions | None:
     """Delete an outdated search and return the options that restart it. Return None for any other search."""
     if not _is_outdated(checkpoint.read(disk.folder), spec, model):
         return None

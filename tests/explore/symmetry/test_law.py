@@ -37,7 +37,7 @@ class World:
 @pytest.fixture(autouse=True)
 def nothing_seen(monkeypatch: pytest.MonkeyPatch) -> None:
     """The law is the second net: here nothing is seen of who names members, which comes first."""
-    monkeypatch.setattr(reduction, "named_by", lambda *_: {})
+    monkeypatch.setattr(reduction, "find_named_sorts", lambda *_: {})
 
 
 FLAWS = [

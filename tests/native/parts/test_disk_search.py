@@ -420,11 +420,12 @@ def test_a_search_that_has_lost_a_part_of_its_tally_gives_no_verdict(
 
 
 @pytest.mark.slow
-def test_an_outdated_search_is_started_again_with_a_note(tmp_path: Path) -> None:
+@pytest.mark.parametrize("version", [checkpoint.OUTDATED, checkpoint.VERSION])
+def test_an_outdated_search_is_started_again_with_a_note(version: int, tmp_path: Path) -> None:
     model, folder = MODELS["two-phase commit"], tmp_path / "states"
     assert native(model, max_depth=3, disk=DiskOptions(folder, parts=2)).stopped
     saved = checkpoint.read(folder)
-    saved.version, saved.identity = checkpoint.OUTDATED, "of another runtime"
+    saved.version, saved.identity = version, "of another runtime"
     checkpoint.write(folder, saved)
 
     with pytest.raises(CallError) as caught:

@@ -115,7 +115,7 @@ def test_constants_are_given_as_expressions() -> None:
     [
         ({"mots": "3"}, "refinement/unknown-constant", "gives `mots`"),
         ({"most": "most + unknown"}, "bound/unknown-constant", "names `unknown`"),
-        ({"most": "most +"}, "bound/not-a-number", "has no value"),
+        ({"most": "most +"}, "bound/not-a-number", "cannot be evaluated"),
         ({"most": "5"}, "refinement/constant-outside-type", "is 5, not one of"),
         ({"sizes": True}, "refinement/sort-size", "`Node` has 3 members in `Made`, and 2 in `Above`"),
         ({"result": Table}, "refinement/result", "leads to `Table`"),
