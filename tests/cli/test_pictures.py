@@ -28,8 +28,8 @@ def test_the_counterexample_of_a_check_is_drawn(quorate: Quorate, tmp_path: Path
 @pytest.mark.slow
 def test_without_a_violation_there_is_a_witness_or_nothing_to_draw(quorate: Quorate) -> None:
     holds = ("check", "two-phase-commit", "-c", "rms=1", "--no-larger-bounds", "--format")
-    assert quorate(*holds, "mermaid").stdout == "%% no run to draw\n"
-    assert "no run to draw" in quorate(*holds, "svg").stdout
+    assert quorate(*holds, "mermaid").stdout == "%% no trace to draw\n"
+    assert "no trace to draw" in quorate(*holds, "svg").stdout
     assert "is reached" in quorate(*holds, "mermaid", "--witnesses").stdout
 
 
@@ -50,9 +50,9 @@ def test_a_saved_run_is_shown_and_drawn(quorate: Quorate, tmp_path: Path) -> Non
     assert ["state" in step for step in json.loads(run.read_text())["steps"]] == [True] + [False] * 7
     shown = quorate("replay", BROKEN[0], run, "--show")
     assert (shown.exit_code, "rm_chooses_to_abort(rm1)" in shown.stdout) == (0, True)
-    assert "too late after step 6: two-phase-commit does not take this step" in shown.stdout
+    assert "point of no return at step 6: the correct two-phase-commit cannot take this step" in shown.stdout
     assert quorate("replay", BROKEN[0], run, "--format", "svg", "--output", drawing).stdout == ""
-    assert "too late after step 6" in drawing.read_text()
+    assert "point of no return at step 6" in drawing.read_text()
     assert quorate("replay", BROKEN[0], run, "--output", drawing).exit_code == 2
 
 
@@ -65,7 +65,7 @@ def test_the_correct_protocol_refuses_the_run_and_shows_how_far_it_came(
     assert refused.exit_code == 1
     assert "diverges at step 6 of 7" in refused.stdout
     assert "tm_commits()" in refused.stdout.partition("available instead")[2]
-    assert "too late" not in refused.stdout
+    assert "point of no return" not in refused.stdout
 
 
 def test_a_witness_is_saved_where_nothing_is_violated(quorate: Quorate, tmp_path: Path) -> None:
