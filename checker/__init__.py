@@ -1,12 +1,13 @@
-"""Quorate: protocols as pure functions, checked state by state.
+"""Quorate's language, engines, prover and reports. Users import the public API from `quorate`.
 
-`check` and `simulate` are imported on first use, so that importing the language stays light.
+`check` and `simulate` are imported on first use, so that importing the language stays cheap.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from checker.display.notebook import set_renderer
 from checker.library.imports import finder, from_api
 
 if TYPE_CHECKING:
@@ -14,5 +15,13 @@ if TYPE_CHECKING:
 
 __all__ = ["check", "simulate"]
 
-finder()  # so that a user's own folder `specs` does not hide the library's
+
+def _render_html(result: object) -> str:
+    from checker.report.notebook import html
+
+    return html(result)
+
+
+finder()  # so that a user's own `specs` folder does not hide the library's
+set_renderer(_render_html)
 __getattr__ = from_api

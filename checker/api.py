@@ -13,10 +13,10 @@ from typing import TYPE_CHECKING, Any, get_args
 from attrs import evolve
 
 from checker.checking.caveats import flag_unexpected_pass, lint_warnings
-from checker.checking.choice import only_safety, select
 from checker.checking.larger_bounds import with_larger_bounds
 from checker.checking.one_check import run_check
 from checker.checking.random_behaviours import RandomBehaviours
+from checker.checking.selection import only_safety, select
 from checker.checking.task import checks_of as checks_of  # re-exported for backward compatibility
 from checker.explore.budget import Budget, ProgressSink
 from checker.explore.options import (
@@ -28,10 +28,10 @@ from checker.explore.options import (
     require_integer,
     require_number,
 )
-from checker.explore.reference.watchdog import in_time
+from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.storage import DiskOptions, RayOptions
-from checker.explore.symmetry.naming import chosen_by_order
-from checker.lang.declarations import Declaration, declare
+from checker.explore.symmetry.named_members import order_dependent_choices
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, identify
 from checker.result.places import locate
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from checker.result.proof import ProofSink
 
 
-@in_time
+@with_watchdog
 def check(
     model: Model[Any] | Declaration,
     *,
@@ -120,7 +120,7 @@ def check(
     return _remember(flag_unexpected_pass(result, model))
 
 
-@in_time
+@with_watchdog
 def simulate(
     model: Model[Any],
     *,
@@ -158,10 +158,10 @@ def simulate(
         walks=Walks(behaviours, depth),
     )
     simulation = RandomBehaviours.of(model, options)
-    return _remember(simulation.judged(simulation.walk()))
+    return _remember(simulation.build_result(simulation.walk()))
 
 
-@in_time
+@with_watchdog
 def prove(
     model: Model[Any],
     *,
@@ -201,7 +201,7 @@ def prove(
     from checker.proofs.api import ProofRequest, proof_of
     from checker.proofs.attempt import Method, Plan
     from checker.proofs.session import Session, memory_of
-    from checker.temporal.refinement.step_property import proving
+    from checker.temporal.refinement.step_property import prepare_refinements
 
     require_choice("method", method, get_args(Method))
     require_integer("depth", depth, 1)
@@ -210,7 +210,7 @@ def prove(
     require_number("query_timeout_s", query_timeout_s, 0)
     declaration = declare(model)
     lints = lint_warnings(declaration)
-    for choice in chosen_by_order(declaration):
+    for choice in order_dependent_choices(declaration):
         raise SpecError(
             "subset/order",
             choice,
@@ -218,10 +218,12 @@ def prove(
             instead="Let a parameter of the action range over them.",
         )
     selection = only_safety(
-        select(declaration, properties, deadlock), properties, "a proof here is of invariants and steps"
+        select(declaration, properties, deadlock),
+        properties,
+        "a proof covers only safety; use `quorate check`",
     )
 
-    refined = proving(declaration, selection.refinements)
+    refined = prepare_refinements(declaration, selection.refinements)
     request = ProofRequest(
         declaration=refined.declaration,
         selected=(*selection.properties, *refined.added),

@@ -10,10 +10,10 @@ from typing import Any, Protocol
 
 from checker.lang import Request
 from impl.host import Busy, Host
-from impl.monitoring.metrics import Figures
+from impl.monitoring.metrics import NodeMetrics
 from impl.node import Input, Instance
 
-PATIENCE_S = 5.0
+REQUEST_TIMEOUT_S = 5.0
 """Request timeout in seconds."""
 
 
@@ -54,31 +54,33 @@ class Pending:
             self.future.set_exception(Refused(done=done, instead=self._redirect()))
 
 
-class Patient:
+class TimedCaller:
     """Wraps a caller with a timeout: after `REQUEST_TIMEOUT_S` the outcome is reported as unknown."""
 
     __slots__ = ("_caller", "_metrics", "_on_done", "_started", "_timeout")
 
-    def __init__(self, caller: Caller, metrics: Figures, on_done: Callable[[], None]) -> None:
+    def __init__(self, caller: Caller, metrics: NodeMetrics, on_done: Callable[[], None]) -> None:
         """`on_done` is called once, when the client stops waiting."""
         self._caller: Caller | None = caller
         self._metrics = metrics
         self._on_done = on_done
         self._started = time.perf_counter()  # the clock of the event loop is too coarse
-        self._timeout = asyncio.get_running_loop().call_later(PATIENCE_S, partial(self.refuse, done=None))
+        self._timeout = asyncio.get_running_loop().call_later(
+            REQUEST_TIMEOUT_S, partial(self.refuse, done=None)
+        )
 
     def answer(self, answer: Any) -> None:
         """Forward the reply and record the latency."""
-        if caller := self.leave():
+        if caller := self.detach():
             caller.answer(answer)
-            self._metrics.answers.took(time.perf_counter() - self._started)
+            self._metrics.answers.observe(time.perf_counter() - self._started)
 
     def refuse(self, *, done: bool | None) -> None:
         """Forward the failure to the caller."""
-        if caller := self.leave():
+        if caller := self.detach():
             caller.refuse(done=done)
 
-    def leave(self) -> Caller | None:
+    def detach(self) -> Caller | None:
         """Stop waiting. Return the wrapped caller, or None if it was already detached."""
         caller, self._caller = self._caller, None
         if caller is not None:
@@ -87,19 +89,19 @@ class Patient:
         return caller
 
 
-def give(
+def submit(
     host: Host, instance: Instance, command: Any, caller: Caller, on_done: Callable[[], None] = lambda: None
-) -> Patient:
+) -> TimedCaller:
     """Submit a client command to a node. The caller receives either the reply or a failure."""
-    timed = Patient(caller, host.figures, on_done)
+    timed = TimedCaller(caller, host.metrics, on_done)
     try:
-        host.ask(Input(instance, Request(command), timed))
+        host.submit(Input(instance, Request(command), timed))
     except Busy:
         timed.refuse(done=False)
     return timed
 
 
-async def ask(
+async def submit_and_wait(
     host: Host, instance: Instance, command: Any, instead: Callable[[], str | None] = lambda: None
 ) -> Any:
     """Submit a client command to a node and wait for the reply.
@@ -108,8 +110,8 @@ async def ask(
         Refused: if the request is rejected or times out.
     """
     pending = Pending(instead)
-    timed = give(host, instance, command, pending)
+    timed = submit(host, instance, command, pending)
     try:
         return await pending.future
     finally:
-        timed.leave()
+        timed.detach()

@@ -30,7 +30,7 @@ from cattrs.gen import make_dict_structure_fn_from_attrs, make_dict_unstructure_
 from checker.lang import Map, Sort
 from checker.lang.hints import Place, evaluate_hint, field_hints_of, own_arguments
 from checker.lang.values import order
-from impl.packing import in_parts
+from impl.packing import pack_in_chunks
 from impl.tables import Table
 
 V = TypeVar("V")
@@ -43,23 +43,23 @@ class Malformed(ValueError):
     """Raised when data does not match the expected type."""
 
 
-class NotYet(Exception):
+class NotReady(Exception):
     """Raised while a large value is still being encoded in the background. The caller should retry later."""
 
 
 @frozen
-class Divided(Generic[V]):
+class Splitter(Generic[V]):
     """Functions that store a large value as many separate records.
 
     `split` returns the records that changed since an older value. `join` rebuilds the value from its records.
     """
 
-    pieces: Callable[[V, V], Mapping[str, bytes | None]]
-    joined: Callable[[Mapping[str, bytes]], V]
+    split: Callable[[V, V], Mapping[str, bytes | None]]
+    join: Callable[[Mapping[str, bytes]], V]
 
 
 @frozen
-class Values(Generic[V]):
+class Conversion(Generic[V]):
     """Custom conversion for values whose runtime type differs from their annotation.
 
     For example, commands are members of a sort in a model, but bytes in a running system.
@@ -67,28 +67,28 @@ class Values(Generic[V]):
 
     to_data: Callable[[V], Any]
     from_data: Callable[[Any], V]
-    divided: Divided[V] | None = None  # None if the value is stored as one record
+    splitter: Splitter[V] | None = None  # None if the value is stored as one record
 
 
 @frozen
-class Form(Generic[V]):
+class Representation(Generic[V]):
     """A substitute record type that a class is serialised as, with conversions in both directions."""
 
     record: type[Any]
-    written: Callable[[V], Any]
-    read: Callable[[Any], V]
+    to_record: Callable[[V], Any]
+    from_record: Callable[[Any], V]
 
 
-def exactly(type_: type[V], data: Any, _: Any = None) -> V:
+def require_type(type_: type[V], data: Any, _: Any = None) -> V:
     """Return `data` if it has exactly the given type, and raise `TypeError` otherwise. Never coerces."""
     if type(data) is not type_:
         raise TypeError(f"{type_.__name__} expected, not {type(data).__name__}")
     return data
 
 
-BYTES: Values[bytes] = Values(to_data=lambda value: value, from_data=partial(exactly, bytes))
+BYTES: Conversion[bytes] = Conversion(to_data=lambda value: value, from_data=partial(require_type, bytes))
 """Conversion for a sort whose members are bytes at runtime."""
-TEXT: Values[str] = Values(to_data=lambda value: value, from_data=partial(exactly, str))
+TEXT: Conversion[str] = Conversion(to_data=lambda value: value, from_data=partial(require_type, str))
 """Conversion for a sort whose members are strings at runtime."""
 
 
@@ -113,7 +113,7 @@ class Hooks:
         return self._converter.get_structure_hook(self.kind)
 
 
-MOST_HOOKS = 1000
+MAX_HOOKS = 1000
 """Maximum number of types whose hooks are cached. Each evaluation of `Entry | None` creates a new type object."""
 
 
@@ -123,8 +123,8 @@ class Codec:
     def __init__(
         self,
         names: Names,
-        values: Mapping[Any, Values[Any]] | None = None,
-        forms: Mapping[type[Any], Form[Any]] | None = None,
+        values: Mapping[Any, Conversion[Any]] | None = None,
+        forms: Mapping[type[Any], Representation[Any]] | None = None,
     ) -> None:
         self._names = names
         self._members = {(type(member), name): member for member, name in names.items()}
@@ -137,7 +137,7 @@ class Codec:
 
     def plain(self, value: Any, type_: Any) -> Any:
         """Convert a value to plain data: dicts with string keys, lists, strings, numbers, booleans, bytes and None."""
-        return self.plainer(type_)(value)
+        return self.plain_converter(type_)(value)
 
     def value(self, data: Any, type_: Any) -> Any:
         """Convert plain data to a value of the given type.
@@ -163,15 +163,15 @@ class Codec:
         try:
             return (msgpack.packb(plain),)
         except TypeError:  # msgpack cannot encode `Chunks`
-            return (*in_parts(plain),)
+            return (*pack_in_chunks(plain),)
 
-    def plainer(self, type_: Any) -> Callable[[Any], Any]:
+    def plain_converter(self, type_: Any) -> Callable[[Any], Any]:
         """Return a reusable function that converts values of one type to plain data."""
         return self._get_hooks(type_).to_data
 
     def packer(self, type_: Any) -> Callable[[Any], bytes]:
         """Return a reusable function that encodes values of one type. It is not thread-safe and rejects `Chunks`."""
-        plain, pack = self.plainer(type_), msgpack.Packer().pack
+        plain, pack = self.plain_converter(type_), msgpack.Packer().pack
         return lambda value: pack(plain(value))
 
     def unpack(self, packed: bytes, type_: Any) -> Any:
@@ -180,20 +180,20 @@ class Codec:
         Raises:
             Malformed: if the bytes do not match the type.
         """
-        return self.value(unpacked(packed), type_)
+        return self.value(unpack_plain(packed), type_)
 
-    def divided(self, type_: Any) -> Divided[Any] | None:
+    def splitter(self, type_: Any) -> Splitter[Any] | None:
         """Return how values of a type are split into records, or None if they are stored whole."""
         values = self._values.get(type_)
-        return None if values is None else values.divided
+        return None if values is None else values.splitter
 
-    def form(self, type_: type[Any]) -> Form[Any]:
+    def form(self, type_: type[Any]) -> Representation[Any]:
         """Return the record type that a class is serialised as. By default this is the class itself."""
-        return self._forms.get(type_) or Form(type_, _identity, _identity)
+        return self._forms.get(type_) or Representation(type_, _identity, _identity)
 
     def _get_hooks(self, type_: Any) -> Hooks:
         if (hooks := self._hooks.get(id(type_))) is None:
-            if len(self._hooks) >= MOST_HOOKS:
+            if len(self._hooks) >= MAX_HOOKS:
                 self._hooks.clear()
             hooks = self._hooks[id(type_)] = Hooks(self._converter, type_)
         return hooks
@@ -215,7 +215,7 @@ class Codec:
         converter.register_unstructure_hook_factory(is_tagged, self._union_to_data)
         converter.register_structure_hook_factory(is_tagged, self._union_from_data)
         for type_ in (int, bool, str, bytes):
-            converter.register_structure_hook(type_, partial(exactly, type_))
+            converter.register_structure_hook(type_, partial(require_type, type_))
         for type_, values in self._values.items():
             converter.register_unstructure_hook_func(partial(eq, type_), values.to_data)
             converter.register_structure_hook_func(partial(eq, type_), _without_type(values.from_data))
@@ -248,11 +248,11 @@ class Codec:
         finally:
             self._generating.discard(key)
 
-    def _form_to_data(self, form: Form[Any], value: Any) -> Any:
-        return self._converter.unstructure(form.written(value), unstructure_as=form.record)
+    def _form_to_data(self, form: Representation[Any], value: Any) -> Any:
+        return self._converter.unstructure(form.to_record(value), unstructure_as=form.record)
 
-    def _form_from_data(self, form: Form[Any], data: Any, _: Any) -> Any:
-        return form.read(self._converter.structure(data, form.record))
+    def _form_from_data(self, form: Representation[Any], data: Any, _: Any) -> Any:
+        return form.from_record(self._converter.structure(data, form.record))
 
     def _member_from_name(self, type_: type[Sort]) -> Callable[[Any, Any], Any]:
         return lambda data, _: self._members[type_, data]
@@ -311,7 +311,7 @@ class Codec:
         return from_data
 
 
-def unpacked(packed: bytes) -> Any:
+def unpack_plain(packed: bytes) -> Any:
     """Decode MessagePack to plain data. Memory use stays within a small multiple of the input size, even for
     hostile input.
     """

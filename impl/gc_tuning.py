@@ -22,14 +22,14 @@ scan the steps of every batch, and with the default factors of 10 the older gene
 OLDEST = 2
 PAUSE_S = 0.03
 """A collection that takes more CPU seconds than this causes its survivors to be frozen."""
-MOST_STRANDED = 10_000
+MAX_LEAKED = 10_000
 """Maximum number of closed client connections (about 10 kB each) that stay frozen in memory. Beyond it, one
 long pause is better than the leak.
 """
 
 
 @contextmanager
-def lasting_values() -> Iterator[None]:
+def long_lived_objects() -> Iterator[None]:
     """Disable garbage collection for a block, then freeze every live object. Use sparingly."""
     gc.disable()
     try:
@@ -73,13 +73,13 @@ class ShortPauses:
         self.collections += 1
         self._frozen_by, self._stranded, self._old = self.collections, self._stranded + self._old, 0
 
-    def connection_ends(self, collections: int) -> None:
+    def connection_closed(self, collections: int) -> None:
         """Count a closed connection. `collections` is the collection count when it was opened."""
         if collections < self._frozen_by:
             self._stranded += 1
         elif collections < self.collections:
             self._old += 1
-        if self._stranded > MOST_STRANDED:
+        if self._stranded > MAX_LEAKED:
             self._stranded = 0
             gc.unfreeze()
             gc.collect()

@@ -21,12 +21,12 @@ from random import SystemRandom
 from typing import Any
 
 from checker.lang import CancelTimer, Receive, Send, SetTimer, Sort
-from impl.gc_tuning import lasting_values
-from impl.monitoring.metrics import Figures
+from impl.gc_tuning import long_lived_objects
+from impl.monitoring.metrics import NodeMetrics
 from impl.node import Batch, Changes, Input, Instance, Node, Service, Step, run
 from impl.storage.archive import Archive
 from impl.storage.disk import Disk
-from impl.storage.journal import Journal, Silence
+from impl.storage.journal import Journal, NullJournal
 from impl.timers import Delays, Timers
 
 MAX_WAITING = 10_000
@@ -58,7 +58,7 @@ class Host:
         delays: Delays,
         names: Mapping[Sort, str],
         send: Callable[[str, str, Any], None],
-        journal: Journal | Silence,
+        journal: Journal | NullJournal,
         patient: Collection[Any] = (),
         heartbeat: Any = None,
     ) -> None:
@@ -72,7 +72,7 @@ class Host:
         self._journal = journal
         self.node = node
         self.service = service
-        self.figures = Figures()
+        self.metrics = NodeMetrics()
         self._archive = archive
         self._disk = disk
         self._names = names
@@ -99,7 +99,7 @@ class Host:
         Raises:
             DiskError: if the disk fails. No message that depends on the last write was sent.
         """
-        with lasting_values():
+        with long_lived_objects():
             records = self._disk.load()
             self.node.states.update(self._archive.states(records))
         self._journal.starts(self.node.states, records)
@@ -116,7 +116,7 @@ class Host:
         """Hold back all messages and replies until `resume` is called."""
         self._may_send.clear()
 
-    def go_on(self) -> None:
+    def resume(self) -> None:
         """Resume sending messages and replies, unless the node has halted."""
         if not self.halted:
             self._may_send.set()
@@ -126,7 +126,7 @@ class Host:
         self.halted = True
         self._may_send.clear()
 
-    async def keep(self, records: Changes) -> None:
+    async def persist(self, records: Changes) -> None:
         """Write records that belong to no step, and wait until they are durable."""
         # Shielded: the caller has already updated its memory, so the write must survive cancellation.
         await asyncio.shield(self._loop.run_in_executor(self._writer, self._disk.write, records))
@@ -137,23 +137,23 @@ class Host:
         """True if the inbox can take another message."""
         return self._has_room.is_set()
 
-    async def room(self) -> None:
+    async def wait_for_room(self) -> None:
         """Wait until the inbox can take another message."""
         while not self._has_room.is_set():  # another waiting task may have refilled the inbox
             await self._has_room.wait()
 
-    def hear(self, sender: str, instance: str, message: Any, length: int) -> None:
+    def deliver(self, sender: str, instance: str, message: Any, length: int) -> None:
         """Queue a message from a peer. `length` is its size in bytes."""
         if sender not in self._members:  # the sender has joined the cluster in the meantime
             self._members = {name: member for member, name in self._names.items()}
         self._bytes += length
         self._enqueue(Input(instance, Receive(self._members[sender], message)))
 
-    def wait(self) -> None:
+    def note_peer_alive(self) -> None:
         """Restart the election timers: a large message is arriving, so its sender is alive."""
-        self._timers.put_off(self._patient)
+        self._timers.postpone(self._patient)
 
-    def ask(self, input_: Input) -> None:
+    def submit(self, input_: Input) -> None:
         """Queue a client request.
 
         Raises:
@@ -179,28 +179,30 @@ class Host:
         await self._may_send.wait()
 
     async def _write(self, batch: Batch, records: Changes) -> None:
-        self.figures.turns += 1
+        self.metrics.turns += 1
         self._timers.forget(batch.forgotten)
         records = {**self._journal.add(batch), **records}
         if not records and not self._archive.may_change(batch):
             return
         self._send_early(batch.early)
-        started = self.figures.write_began = time.perf_counter()
+        started = self.metrics.write_began = time.perf_counter()
         pending_write = self._loop.run_in_executor(self._writer, self._store, batch, records)
         self._repeat_later(pending_write, started + LONGEST_WRITE_S)
         if self._may_send.is_set():
             self.service.during_write(batch)
         has_written = await pending_write
-        self.figures.write_began = None
+        self.metrics.write_began = None
         if has_written:
-            self._loop.call_soon(self.figures.writes.took, time.perf_counter() - started)  # messages go first
+            self._loop.call_soon(
+                self.metrics.writes.observe, time.perf_counter() - started
+            )  # messages go first
 
     def _send_early(self, steps: Sequence[Step]) -> None:
         """Send the messages that need not wait for the write, unless the node is held or halted."""
         if self._may_send.is_set():
             self._early = [*steps]
             for step in steps:
-                self._send_all(step.instance, sent_in(step))
+                self._send_all(step.instance, sends_of(step))
 
     def _store(self, batch: Batch, records: Changes) -> bool:
         """Write a batch on the disk thread. Returns True if anything changed."""
@@ -234,12 +236,12 @@ class Host:
     def perform(self, step: Step) -> None:
         """Apply the effects of a step: send its messages and set its timers."""
         instance = step.instance
-        sent = sent_in(step)
+        sent = sends_of(step)
         if self._early and self._early[0] is step:
             del self._early[0]
         elif sent:
             self._send_all(instance, sent)
-        self._timers.follow(instance, step.effects)
+        self._timers.apply(instance, step.effects)
         for effect in step.effects:
             match effect:
                 case SetTimer(timer) if timer is self._heartbeat and sent:
@@ -248,6 +250,6 @@ class Host:
                     self._heartbeats.pop(instance, None)
 
 
-def sent_in(step: Step) -> Sequence[Send[Any, Any]]:
+def sends_of(step: Step) -> Sequence[Send[Any, Any]]:
     """Return the `Send` effects of a step."""
     return [effect for effect in step.effects if isinstance(effect, Send)]

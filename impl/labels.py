@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 
-LATER = re.compile(r"[A-Za-z0-9-]{1,40}\.[1-9][0-9]{0,9}")
+JOINED_LABEL = re.compile(r"[A-Za-z0-9-]{1,40}\.[1-9][0-9]{0,9}")
 """Matches the label of a node that joined after the cluster was created."""
 
 
@@ -27,7 +27,7 @@ def number_in(label: str) -> int:
     return int(label.partition(".")[2] or 0)
 
 
-def are_namesakes(label: str, text: str) -> bool:
+def has_same_name(label: str, text: str) -> bool:
     """True if `text` is the label of a different node with the same name."""
-    is_label = "." not in text or LATER.fullmatch(text) is not None
+    is_label = "." not in text or JOINED_LABEL.fullmatch(text) is not None
     return is_label and text != label and name_in(text) == name_in(label)

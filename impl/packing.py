@@ -13,14 +13,14 @@ from typing import Any
 import msgpack
 from attrs import frozen
 
-PART = 1 << 16
+CHUNK_BYTES = 1 << 16
 """Approximate chunk size in bytes. A longer string or binary value is not split."""
-MANY = 100
+LONG_LIST = 100
 """Length from which the items of a list are each encoded in one call, so they must not contain `Chunks`."""
 
 
 @frozen(eq=False)
-class Parts:
+class Chunks:
     """A binary value held as a sequence of chunks."""
 
     parts: Sequence[bytes]
@@ -40,14 +40,14 @@ class Parts:
 
 
 @frozen(eq=False)
-class Rows:
+class LazyList:
     """A long list whose items are produced lazily during encoding."""
 
     length: int
     items: Iterator[Any]
 
 
-def in_parts(data: Any) -> Iterator[bytes]:
+def pack_in_chunks(data: Any) -> Iterator[bytes]:
     """Encode plain data, which may contain `Chunks` and `LazyList`, and yield the MessagePack bytes in chunks."""
     packer = msgpack.Packer(autoreset=False)
     for chunks in _pack_into(data, packer):
@@ -55,18 +55,18 @@ def in_parts(data: Any) -> Iterator[bytes]:
             yield packer.bytes() + chunks.header()
             packer.reset()
             yield from chunks.parts
-        elif packer.getbuffer().nbytes >= PART:
+        elif packer.getbuffer().nbytes >= CHUNK_BYTES:
             yield packer.bytes()
             packer.reset()
     yield packer.bytes()
 
 
-def _pack_into(data: Any, packer: msgpack.Packer) -> Iterator[Parts | None]:
+def _pack_into(data: Any, packer: msgpack.Packer) -> Iterator[Chunks | None]:
     """Encode data into the packer's buffer, yielding after each value. `Chunks` are yielded for the caller to emit."""
     match data:
-        case Parts():
+        case Chunks():
             yield data
-        case Rows(length, items):
+        case LazyList(length, items):
             packer.pack_array_header(length)
             for item in items:
                 packer.pack(item)
@@ -79,7 +79,7 @@ def _pack_into(data: Any, packer: msgpack.Packer) -> Iterator[Parts | None]:
         case list() | tuple():
             packer.pack_array_header(len(data))
             for item in data:
-                if len(data) < MANY:
+                if len(data) < LONG_LIST:
                     yield from _pack_into(item, packer)
                 else:
                     packer.pack(item)

@@ -24,7 +24,7 @@ class Link:
     before: Link | None
 
 
-FORGOTTEN = Link(None, None)
+TRUNCATED = Link(None, None)
 
 
 class Table(Generic[K, V]):
@@ -98,10 +98,10 @@ class Table(Generic[K, V]):
         """
         keys: dict[K, None] = {}
         link = self._latest
-        while self._origin is older._origin and link is not older._latest and link not in (None, FORGOTTEN):
+        while self._origin is older._origin and link is not older._latest and link not in (None, TRUNCATED):
             keys[link.key] = None
             link = link.before
         if self._latest is not None:
-            self._latest.before = FORGOTTEN
+            self._latest.before = TRUNCATED
         is_tracked = self._origin is older._origin and link is older._latest
         return keys if is_tracked else {*older, *self}

@@ -39,7 +39,7 @@ class Timers:
         self._waiting: set[tuple[Instance, Any]] = set()
         self._versions: Counter[tuple[Instance, Any]] = Counter()
 
-    def follow(self, instance: Instance, effects: Iterable[Effect]) -> None:
+    def apply(self, instance: Instance, effects: Iterable[Effect]) -> None:
         """Apply the `SetTimer` and `CancelTimer` effects of a step."""
         for effect in effects:
             if isinstance(effect, SetTimer | CancelTimer):
@@ -49,7 +49,7 @@ class Timers:
                 if isinstance(effect, SetTimer) and effect.timer in self._delays:
                     self._set(key)
 
-    def put_off(self, timers: Collection[Any]) -> None:
+    def postpone(self, timers: Collection[Any]) -> None:
         """Restart the given timers if they are running, because the message they wait for is arriving."""
         for key in self._deadlines:
             if key[1] in timers:
@@ -74,9 +74,9 @@ class Timers:
 
     def _wait(self, key: tuple[Instance, Any], seconds: float) -> None:
         self._waiting.add(key)
-        self._after(seconds, lambda: self._look(key))
+        self._after(seconds, lambda: self._fire_if_due(key))
 
-    def _look(self, key: tuple[Instance, Any]) -> None:
+    def _fire_if_due(self, key: tuple[Instance, Any]) -> None:
         """Fire a timer, unless it was postponed or cancelled."""
         self._waiting.discard(key)
         deadline = self._deadlines.get(key)

@@ -34,7 +34,7 @@ ALLOWED = {
     "checker.history": {"checker.explore.budget", "checker.files", "checker.lang", "attrs", "networkx", "psutil"},
     "checker.library": {"specs", "checker.result.codec", "checker.lang", "attrs"},
     "checker.lint": {"checker.lang", "attrs"},
-    "checker.checking": {"checker.compiler", "checker.explore", "checker.library.finding", "checker.library.manifest", "checker.lint", "checker.native",
+    "checker.checking": {"checker.compiler", "checker.explore", "checker.library.discovery", "checker.library.manifest", "checker.lint", "checker.native",
                          "checker.result", "checker.temporal", "checker.lang", "attrs"},
     "checker.proofs": {"checker.checking", "checker.compiler", "checker.explore", "checker.native", "checker.result",
                        "checker.installation", "checker.temporal", "checker.lang", "attrs", "psutil", "z3", "cvc5"},
@@ -54,7 +54,7 @@ ALLOWED = {
                         "checker.report", "checker.traces", "checker.lang", "attrs", "ipywidgets", "starlette", "uvicorn"},
     "checker.exercises": {"checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files", "checker.library",
                           "checker.report", "checker.result", "checker.surveys", "checker.traces", "checker.lang", "attrs"},
-    "checker.testing": {"checker.api", "checker.checking.choice", "checker.explore", "checker.result", "checker.report",
+    "checker.testing": {"checker.api", "checker.checking.selection", "checker.explore", "checker.result", "checker.report",
                         "checker.lang", "attrs", "hypothesis", "pytest"},
 }  # fmt: skip
 """Each package or module, and what it may import beside itself and the standard library."""

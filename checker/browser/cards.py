@@ -11,12 +11,12 @@ from typing import Any
 
 import attrs
 
-from checker.browser.drawing import drawn
+from checker.browser.drawing import draw_value
+from checker.display.drawing import draw_lane_state
+from checker.display.show import show
 from checker.lang.cluster import Cluster
-from checker.lang.drawing import lane_drawn
 from checker.lang.hints import durability
 from checker.lang.model import Model
-from checker.lang.show import show
 from checker.lang.types import MapType, RecordType, SetType, SortType
 from checker.lang.world import World
 
@@ -32,7 +32,7 @@ class Cards:
         self.kind = kind
         self.cluster = isinstance(model, Cluster)
 
-    def of(self, state: Any, before: Any) -> dict[str, Any]:
+    def build(self, state: Any, before: Any) -> dict[str, Any]:
         """Return the cards and the shared fields of a state as JSON. `before` is the previous state, or None."""
         members = self._members(state)
         cards = {member: self._card(member, state) for member in members}
@@ -44,7 +44,7 @@ class Cards:
             if isinstance(kind, MapType) and self._has_cards(kind.key, members):
                 for member, item in value.items():
                     previous = None if old is None else old[member]
-                    self._spread(cards[member], name, item, previous, known=old is not None)
+                    self._add_entry(cards[member], name, item, previous, known=old is not None)
             elif isinstance(kind, SetType) and self._has_cards(kind.item, members):
                 for member in value:
                     cards[member]["marks"].append(name.replace("_", " "))
@@ -78,12 +78,12 @@ class Cards:
     def _hint(self, member: Any, state: Any) -> list[Any]:
         """Return the model's summary of a node, if it defines one."""
         try:
-            summary = lane_drawn(self.model, member, state)
+            summary = draw_lane_state(self.model, member, state)
         except Exception:  # if the model's drawing hook fails, show all fields instead
             summary = None
         return [part if isinstance(part, str) else {"row": list(part)} for part in summary or ()]
 
-    def _spread(self, card: dict[str, Any], name: str, value: Any, old: Any, *, known: bool) -> None:
+    def _add_entry(self, card: dict[str, Any], name: str, value: Any, old: Any, *, known: bool) -> None:
         """Add a member's map entry to its card. The state of a cluster node is added field by field."""
         if not (self.cluster and name == "nodes" and attrs.has(type(value))):
             card["fields"].append(self._field(name, value, old, known=known))
@@ -96,5 +96,5 @@ class Cards:
 
     def _field(self, name: str, value: Any, old: Any, *, known: bool) -> dict[str, Any]:
         changed = known and value != old
-        field = {"name": name.replace("_", " "), "value": drawn(value, self.model), "changed": changed}
+        field = {"name": name.replace("_", " "), "value": draw_value(value, self.model), "changed": changed}
         return {**field, "was": show(old)} if changed else field

@@ -15,43 +15,45 @@ from typing import Any
 
 import attrs
 
-from checker.lang import drawing
+from checker.display import drawing
+from checker.display.show import show
 from checker.lang.model import Model
-from checker.lang.show import show
 from checker.lang.values import Bag, Map, order
 
-SHORT = 36
+MAX_INLINE_RECORD = 36
 """Maximum length of a record that is drawn as a single leaf."""
 
 
-def drawn(value: Any, model: Model[Any], *, inside: bool = False) -> Any:
+def draw_value(value: Any, model: Model[Any], *, inside: bool = False) -> Any:
     """Convert a value to nested boxes. A record that is `inside` another value becomes a leaf."""
     kind = type(value)
     if kind is tuple:
-        return {"row": [drawn(item, model, inside=True) for item in value]}
+        return {"row": [draw_value(item, model, inside=True) for item in value]}
     if kind is frozenset:
-        return {"set": [drawn(item, model, inside=True) for item in sorted(value, key=order)]}
+        return {"set": [draw_value(item, model, inside=True) for item in sorted(value, key=order)]}
     if kind is Bag:
         counted = sorted(value.items(), key=lambda pair: order(pair[0]))
-        return {"set": [drawn(item, model, inside=True) for item, copies in counted for _ in range(copies)]}
+        return {
+            "set": [draw_value(item, model, inside=True) for item, copies in counted for _ in range(copies)]
+        }
     if kind is Map and not inside:
-        return {"table": [[show(key), drawn(item, model, inside=True)] for key, item in value.items()]}
-    text = text_of(value, model)
+        return {"table": [[show(key), draw_value(item, model, inside=True)] for key, item in value.items()]}
+    text = format_label(value, model)
     if (
         inside
         or text != show(value)
-        or len(text) <= SHORT
+        or len(text) <= MAX_INLINE_RECORD
         or not attrs.has(kind)
         or hasattr(kind, "shown_as")
     ):
         return text
     fields = [(attribute.name, getattr(value, attribute.name)) for attribute in attrs.fields(kind)]
-    return {"record": kind.__name__, "fields": [[name, drawn(item, model)] for name, item in fields]}
+    return {"record": kind.__name__, "fields": [[name, draw_value(item, model)] for name, item in fields]}
 
 
-def text_of(value: Any, model: Model[Any]) -> str:
+def format_label(value: Any, model: Model[Any]) -> str:
     """Return the model's label for a value, or else its default text."""
     try:
-        return drawing.drawn(model, value)
+        return drawing.draw_value(model, value)
     except Exception:  # ignore a failing drawing hook
         return show(value)

@@ -12,28 +12,28 @@ from typing import Any
 
 from attrs import define, evolve, field
 
-from checker.browser.beside import alike, beside, relatives
-from checker.browser.hunt import Hunt
-from checker.browser.lights import reason
-from checker.browser.links import Run, read, taken_from, written
-from checker.browser.network import without
-from checker.browser.network_capacity import for_search, with_room
-from checker.browser.playing import Game, Moment, Played
-from checker.browser.recorded_runs import steps_of_file, steps_of_property, stories
-from checker.browser.steps import forbidden
-from checker.browser.view import view
+from checker.browser.background_search import BackgroundSearch
+from checker.browser.comparison import alike, compare_trace, find_related_models
+from checker.browser.indicators import explain_status
+from checker.browser.links import LinkedTrace, decode_link, encode_link, parse_step
+from checker.browser.network import lose_message
+from checker.browser.network_capacity import fit_capacity, raise_capacity
+from checker.browser.simulator import Execution, Simulator, TraceState
+from checker.browser.steps import group_disabled_steps
+from checker.browser.trace_conversion import load_examples, steps_of_file, steps_of_property
+from checker.browser.view import build_view
+from checker.display.show import show
 from checker.explore.budget import ProgressSink
+from checker.frontend.constants import describe, names_of_constants
 from checker.lang.cluster import Cluster
-from checker.lang.constants import describe, names_of_constants
 from checker.lang.errors import CallError, suggestion
 from checker.lang.model import Model, constants_of
-from checker.lang.show import show
 from checker.library.constants import instantiate, instantiate_recorded, name_in
-from checker.library.finding import is_broken, is_path
+from checker.library.discovery import is_broken, is_path
 from checker.result.codec import decode
-from checker.traces.recorded import Recorded
+from checker.traces.recorded import RecordedTrace
 
-QUESTIONS = (
+REQUESTS = (
     "look",
     "lose",
     "choose",
@@ -47,7 +47,7 @@ QUESTIONS = (
 )
 """The methods of Explorer that the page may call."""
 
-MOST_GAMES = 8
+MAX_CACHED_MODELS = 8
 """Maximum number of cached models, one for each choice of constants."""
 
 
@@ -61,47 +61,49 @@ class Explorer:
     name: str
     cls: type[Model[Any]]
     assignments: Sequence[str] = ()
-    told: ProgressSink | None = None
-    _games: dict[tuple[str, ...], Game] = field(init=False, factory=dict)
+    on_progress: ProgressSink | None = None
+    _simulators: dict[tuple[str, ...], Simulator] = field(init=False, factory=dict)
     _relatives: dict[str, type[Model[Any]]] = field(init=False, factory=dict)
-    _hunt: Hunt | None = field(init=False, default=None)
-    _stories: list[dict[str, str]] | None = field(init=False, default=None)
+    _hunt: BackgroundSearch | None = field(init=False, default=None)
+    _examples: list[dict[str, str]] | None = field(init=False, default=None)
 
-    def game(self, run: Run) -> Game:
+    def get_simulator(self, run: LinkedTrace) -> Simulator:
         """Return the cached simulator for the constants of the command line and of the trace."""
-        chosen = self._chosen(run)
-        if chosen not in self._games:
-            if len(self._games) >= MOST_GAMES:
-                self._games.pop(next(iter(self._games)))
-            self._games[chosen] = Game(with_room(instantiate(self.cls, chosen), list(map(name_in, chosen))))
-        return self._games[chosen]
+        chosen = self._merge_constants(run)
+        if chosen not in self._simulators:
+            if len(self._simulators) >= MAX_CACHED_MODELS:
+                self._simulators.pop(next(iter(self._simulators)))
+            self._simulators[chosen] = Simulator(
+                raise_capacity(instantiate(self.cls, chosen), list(map(name_in, chosen)))
+            )
+        return self._simulators[chosen]
 
-    def _chosen(self, run: Run) -> tuple[str, ...]:
+    def _merge_constants(self, run: LinkedTrace) -> tuple[str, ...]:
         """Return the constants set on the command line or in the link, as NAME=VALUE."""
         assignments = {name_in(text): text for text in self.assignments}
         fields = names_of_constants(self.cls)
         assignments |= {name: f"{name}={value}" for name, value in run.constants.items() if name in fields}
         return tuple(assignments.values())
 
-    def states(self, link: str) -> tuple[Game, tuple[Moment, ...]]:
+    def states(self, link: str) -> tuple[Simulator, tuple[TraceState, ...]]:
         """Return the simulator and the states for the trace in a link."""
-        _, game, played, _ = self._played({"run": link})
-        return game, played.moments
+        _, game, played, _ = self._replay({"run": link})
+        return game, played.states
 
-    def link_of_file(self, recorded: Recorded) -> str:
+    def link_of_file(self, recorded: RecordedTrace) -> str:
         """Convert a saved trace, with its constants, to a link."""
         defaults = constants_of(instantiate(self.cls, self.assignments))
         model = instantiate_recorded(self.cls, recorded.constants, self.assignments)
         changed = {
             name: show(value) for name, value in constants_of(model).items() if value != defaults[name]
         }
-        run = Run(constants=changed)
-        return written(evolve(run, steps=steps_of_file(self.game(run), recorded)))
+        run = LinkedTrace(constants=changed)
+        return encode_link(evolve(run, steps=steps_of_file(self.get_simulator(run), recorded)))
 
     def link_of_property(self, name: str) -> str:
         """Check a property, and return a link to its counterexample, or to the witness of a `sometimes`."""
         model = instantiate(self.cls, self.assignments)
-        return written(Run(steps_of_property(self.game(Run()), model, name)))
+        return encode_link(LinkedTrace(steps_of_property(self.get_simulator(LinkedTrace()), model, name)))
 
     # -- requests --
 
@@ -109,45 +111,45 @@ class Explorer:
         """Return the view of a trace at one position. If the request has `take`, that step replaces the rest
         of the trace.
         """
-        run, game, played, at = self._played(request)
+        run, game, played, at = self._replay(request)
         if request.get("take") is not None:
-            taken = taken_from(request["take"])
-            steps = () if request.get("anew") else tuple(moment.taken for moment in played.moments[: at + 1])
-            return self._shown(run, game, game.follow((*steps, taken)), len(steps))
-        return self._shown(run, game, played, at)
+            taken = parse_step(request["take"])
+            steps = () if request.get("anew") else tuple(moment.taken for moment in played.states[: at + 1])
+            return self._build_response(run, game, game.follow((*steps, taken)), len(steps))
+        return self._build_response(run, game, played, at)
 
     def lose(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Return the view of the trace in which a message in flight was lost instead."""
-        run, game, played, at = self._played(request)
+        run, game, played, at = self._replay(request)
         arrival = next(
             action for action in game.system.declaration.actions if action.name == "network_delivers"
         )
         packet = decode(request.get("packet"), arrival.parameters[0].type, "packet")
-        steps = without(game, played.moments[: at + 1], packet)
-        return self._shown(run, game, game.follow(steps), at)
+        steps = lose_message(game, played.states[: at + 1], packet)
+        return self._build_response(run, game, game.follow(steps), at)
 
     def choose(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Replay the trace with other constants, as far as it remains possible."""
-        run, _, _, at = self._played(request)
+        run, _, _, at = self._replay(request)
         constants = {str(name): str(value) for name, value in dict(request.get("constants") or {}).items()}
         run = evolve(run, constants={**run.constants, **constants})
-        game = self.game(run)
+        game = self.get_simulator(run)
         played = game.follow(run.steps)
-        return self._shown(run, game, played if played.moments else game.follow(()), at)
+        return self._build_response(run, game, played if played.states else game.follow(()), at)
 
     def why(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Explain the status of a property."""
-        _, game, played, at = self._played(request)
-        return reason(game, played.moments[: at + 1], str(request.get("property")))
+        _, game, played, at = self._replay(request)
+        return explain_status(game, played.states[: at + 1], str(request.get("property")))
 
     def refused(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """List the steps that guards disable in the current state."""
-        _, game, played, at = self._played(request)
-        return {"forbidden": forbidden(game, played.moments[at].state)}
+        _, game, played, at = self._replay(request)
+        return {"forbidden": group_disabled_steps(game, played.states[at].state)}
 
     def relatives(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """List the models that this one can be compared with."""
-        self._relatives = self._relatives or relatives(self.name, self.cls)
+        self._relatives = self._relatives or find_related_models(self.name, self.cls)
         return {
             "relatives": [
                 {
@@ -161,8 +163,8 @@ class Explorer:
 
     def beside(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Replay the trace in a related model."""
-        _, game, played, _ = self._played(request)
-        models = self._relatives = self._relatives or relatives(self.name, self.cls)
+        _, game, played, _ = self._replay(request)
+        models = self._relatives = self._relatives or find_related_models(self.name, self.cls)
         name = str(request.get("other"))
         if name not in models:
             raise CallError(
@@ -170,17 +172,17 @@ class Explorer:
                 f"`{name}` is not a variant of this model",
                 instead=suggestion(name, models),
             )
-        return beside(game, played.moments, Game(alike(game.model, models[name])))
+        return compare_trace(game, played.states, Simulator(alike(game.model, models[name])))
 
     # -- searching --
 
     def hunt(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Start a search for a violation from the current state, stopping any earlier search."""
         self.end()
-        run, game, played, at = self._played(request)
-        default = instantiate(self.cls, self._chosen(run))
-        model = for_search(game.model, default, played.moments[at].state)
-        self._hunt = Hunt(model, played.moments[: at + 1], told=self.told)
+        run, game, played, at = self._replay(request)
+        default = instantiate(self.cls, self._merge_constants(run))
+        model = fit_capacity(game.model, default, played.states[at].state)
+        self._hunt = BackgroundSearch(model, played.states[: at + 1], on_progress=self.on_progress)
         self._hunt.start()
         return self.hunted({})
 
@@ -207,51 +209,53 @@ class Explorer:
 
     def append(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Append steps at the current position, and return the view after them."""
-        run, game, played, at = self._played(request)
-        steps = tuple(moment.taken for moment in played.moments[: at + 1])
-        more = tuple(map(taken_from, request.get("steps") or ()))
-        return self._shown(run, game, game.follow((*steps, *more)), at + len(more))
+        run, game, played, at = self._replay(request)
+        steps = tuple(moment.taken for moment in played.states[: at + 1])
+        more = tuple(map(parse_step, request.get("steps") or ()))
+        return self._build_response(run, game, game.follow((*steps, *more)), at + len(more))
 
     # -- responses --
 
-    def _played(self, request: Mapping[str, Any]) -> tuple[Run, Game, Played, int]:
-        run = read(str(request.get("run") or ""))
-        game = self.game(run)
+    def _replay(self, request: Mapping[str, Any]) -> tuple[LinkedTrace, Simulator, Execution, int]:
+        run = decode_link(str(request.get("run") or ""))
+        game = self.get_simulator(run)
         played = game.follow(run.steps)
-        if not played.moments:
-            played = evolve(game.follow(()), parted=played.parted)
-        last = len(played.moments) - 1
+        if not played.states:
+            played = evolve(game.follow(()), refused=played.refused)
+        last = len(played.states) - 1
         at = request.get("at")
         return run, game, played, min(at, last) if type(at) is int and at >= 0 else last
 
-    def _shown(self, run: Run, game: Game, played: Played, at: int) -> dict[str, Any]:
-        if not played.moments:
+    def _build_response(
+        self, run: LinkedTrace, game: Simulator, played: Execution, at: int
+    ) -> dict[str, Any]:
+        if not played.states:
             raise CallError(
                 "explore/no-step",
                 "this step is not possible",
-                why=" ".join(played.parted.why if played.parted else ()),
+                why=" ".join(played.refused.why if played.refused else ()),
             )
-        at = min(at, len(played.moments) - 1)
-        steps = tuple(moment.taken for moment in played.moments)
+        at = min(at, len(played.states) - 1)
+        steps = tuple(moment.taken for moment in played.states)
         return {
-            "run": written(evolve(run, steps=steps)),
-            "about": self._about(game, run),
+            "run": encode_link(evolve(run, steps=steps)),
+            "about": self._describe_model(game, run),
             "starts": _starts(game) if at == 0 else [],
-            "stories": self._told_stories() if at == 0 else [],
-            **view(game, played.moments, at, played.parted),
+            "stories": self._link_examples() if at == 0 else [],
+            **build_view(game, played.states, at, played.refused),
         }
 
-    def _told_stories(self) -> list[dict[str, str]]:
+    def _link_examples(self) -> list[dict[str, str]]:
         """Return links to the library's example traces for this model."""
-        if self._stories is None:
-            own = {} if is_path(self.name) else stories(self.name)
-            self._stories = []
+        if self._examples is None:
+            own = {} if is_path(self.name) else load_examples(self.name)
+            self._examples = []
             for name, run in own.items():
                 with suppress(CallError):  # an edited protocol may no longer allow the example
-                    self._stories.append({"name": name, "run": self.link_of_file(run)})
-        return self._stories
+                    self._examples.append({"name": name, "run": self.link_of_file(run)})
+        return self._examples
 
-    def _about(self, game: Game, run: Run) -> dict[str, Any]:
+    def _describe_model(self, game: Simulator, run: LinkedTrace) -> dict[str, Any]:
         declaration = game.system.declaration
         constants = [
             {
@@ -277,9 +281,9 @@ class Explorer:
         }
 
 
-def _starts(game: Game) -> list[dict[str, Any]]:
+def _starts(game: Simulator) -> list[dict[str, Any]]:
     """Return the initial states to choose from, or nothing if there is only one."""
-    moments: list[Moment] = list(game.starts())
+    moments: list[TraceState] = list(game.starts())
     if len(moments) < 2:
         return []
     return [

@@ -18,20 +18,20 @@ from typing import Any
 from attrs import define, field
 
 from checker.api import check
-from checker.browser.explorer import QUESTIONS, Explorer
-from checker.browser.links import Run, read, written
-from checker.browser.recorded_runs import steps_of_trace
+from checker.browser.explorer import REQUESTS, Explorer
+from checker.browser.links import LinkedTrace, decode_link, encode_link
+from checker.browser.trace_conversion import steps_of_trace
 from checker.explore.budget import Progress
 from checker.lang.errors import CallError, Problem, QuorateError, counted
 from checker.lang.model import Model
 from checker.library.constants import instantiate
-from checker.library.finding import SPECS, find, is_path, load_file
+from checker.library.discovery import SPECS, find, is_path, load_file
 from checker.result.result import Evidence, PropertyResult, Result
 
-SECONDS = 120.0
+TIMEOUT_S = 120.0
 """The time limit of a check. The user can stop the check earlier."""
 
-Telling = Callable[[int, int], None]
+ProgressCallback = Callable[[int, int], None]
 """A callback that receives the number of states explored and the current depth."""
 
 
@@ -40,7 +40,7 @@ def as_json(answer: Callable[[], dict[str, Any]]) -> str:
     try:
         return json.dumps(answer())
     except QuorateError as error:
-        return json.dumps({"error": _told(error.problem)})
+        return json.dumps({"error": _encode_problem(error.problem)})
     except MemoryError:
         return json.dumps({"error": {"what": "the browser has no more memory for this page"}})
 
@@ -49,7 +49,7 @@ def as_json(answer: Callable[[], dict[str, Any]]) -> str:
 class Worker:
     """Handles a page's requests, one at a time."""
 
-    telling: Telling
+    on_progress: ProgressCallback
     _explorer: Explorer | None = field(init=False, default=None)
     _originals: dict[str, str] = field(init=False, factory=dict)
 
@@ -62,24 +62,24 @@ class Worker:
             return self.change(request)
         if question in ("sources", "check"):
             return self.sources(spec) if question == "sources" else self.check(spec, request)
-        if question not in QUESTIONS:
+        if question not in REQUESTS:
             raise CallError("explore/no-question", f"there is no question `{question}`")
         response: dict[str, Any] = getattr(self._explorer_of(spec), question)(request)
         return response
 
     def _explorer_of(self, spec: str) -> Explorer:
         if self._explorer is None or self._explorer.name != spec:
-            self._explorer = Explorer(spec, _in_library(spec), told=self._progress)
+            self._explorer = Explorer(spec, _find_library_spec(spec), on_progress=self._progress)
         return self._explorer
 
     def _progress(self, progress: Progress) -> None:
-        self.telling(progress.states, progress.depth)
+        self.on_progress(progress.states, progress.depth)
 
     # -- sources --
 
     def sources(self, spec: str) -> dict[str, Any]:
         """Return the name of a spec's class and the files that define it, its own file first."""
-        cls = _in_library(spec)
+        cls = _find_library_spec(spec)
         modules = dict.fromkeys(
             base.__module__ for base in cls.__mro__ if base.__module__.startswith("specs.")
         )
@@ -121,27 +121,27 @@ class Worker:
 
     def check(self, spec: str, request: Mapping[str, Any]) -> dict[str, Any]:
         """Check a spec with the constants of a trace, and return the result with links to its traces."""
-        constants = read(str(request.get("run") or "")).constants
-        cls = _in_library(spec)
+        constants = decode_link(str(request.get("run") or "")).constants
+        cls = _find_library_spec(spec)
         assignments = [f"{name}={value}" for name, value in constants.items()]
         model = instantiate(cls, assignments)
-        result = check(model, timeout_s=SECONDS, progress=self._progress)
-        return result_as_data(result, self._explorer_of(spec), Run(constants=constants))
+        result = check(model, timeout_s=TIMEOUT_S, progress=self._progress)
+        return result_as_data(result, self._explorer_of(spec), LinkedTrace(constants=constants))
 
 
-def result_as_data(result: Result, explorer: Explorer, run: Run) -> dict[str, Any]:
+def result_as_data(result: Result, explorer: Explorer, run: LinkedTrace) -> dict[str, Any]:
     """Convert a result to JSON for the page: a one-sentence verdict, and each property with a link to its trace."""
     return {
         "good": result.exit_code == 0,
         "bad": result.exit_code == 1,
-        "said": _sentence(result),
+        "said": _format_verdict(result),
         "states": result.states.distinct if result.states else 0,
         "notes": _notes(result),
-        "properties": [_property(prop, explorer, run) for prop in result.properties],
+        "properties": [_encode_property(prop, explorer, run) for prop in result.properties],
     }
 
 
-def _sentence(result: Result) -> str:
+def _format_verdict(result: Result) -> str:
     """Format the verdict, with the same state and orbit counts as `quorate check`."""
     counts = ""
     if result.states is not None:
@@ -168,11 +168,13 @@ def _notes(result: Result) -> list[str]:
     return [*dict.fromkeys((*result.warnings, *result.notes)), *bounds, *orbits]
 
 
-def _property(prop: PropertyResult, explorer: Explorer, run: Run) -> dict[str, Any]:
+def _encode_property(prop: PropertyResult, explorer: Explorer, run: LinkedTrace) -> dict[str, Any]:
     """Convert a property's result to JSON. The link is omitted if the trace belongs to another model."""
     link = None
     if prop.trace is not None and not prop.trace.model:
-        link = written(Run(steps_of_trace(explorer.game(run), prop.trace), run.constants))
+        link = encode_link(
+            LinkedTrace(steps_of_trace(explorer.get_simulator(run), prop.trace), run.constants)
+        )
     violated = prop.verdict.evidence is Evidence.VIOLATED
     state = "violated" if violated else "holds" if prop.holds else "open"
     return {
@@ -186,7 +188,7 @@ def _property(prop: PropertyResult, explorer: Explorer, run: Run) -> dict[str, A
     }
 
 
-def _in_library(spec: str) -> type[Model[Any]]:
+def _find_library_spec(spec: str) -> type[Model[Any]]:
     """Return the library model with this id. Paths are rejected, because a URL is untrusted input."""
     if is_path(spec):
         raise CallError(
@@ -197,7 +199,7 @@ def _in_library(spec: str) -> type[Model[Any]]:
     return find(spec)
 
 
-def _told(problem: Problem) -> dict[str, Any]:
+def _encode_problem(problem: Problem) -> dict[str, Any]:
     """Convert an error to JSON for the page, with its location if that is in a library file."""
     at = None
     if problem.at is not None and Path(problem.at.file).is_relative_to(SPECS):

@@ -21,26 +21,26 @@ from attrs import field, frozen
 
 from checker.lang.errors import CallError
 
-Taken = tuple[str, Mapping[str, Any]]
+NamedStep = tuple[str, Mapping[str, Any]]
 """An action's name and its arguments as JSON. The first item of a trace names the function that builds the
 initial state.
 """
 
-LARGEST = 4_000_000
+MAX_BYTES = 4_000_000
 """Maximum size of a link in bytes, after inflating. A trace of a thousand steps is about a tenth of this."""
 
-MOST_STEPS = 5_000
+MAX_STEPS = 5_000
 
 
 @frozen
-class Run:
+class LinkedTrace:
     """The content of a link: the steps of a trace, and the constants as the user typed them."""
 
-    steps: tuple[Taken, ...] = ()
+    steps: tuple[NamedStep, ...] = ()
     constants: Mapping[str, str] = field(factory=dict)
 
 
-def written(run: Run) -> str:
+def encode_link(run: LinkedTrace) -> str:
     """Encode a trace as the text of a link."""
     data = {
         "constants": dict(run.constants),
@@ -51,45 +51,45 @@ def written(run: Run) -> str:
     return urlsafe_b64encode(packed).decode().rstrip("=")
 
 
-def read(text: str) -> Run:
+def decode_link(text: str) -> LinkedTrace:
     """Decode the text of a link. An empty text is a trace without steps.
 
     Raises CallError if the text is not a valid link.
     """
     if not text:
-        return Run()
+        return LinkedTrace()
     try:
         inflater = zlib.decompressobj(wbits=-15)
         packed = urlsafe_b64decode(text.encode("ascii") + b"=" * (-len(text) % 4))
-        plain = inflater.decompress(packed, LARGEST)
+        plain = inflater.decompress(packed, MAX_BYTES)
         if not inflater.eof:
-            raise _no_link("it is cut off, or too long")
+            raise _bad_link_error("it is cut off, or too long")
         data = json.loads(plain)
     except (zlib.error, NotBase64, ValueError, RecursionError) as error:
-        raise _no_link("a part of it is missing, or was changed") from error
-    return _checked(data)
+        raise _bad_link_error("a part of it is missing, or was changed") from error
+    return _parse_trace(data)
 
 
-def _checked(data: Any) -> Run:
+def _parse_trace(data: Any) -> LinkedTrace:
     if not isinstance(data, dict):
-        raise _no_link("it is not a JSON object")
+        raise _bad_link_error("it is not a JSON object")
     constants, steps = data.get("constants", {}), data.get("steps", [])
     if not isinstance(constants, dict) or not all(isinstance(value, str) for value in constants.values()):
-        raise _no_link("its constants are not strings")
-    if not isinstance(steps, list) or len(steps) > MOST_STEPS:
-        raise _no_link(f"it holds no list of at most {MOST_STEPS} steps")
-    return Run(tuple(map(taken_from, steps)), constants)
+        raise _bad_link_error("its constants are not strings")
+    if not isinstance(steps, list) or len(steps) > MAX_STEPS:
+        raise _bad_link_error(f"it holds no list of at most {MAX_STEPS} steps")
+    return LinkedTrace(tuple(map(parse_step, steps)), constants)
 
 
-def taken_from(data: Any) -> Taken:
+def parse_step(data: Any) -> NamedStep:
     """Parse a step from JSON; raise CallError if it is malformed."""
     match data:
         case [str(name), dict(arguments)]:
             return name, arguments
-    raise _no_link("one of its steps is not an action with arguments")
+    raise _bad_link_error("one of its steps is not an action with arguments")
 
 
-def _no_link(why: str) -> CallError:
+def _bad_link_error(why: str) -> CallError:
     return CallError(
         "explore/no-link",
         "the link does not contain a valid trace",

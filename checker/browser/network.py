@@ -11,17 +11,17 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.browser.links import Taken
-from checker.browser.packets import under_way
-from checker.browser.playing import Game, Moment
+from checker.browser.links import NamedStep
+from checker.browser.packets import iter_in_flight
+from checker.browser.simulator import Simulator, TraceState
+from checker.display.show import show
 from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError
 from checker.lang.protocol import Send
-from checker.lang.show import show
 from checker.lang.world import Asking, Copy, Firing, Outgoing, Packet, Starting
 from checker.result.codec import encode
 
-INSIDE = frozenset({"network_loses", "node_crashes_while_sending"})
+LOSSY_ACTIONS = frozenset({"network_loses", "node_crashes_while_sending"})
 """Cluster actions that are lossy variants of other steps. They are too numerous to get buttons."""
 
 
@@ -34,20 +34,25 @@ class Sent:
     step: int
 
 
-def messages(moments: Sequence[Moment]) -> list[Sent]:
+def list_messages(moments: Sequence[TraceState]) -> list[Sent]:
     """Return the messages in flight at the end of a trace."""
-    return [Sent(packet, copies, _since(moments, packet)) for packet, copies in under_way(moments[-1].state)]
+    return [
+        Sent(packet, copies, _find_send_step(moments, packet))
+        for packet, copies in iter_in_flight(moments[-1].state)
+    ]
 
 
-def _since(moments: Sequence[Moment], packet: Packet[Any, Any]) -> int:
+def _find_send_step(moments: Sequence[TraceState], packet: Packet[Any, Any]) -> int:
     """Return the step since which a message has been in flight continuously."""
     index = len(moments) - 1
-    while index > 0 and any(other == packet for other, _ in under_way(moments[index - 1].state)):
+    while index > 0 and any(other == packet for other, _ in iter_in_flight(moments[index - 1].state)):
         index -= 1
     return index
 
 
-def without(game: Game, moments: Sequence[Moment], packet: Packet[Any, Any]) -> tuple[Taken, ...]:
+def lose_message(
+    game: Simulator, moments: Sequence[TraceState], packet: Packet[Any, Any]
+) -> tuple[NamedStep, ...]:
     """Return the steps of the trace in which `packet` is lost; raise CallError if the network is reliable."""
     model = game.model
     actions = {action.name: action for action in game.system.declaration.actions}
@@ -58,7 +63,7 @@ def without(game: Game, moments: Sequence[Moment], packet: Packet[Any, Any]) -> 
             why="Its network is reliable.",
             instead="Set the constant `lossy` to true.",
         )
-    index = _since(moments, packet)
+    index = _find_send_step(moments, packet)
     steps = [moment.taken for moment in moments]
     if index == 0:
         source = game.system.declaration.initial[0]
@@ -75,7 +80,7 @@ def without(game: Game, moments: Sequence[Moment], packet: Packet[Any, Any]) -> 
         steps[0] = (source.name, {"lost": {"#set": [*before, *encode(frozenset({lost}), kind)["#set"]]}})
         return tuple(steps)
     moment, world = moments[index], moments[index - 1].state
-    trigger, already_lost = _occurrence(moment)
+    trigger, already_lost = _find_trigger(moment)
     effects = model.begun_step(world, trigger)[2][1]
     lost = next(
         outgoing
@@ -97,7 +102,7 @@ def without(game: Game, moments: Sequence[Moment], packet: Packet[Any, Any]) -> 
     return tuple(steps)
 
 
-def _occurrence(moment: Moment) -> tuple[Any, frozenset[Any]]:
+def _find_trigger(moment: TraceState) -> tuple[Any, frozenset[Any]]:
     """Return the event that triggered a node's step, and the messages of that step that are already lost."""
     name, arguments = moment.taken[0], moment.arguments
     match name:

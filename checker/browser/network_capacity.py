@@ -16,24 +16,24 @@ from checker.lang.cluster import Cluster
 from checker.lang.model import Model
 from checker.lang.world import World
 
-IN_FLIGHT = 12
+MIN_CAPACITY = 12
 """Minimum network capacity in the explorer."""
 
 
-def with_room(model: Model[Any], chosen: Collection[str]) -> Model[Any]:
+def raise_capacity(model: Model[Any], chosen: Collection[str]) -> Model[Any]:
     """Return the model with a larger network capacity, unless the user has set `max_in_flight`."""
-    if not isinstance(model, Cluster) or "max_in_flight" in chosen or model.max_in_flight >= IN_FLIGHT:
+    if not isinstance(model, Cluster) or "max_in_flight" in chosen or model.max_in_flight >= MIN_CAPACITY:
         return model
-    return _holding(model, IN_FLIGHT)
+    return _set_capacity(model, MIN_CAPACITY)
 
 
-def for_search(model: Model[Any], default: Model[Any], state: Any) -> Model[Any]:
+def fit_capacity(model: Model[Any], default: Model[Any], state: Any) -> Model[Any]:
     """Return the model for a search from `state`: its capacity is that of a check, or larger if the state needs it."""
     if not isinstance(model, Cluster) or not isinstance(default, Cluster) or not isinstance(state, World):
         return model
     links = max(map(len, state.links.values()), default=0)
-    return _holding(model, max(default.max_in_flight, state.in_flight.total(), links))
+    return _set_capacity(model, max(default.max_in_flight, state.in_flight.total(), links))
 
 
-def _holding(model: Model[Any], messages: int) -> Model[Any]:
+def _set_capacity(model: Model[Any], messages: int) -> Model[Any]:
     return cast("Model[Any]", evolve(cast(Any, model), max_in_flight=messages))

@@ -8,7 +8,7 @@ from typing import Any
 from checker.lang.world import Packet
 
 
-def under_way(state: Any) -> Iterator[tuple[Packet[Any, Any], int]]:
+def iter_in_flight(state: Any) -> Iterator[tuple[Packet[Any, Any], int]]:
     """Yield each message in flight with its number of copies. Messages on an ordered link come in link order."""
     yield from state.in_flight.items()
     for (sender, to), link in state.links.items():
@@ -16,7 +16,7 @@ def under_way(state: Any) -> Iterator[tuple[Packet[Any, Any], int]]:
             yield Packet(sender, to, message), link.count(message)
 
 
-def packet_in(argument: Any) -> Packet[Any, Any] | None:
+def extract_packet(argument: Any) -> Packet[Any, Any] | None:
     """Return the message in a step's argument, which may be a packet or a duplicate of one; otherwise None."""
     inner = getattr(argument, "packet", argument)
     return inner if isinstance(inner, Packet) else None

@@ -12,8 +12,8 @@ from pathlib import Path
 from typing import Any
 
 from checker.browser.explorer import Explorer
-from checker.browser.lights import reason, sentence
-from checker.browser.view import view
+from checker.browser.indicators import explain_status, format_status
+from checker.browser.view import build_view
 
 PAGE = Path(__file__).with_name("page")
 
@@ -28,14 +28,14 @@ EXPORT = re.compile(r"^export ", re.MULTILINE)
 POLICY = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:"
 
 
-def saved_page(explorer: Explorer, link: str) -> str:
+def render_saved_page(explorer: Explorer, link: str) -> str:
     """Return the self-contained HTML page for the trace in a link."""
     data = json.dumps(_views(explorer, link), ensure_ascii=False, separators=(",", ":")).replace(
         "<", "\\u003c"
     )
-    scripts = "".join(EXPORT.sub("", IMPORT.sub("", _text(name))) for name in SCRIPTS)
-    styles = "".join(map(_text, STYLES))
-    page = re.sub(r"<link .*\n", "", _text("index.html"))
+    scripts = "".join(EXPORT.sub("", IMPORT.sub("", _read_page_file(name))) for name in SCRIPTS)
+    styles = "".join(map(_read_page_file, STYLES))
+    page = re.sub(r"<link .*\n", "", _read_page_file("index.html"))
     head = (
         f'<meta http-equiv="Content-Security-Policy" content="{POLICY}">\n<style>\n{styles}</style>\n</head>'
     )
@@ -44,7 +44,7 @@ def saved_page(explorer: Explorer, link: str) -> str:
     return page.replace('<script type="module" src="app.js"></script>', body)
 
 
-def _text(name: str) -> str:
+def _read_page_file(name: str) -> str:
     return (PAGE / name).read_text(encoding="utf-8")
 
 
@@ -56,15 +56,15 @@ def _views(explorer: Explorer, link: str) -> dict[str, Any]:
     cache: dict[tuple[str, int], dict[str, Any]] = {}
     views = []
     for at in range(len(moments)):
-        current = view(game, moments, at)
+        current = build_view(game, moments, at)
         reasons = {}
         for indicator in current["lights"]:
             name, since = indicator["name"], indicator["since"]
             if since is None:
-                reasons[name] = {"said": sentence(properties[name], None, None), "lines": []}
+                reasons[name] = {"said": format_status(properties[name], None, None), "lines": []}
                 continue
             if (name, since) not in cache:
-                cache[name, since] = reason(game, moments[: at + 1], name)
+                cache[name, since] = explain_status(game, moments[: at + 1], name)
             reasons[name] = cache[name, since]
         views.append({key: current[key] for key in ("at", "state", "steps", "lights")} | {"reasons": reasons})
     common = {

@@ -22,13 +22,13 @@ from starlette.responses import JSONResponse, PlainTextResponse, Response
 from starlette.routing import Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from checker.browser.explorer import QUESTIONS, Explorer
+from checker.browser.explorer import REQUESTS, Explorer
 from checker.explore.reference.watchdog import Watchdog
 from checker.lang.errors import QuorateError
 
 PAGE = Path(__file__).with_name("page")
 
-KINDS = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
+MEDIA_TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
 HEADERS = {
     "Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; "
@@ -38,26 +38,26 @@ HEADERS = {
     "Cache-Control": "no-store",
 }
 
-HTTP = 80
+DEFAULT_PORT = 80
 """The default port, which browsers omit from the Host header."""
 
-ANSWER_S = 30.0
+REQUEST_TIMEOUT_S = 30.0
 """The time limit of a request. It interrupts a spec function that never returns."""
 
-LARGEST = 8_000_000
+MAX_REQUEST_BYTES = 8_000_000
 """Maximum size of a request in bytes."""
 
 
 def application(explorer: Explorer, port: int) -> Starlette:
     """Build the explorer's ASGI application, which only accepts requests addressed to localhost."""
     handlers: Mapping[str, Callable[[Mapping[str, Any]], dict[str, Any]]] = {
-        name: getattr(explorer, name) for name in QUESTIONS
+        name: getattr(explorer, name) for name in REQUESTS
     }
     lock = threading.Lock()
 
     def answer(name: str, body: Mapping[str, Any]) -> dict[str, Any]:
         with lock:
-            return Watchdog(ANSWER_S).run(lambda: handlers[name](body))
+            return Watchdog(REQUEST_TIMEOUT_S).run(lambda: handlers[name](body))
 
     async def ask(request: Request) -> Response:
         name = request.path_params["question"]
@@ -65,7 +65,7 @@ def application(explorer: Explorer, port: int) -> Starlette:
             return PlainTextResponse("unknown request", 404)
         if request.headers.get("content-type", "").partition(";")[0] != "application/json":
             return PlainTextResponse("the content type must be application/json", 415)
-        if int(request.headers.get("content-length") or LARGEST + 1) > LARGEST:
+        if int(request.headers.get("content-length") or MAX_REQUEST_BYTES + 1) > MAX_REQUEST_BYTES:
             return PlainTextResponse("the request is too large", 413)
         try:
             body = await request.json()
@@ -88,9 +88,9 @@ def application(explorer: Explorer, port: int) -> Starlette:
     async def file(request: Request) -> Response:
         name = request.path_params.get("name", "index.html")
         path = PAGE / name
-        if path.parent != PAGE or path.suffix not in KINDS or not path.is_file():
+        if path.parent != PAGE or path.suffix not in MEDIA_TYPES or not path.is_file():
             return PlainTextResponse("there is no such file", 404)
-        return Response(path.read_bytes(), media_type=KINDS[path.suffix])
+        return Response(path.read_bytes(), media_type=MEDIA_TYPES[path.suffix])
 
     return Starlette(
         routes=[
@@ -98,16 +98,16 @@ def application(explorer: Explorer, port: int) -> Starlette:
             Route("/ask/{question}", ask, methods=["POST"]),
             Route("/{name}", file),
         ],
-        middleware=[Middleware(OwnName, port=port)],
+        middleware=[Middleware(LocalhostOnly, port=port)],
     )
 
 
-class OwnName:
+class LocalhostOnly:
     """Middleware that rejects requests for other hosts and adds the security headers."""
 
     def __init__(self, app: ASGIApp, port: int) -> None:
         self._app = app
-        end = "" if port == HTTP else f":{port}"  # browsers omit the default port
+        end = "" if port == DEFAULT_PORT else f":{port}"  # browsers omit the default port
         self._names = {f"{name}{end}".encode() for name in ("localhost", "127.0.0.1")}
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
@@ -130,7 +130,7 @@ class OwnName:
         await self._app(scope, receive, sending)
 
 
-def listening(port: int) -> socket.socket:
+def open_listener(port: int) -> socket.socket:
     """Open a listening socket on loopback. Port 0 selects a free port."""
     return socket.create_server(("127.0.0.1", port))
 

@@ -24,9 +24,9 @@ from attrs import frozen
 
 from checker.browser import stand_ins
 from checker.browser.explorer import Explorer
-from checker.browser.recorded_runs import SUFFIX
+from checker.browser.trace_conversion import SUFFIX
 from checker.lang.errors import CallError
-from checker.library.finding import SPECS, Entry, find, library
+from checker.library.discovery import SPECS, Entry, find, library
 from checker.library.imports import ROOT
 from checker.traces.recorded import parse, read_trace
 
@@ -38,7 +38,7 @@ SHARED = (
 )
 """The files that the site shares, unchanged, with the served explorer."""
 
-OWN = ("worker.js", "editor.js", "exercise.js", "library.js", "site.css")
+SITE_ONLY = ("worker.js", "editor.js", "exercise.js", "library.js", "site.css")
 
 PYODIDE = (
     "pyodide.mjs",
@@ -50,7 +50,7 @@ PYODIDE = (
 )
 """The Pyodide files that a browser loads, and the file that states the version."""
 
-TESTED = "314.0.7"
+PYODIDE_VERSION = "314.0.7"
 """The version of Pyodide with which the site is tested."""
 
 OMITTED_PACKAGES = ("changes", "cli", "history", "native", "proofs", "report", "testing")
@@ -81,12 +81,12 @@ def write_site(folder: Path, pyodide: Path | None, more: Callable[[], Mapping[st
 
     Raises CallError if Pyodide is missing, or if the folder contains something other than a site.
     """
-    python = _copy_of_pyodide(pyodide)
-    _must_be_free(folder)
+    python = _check_pyodide(pyodide)
+    _check_target(folder)
     (folder / "pyodide").mkdir(parents=True, exist_ok=True)
     for name in PYODIDE:
         shutil.copyfile(python / name, folder / "pyodide" / name)
-    for name in (*SHARED, *OWN):
+    for name in (*SHARED, *SITE_ONLY):
         shutil.copyfile(PAGE / name, folder / name)
     shutil.copyfile(PAGE / "source-in-browser.js", folder / "source.js")
     _write_archive(folder / "quorate.zip")
@@ -96,9 +96,9 @@ def write_site(folder: Path, pyodide: Path | None, more: Callable[[], Mapping[st
         (folder / name).write_text(text, encoding="utf-8", newline="\n")
 
 
-def _copy_of_pyodide(folder: Path | None) -> Path:
+def _check_pyodide(folder: Path | None) -> Path:
     advice = (
-        f"Get a copy from npm, `npm pack pyodide@{TESTED}`, unpack it, `tar xzf pyodide-{TESTED}.tgz`, "
+        f"Get a copy from npm, `npm pack pyodide@{PYODIDE_VERSION}`, unpack it, `tar xzf pyodide-{PYODIDE_VERSION}.tgz`, "
         "and add `--pyodide package`."
     )
     if folder is None:
@@ -116,16 +116,16 @@ def _copy_of_pyodide(folder: Path | None) -> Path:
             instead=advice,
         )
     version = json.loads((folder / "package.json").read_text(encoding="utf-8")).get("version", "")
-    if version.partition(".")[0] != TESTED.partition(".")[0]:
+    if version.partition(".")[0] != PYODIDE_VERSION.partition(".")[0]:
         raise CallError(
             "explore/no-pyodide",
-            f"`{folder}` holds Pyodide {version}, and the site needs {TESTED.partition('.')[0]}",
+            f"`{folder}` holds Pyodide {version}, and the site needs {PYODIDE_VERSION.partition('.')[0]}",
             instead=advice,
         )
     return folder
 
 
-def _must_be_free(folder: Path) -> None:
+def _check_target(folder: Path) -> None:
     """Raise CallError unless the folder is new, empty or an existing site, so that a mistyped path overwrites
     nothing.
     """
@@ -166,10 +166,10 @@ def sources() -> Iterator[tuple[str, bytes]]:
     for file in stand_in_folder.glob("[!_]*.py"):
         yield f"site-packages/{file.name}", file.read_bytes()
     for package in PACKAGES:
-        yield from _installed(package)
+        yield from _read_package(package)
 
 
-def _installed(package: str) -> Iterator[tuple[str, bytes]]:
+def _read_package(package: str) -> Iterator[tuple[str, bytes]]:
     """Yield the modules of an installed pure-Python package."""
     spec = find_spec(package)
     assert spec is not None
@@ -216,7 +216,7 @@ def explorer_page() -> str:
 
 
 @frozen
-class Shelf:
+class Family:
     """A family of protocols on the start page, with its package's description and its models."""
 
     name: str
@@ -224,12 +224,12 @@ class Shelf:
     entries: tuple[Entry, ...]
 
 
-def shelves() -> Iterator[Shelf]:
+def list_families() -> Iterator[Family]:
     """Yield the library's protocols, grouped by family."""
     entries, _ = library()
     for family in sorted({entry.family for entry in entries if entry.family}):
-        doc = _first_line(import_module(f"specs.{family}").__doc__)
-        yield Shelf(family, doc, tuple(entry for entry in entries if entry.family == family))
+        doc = _first_paragraph(import_module(f"specs.{family}").__doc__)
+        yield Family(family, doc, tuple(entry for entry in entries if entry.family == family))
 
 
 def start_page(*, exercises: bool) -> str:
@@ -241,7 +241,7 @@ def start_page(*, exercises: bool) -> str:
 {course}</header>
 <p><label>Search <input id="search" type="search" autocomplete="off"></label></p>
 <main>
-{_runs()}{"".join(map(_shelf, shelves()))}</main>
+{_render_examples()}{"".join(map(_render_family, list_families()))}</main>
 <p id="none" role="status" hidden>No protocol matches all these words.</p>
 <script type="module" src="library.js"></script>
 """
@@ -269,7 +269,7 @@ def html_page(title: str, body: str) -> str:
 """
 
 
-def _runs() -> str:
+def _render_examples() -> str:
     """Return the section that links to the library's example traces."""
     files = sorted((SPECS / "runs").glob("*" + SUFFIX))
     items = []
@@ -283,11 +283,11 @@ def _runs() -> str:
     return f'<section class="family" id="runs">\n<h2>Example traces</h2>\n<ul>\n{"".join(items)}</ul>\n</section>\n'
 
 
-def _shelf(shelf: Shelf) -> str:
+def _render_family(shelf: Family) -> str:
     by_class = {entry.cls: entry for entry in shelf.entries}
     main = [entry for entry in shelf.entries if entry.variant_of not in by_class]
     items = "".join(
-        _spec(entry, [variant for variant in shelf.entries if _root(variant, by_class) is entry])
+        _render_spec(entry, [variant for variant in shelf.entries if _root(variant, by_class) is entry])
         for entry in main
     )
     title = shelf.name.replace("_", " ").capitalize()
@@ -303,22 +303,24 @@ def _root(entry: Entry, by_class: dict[type, Entry]) -> Entry | None:
     return None if parent is None else _root(parent, by_class) or parent
 
 
-def _spec(entry: Entry, variants: list[Entry]) -> str:
-    others = "".join(f"<li>{_link(variant)} <span>{_said(variant)}</span></li>\n" for variant in variants)
+def _render_spec(entry: Entry, variants: list[Entry]) -> str:
+    others = "".join(
+        f"<li>{_render_link(variant)} <span>{_render_summary(variant)}</span></li>\n" for variant in variants
+    )
     count = f"{len(variants)} variant{'' if len(variants) == 1 else 's'}"
     more = f"<details><summary>{count}</summary>\n<ul>\n{others}</ul></details>" if variants else ""
-    return f'<li class="spec"><h3>{_link(entry)}</h3>\n<p>{_said(entry)}</p>{more}</li>\n'
+    return f'<li class="spec"><h3>{_render_link(entry)}</h3>\n<p>{_render_summary(entry)}</p>{more}</li>\n'
 
 
-def _link(entry: Entry) -> str:
+def _render_link(entry: Entry) -> str:
     mark = ' <span class="mark bad">broken on purpose</span>' if entry.broken else ""
     return f'<a href="explore.html?spec={escape(entry.id)}">{escape(entry.id)}</a>{mark}'
 
 
-def _said(entry: Entry) -> str:
-    return escape(re.sub(r"^Broken:\s*", "", _first_line(entry.cls.__doc__)))
+def _render_summary(entry: Entry) -> str:
+    return escape(re.sub(r"^Broken:\s*", "", _first_paragraph(entry.cls.__doc__)))
 
 
-def _first_line(doc: str | None) -> str:
+def _first_paragraph(doc: str | None) -> str:
     """Return the first paragraph of a docstring on one line."""
     return " ".join((doc or "").strip().partition("\n\n")[0].split())

@@ -15,11 +15,11 @@ from typing import Any
 
 from ipywidgets import HTML, Button, HBox, Layout, VBox
 
-from checker.browser.links import Taken
-from checker.browser.playing import Choice, Game
+from checker.browser.links import NamedStep
+from checker.browser.simulator import Choice, Simulator
 from checker.checking.drawn_trace import trace_of
+from checker.display.show import show
 from checker.lang.model import Model
-from checker.lang.show import show
 from checker.report.notebook import html
 
 MOST_BUTTONS = 60
@@ -29,13 +29,13 @@ MOST_BUTTONS = 60
 class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
     """A widget for stepping through a model. `steps` is the trace so far, and can be stored and passed back in."""
 
-    def __init__(self, model: Model[Any], steps: tuple[Taken, ...] = ()) -> None:
-        self.game = Game(model)
-        self.steps = steps or tuple(moment.taken for moment in self.game.follow(()).moments)
+    def __init__(self, model: Model[Any], steps: tuple[NamedStep, ...] = ()) -> None:
+        self.game = Simulator(model)
+        self.steps = steps or tuple(moment.taken for moment in self.game.follow(()).states)
         super().__init__()
         self._show()
 
-    def take(self, step: Taken) -> None:
+    def take(self, step: NamedStep) -> None:
         """Take one more step."""
         self.steps = (*self.steps, step)
         self._show()
@@ -46,7 +46,7 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
         self._show()
 
     def _show(self) -> None:
-        moments = self.game.follow(self.steps).moments
+        moments = self.game.follow(self.steps).states
         run = trace_of(self.game.system.declaration, [moment.move for moment in moments], "behaviour")
         last = moments[-1]
         rows = "".join(
@@ -78,5 +78,5 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
         button.on_click(partial(self._pressed, choice.taken))
         return button
 
-    def _pressed(self, step: Taken, _: Any) -> None:
+    def _pressed(self, step: NamedStep, _: Any) -> None:
         self.take(step)

@@ -12,37 +12,37 @@ from collections.abc import Sequence
 from itertools import islice
 from typing import Any
 
-from checker.browser.drawing import text_of
-from checker.browser.network import INSIDE, messages
-from checker.browser.playing import Choice, Game, Moment
+from checker.browser.drawing import format_label
+from checker.browser.network import LOSSY_ACTIONS, list_messages
+from checker.browser.simulator import Choice, Simulator, TraceState
+from checker.display.show import show
 from checker.explore.system import State
+from checker.frontend.declarations import Action
 from checker.lang.cluster import Cluster
-from checker.lang.declarations import Action
-from checker.lang.show import show
 from checker.result.codec import encode
 from checker.result.why.explain import diagnose_disabled, format_guard
 
-ARRIVAL = "network_delivers"
-AGAIN = "network_delivers_a_copy"
+DELIVER = "network_delivers"
+DELIVER_COPY = "network_delivers_a_copy"
 
 
-def placed(game: Game, moments: Sequence[Moment]) -> dict[str, Any]:
+def group_enabled_steps(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any]:
     """Return the steps from the last state of a trace, grouped by position on the page. `moves` is true if
     any of them changes the state.
     """
     state = moments[-1].state
     cluster = isinstance(game.model, Cluster)
-    excluded = INSIDE if cluster else frozenset[str]()
+    excluded = LOSSY_ACTIONS if cluster else frozenset[str]()
     arrivals: dict[str, dict[str, Any]] = {}
     cards: dict[str, list[dict[str, Any]]] = {}
     others: list[dict[str, Any]] = []
     moves = False
     for choice in game.choices(state, excluded):
         moves = moves or (choice.changes and not choice.bound)
-        step = _step(choice)
-        if cluster and choice.taken[0] in (ARRIVAL, AGAIN):
+        step = _encode_choice(choice)
+        if cluster and choice.taken[0] in (DELIVER, DELIVER_COPY):
             key = json.dumps(choice.taken[1]["packet"])
-            arrivals.setdefault(key, {})["again" if choice.taken[0] == AGAIN else "deliver"] = step
+            arrivals.setdefault(key, {})["again" if choice.taken[0] == DELIVER_COPY else "deliver"] = step
         elif choice.event.at is not None:
             cards.setdefault(show(choice.event.at), []).append(step)
         else:
@@ -55,7 +55,7 @@ def placed(game: Game, moments: Sequence[Moment]) -> dict[str, Any]:
     }
 
 
-def _step(choice: Choice) -> dict[str, Any]:
+def _encode_choice(choice: Choice) -> dict[str, Any]:
     """Convert a step to JSON for its button."""
     sender = None if choice.event.sender is None else show(choice.event.sender)
     return {
@@ -69,16 +69,16 @@ def _step(choice: Choice) -> dict[str, Any]:
 
 
 def _messages(
-    game: Game, moments: Sequence[Moment], arrivals: dict[str, dict[str, Any]]
+    game: Simulator, moments: Sequence[TraceState], arrivals: dict[str, dict[str, Any]]
 ) -> list[dict[str, Any]]:
     """Return the messages in flight, each with the steps that deliver, duplicate or lose it."""
     actions = {action.name: action for action in game.system.declaration.actions}
-    if ARRIVAL not in actions:
+    if DELIVER not in actions:
         return []
-    kind = actions[ARRIVAL].parameters[0].type
+    kind = actions[DELIVER].parameters[0].type
     down = moments[-1].state.down
     entries = []
-    for sent in messages(moments):
+    for sent in list_messages(moments):
         packet = encode(sent.packet, kind)
         steps = arrivals.get(json.dumps(packet), {})
         blocked = (
@@ -88,7 +88,7 @@ def _messages(
             {
                 "from": show(sent.packet.sender),
                 "to": show(sent.packet.to),
-                "text": text_of(sent.packet.message, game.model),
+                "text": format_label(sent.packet.message, game.model),
                 "whole": show(sent.packet.message),
                 "copies": sent.copies,
                 "since": sent.step,
@@ -115,7 +115,7 @@ CLUSTER_GUARDS = {
 """Descriptions of the guards of `Cluster`, whose source code would mean little to someone reading a protocol."""
 
 
-def _known(game: Game, action: Action) -> str | None:
+def _describe_cluster_guard(game: Simulator, action: Action) -> str | None:
     """Return the description of a built-in `Cluster` guard, or None if the model defines the action itself."""
     own = vars(Cluster).get(action.name)
     return (
@@ -125,7 +125,7 @@ def _known(game: Game, action: Action) -> str | None:
     )
 
 
-def forbidden(game: Game, state: State) -> list[dict[str, Any]]:
+def group_disabled_steps(game: Simulator, state: State) -> list[dict[str, Any]]:
     """Return the disabled steps of a state, grouped by reason."""
     declaration = game.system.declaration
     if game.is_out_of_bounds(state):
@@ -135,14 +135,14 @@ def forbidden(game: Game, state: State) -> list[dict[str, Any]]:
         return [{"why": f"this state is outside the boundary of the model: {doc}", "steps": ["every step"]}]
     by_reason: dict[str, list[str]] = {}
     for index, action in enumerate(declaration.actions):
-        if isinstance(game.model, Cluster) and action.name in INSIDE:
+        if isinstance(game.model, Cluster) and action.name in LOSSY_ACTIONS:
             continue
         possible = list(islice(game.system.available(index, state), MAX_ARGUMENTS))
         if not possible and action.parameters:
             by_reason.setdefault("a parameter has no possible value", []).append(action.name)
         for arguments in possible:
             if game.system.apply(index, state, arguments) is None:
-                why = _known(game, action)
+                why = _describe_cluster_guard(game, action)
                 if why is None:
                     disabled = diagnose_disabled(declaration, action, state, arguments)
                     why = disabled.lines[0] if disabled.guard is None else format_guard(disabled.guard)

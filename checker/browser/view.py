@@ -6,34 +6,36 @@ from collections.abc import Sequence
 from typing import Any, cast
 
 from checker.browser.cards import Cards
-from checker.browser.lights import lights
-from checker.browser.playing import UNKNOWN, Game, Moment, Parted
-from checker.browser.steps import placed
+from checker.browser.indicators import build_indicators
+from checker.browser.simulator import UNKNOWN, RefusedStep, Simulator, TraceState
+from checker.browser.steps import group_enabled_steps
 from checker.checking.decisive import decisive_step
-from checker.checking.message_origins import Journeys
-from checker.lang.show import show
+from checker.checking.message_origins import MessageTracker
+from checker.display.show import show
 from checker.result.trace import Decisive
 
 
-def view(game: Game, moments: Sequence[Moment], at: int, parted: Parted | None = None) -> dict[str, Any]:
+def build_view(
+    game: Simulator, moments: Sequence[TraceState], at: int, parted: RefusedStep | None = None
+) -> dict[str, Any]:
     """Return the view at index `at`: the state, its enabled steps, the property indicators and the sequence chart."""
     prefix = moments[: at + 1]
     state = prefix[-1].state
-    steps = placed(game, prefix)
+    steps = group_enabled_steps(game, prefix)
     before = prefix[-2].state if at else None
     inside = not game.is_out_of_bounds(state) and game.system.inside(state)
     stuck = not steps["moves"] and inside and not game.system.final(state)
     return {
         "at": at,
-        "state": Cards(game.model, game.system.declaration.state).of(state, before),
+        "state": Cards(game.model, game.system.declaration.state).build(state, before),
         "steps": steps,
-        "lights": lights(game, prefix, stuck=stuck and not _waits(game, steps)),
-        "chart": chart(game, moments),
+        "lights": build_indicators(game, prefix, stuck=stuck and not _is_blocked_by_bound(game, steps)),
+        "chart": build_chart(game, moments),
         "parted": None if parted is None else {"step": parted.step, "what": parted.what, "why": parted.why},
     }
 
 
-def _waits(game: Game, steps: dict[str, Any]) -> bool:
+def _is_blocked_by_bound(game: Simulator, steps: dict[str, Any]) -> bool:
     """True if only a bound prevents some step, in which case the state is not a deadlock."""
     return any(
         step["bound"]
@@ -41,21 +43,21 @@ def _waits(game: Game, steps: dict[str, Any]) -> bool:
     )
 
 
-def chart(game: Game, moments: Sequence[Moment]) -> dict[str, Any]:
+def build_chart(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any]:
     """Return the trace as a sequence chart: its lanes, and a row per step that refers to the step that sent
     its message.
     """
     lanes = [show(lane) for lane in game.model.lanes(moments[0].state)]
     if not lanes:
-        cards = Cards(game.model, game.system.declaration.state).of(moments[0].state, None)
+        cards = Cards(game.model, game.system.declaration.state).build(moments[0].state, None)
         lanes = [card["name"] for card in cards["cards"]]
     violations: dict[int, list[str]] = {}
-    for indicator in lights(game, moments, stuck=False):
+    for indicator in build_indicators(game, moments, stuck=False):
         if indicator["state"] == "violated":
             violations.setdefault(indicator["since"], []).append(indicator["name"])
-    journeys = Journeys(moments[0].state)
+    journeys = MessageTracker(moments[0].state)
     last = max(violations, default=0)
-    decisive = _decisive(game, moments[: last + 1], violations[last][0]) if violations else None
+    decisive = _find_decisive_step(game, moments[: last + 1], violations[last][0]) if violations else None
     rows = []
     for index, moment in enumerate(moments):
         event = moment.event
@@ -75,7 +77,7 @@ def chart(game: Game, moments: Sequence[Moment]) -> dict[str, Any]:
     return {"lanes": lanes, "rows": rows}
 
 
-def _decisive(game: Game, moments: Sequence[Moment], violated: str) -> Decisive | None:
+def _find_decisive_step(game: Simulator, moments: Sequence[TraceState], violated: str) -> Decisive | None:
     """Return the last step of a counterexample that the correct protocol would not take. The result is cached."""
     last = moments[-1]
     if last.decisive is UNKNOWN:

@@ -27,10 +27,10 @@ from attrs import evolve, frozen
 
 from checker.files.toml import read_toml
 from checker.lang.errors import CallError, Location
-from checker.result.mutation import SURVIVES, Tried
+from checker.result.mutation import SURVIVES, MutantResult
 
-NEEDED = ("spec", "method", "text", "reason")
-KNOWN = (*NEEDED, "instead")
+REQUIRED_KEYS = ("spec", "method", "text", "reason")
+KNOWN_KEYS = (*REQUIRED_KEYS, "instead")
 
 
 @frozen
@@ -47,7 +47,7 @@ class Accepted:
         change = "" if self.instead is None else f" → `{self.instead}`"
         return f"{self.method}: `{self.text}`{change}"
 
-    def is_about(self, mutant: Tried) -> bool:
+    def matches(self, mutant: MutantResult) -> bool:
         """True if this entry matches the mutant."""
         same = (self.method, self.text) == (mutant.method, mutant.text)
         return same and self.instead in (None, mutant.instead)
@@ -62,14 +62,14 @@ def read_baseline(file: Path, spec: str) -> list[Accepted]:
     ]
 
 
-def constants_reviewed(file: Path, spec: str) -> tuple[str, ...]:
+def read_pinned_constants(file: Path, spec: str) -> tuple[str, ...]:
     """Return the constants that the baseline pins for a spec, each as NAME=VALUE; empty for the defaults.
 
     Raises CallError if the file is not a valid baseline.
     """
     own = _read(file)[1].get(spec, {})
     if not isinstance(own, dict):
-        raise _unreadable(file, f"the constants of `{spec}` are not a table such as {{ nodes = 3 }}")
+        raise _baseline_error(file, f"the constants of `{spec}` are not a table such as {{ nodes = 3 }}")
     return tuple(f"{name}={value}" for name, value in own.items())
 
 
@@ -78,55 +78,59 @@ def _read(file: Path) -> tuple[list[Any], dict[str, Any]]:
     try:
         document = read_toml(file)
     except (OSError, ValueError) as error:
-        raise _unreadable(file, f"{getattr(error, 'strerror', None) or error}") from error
+        raise _baseline_error(file, f"{getattr(error, 'strerror', None) or error}") from error
     accepted, constants = document.get("accepted", []), document.get("constants", {})
     is_well_formed = isinstance(accepted, list) and isinstance(constants, dict)
     if not is_well_formed or document.keys() - {"accepted", "constants"}:
-        raise _unreadable(file, "it must contain only [[accepted]] entries and a [constants] table")
+        raise _baseline_error(file, "it must contain only [[accepted]] entries and a [constants] table")
     return accepted, constants
 
 
 def _entry(file: Path, number: int, entry: Any) -> Accepted:
     table = entry if isinstance(entry, dict) else {}
-    missing = [name for name in NEEDED if not isinstance(table.get(name), str) or not table[name].strip()]
+    missing = [
+        name for name in REQUIRED_KEYS if not isinstance(table.get(name), str) or not table[name].strip()
+    ]
     if missing:
-        raise _unreadable(file, f"entry {number} has no text for `{missing[0]}`")
-    unknown = sorted(table.keys() - {*KNOWN})
+        raise _baseline_error(file, f"entry {number} has no text for `{missing[0]}`")
+    unknown = sorted(table.keys() - {*KNOWN_KEYS})
     if unknown:
-        raise _unreadable(file, f"entry {number} has an unknown key `{unknown[0]}`")
+        raise _baseline_error(file, f"entry {number} has an unknown key `{unknown[0]}`")
     return Accepted(**table)
 
 
-def _unreadable(file: Path, what: str) -> CallError:
+def _baseline_error(file: Path, what: str) -> CallError:
     return CallError(
         "call/no-baseline",
         f"`{file}` is not a baseline: {what}",
-        instead="Write [[accepted]] entries, each with " + ", ".join(NEEDED) + ", and optionally `instead`.",
+        instead="Write [[accepted]] entries, each with "
+        + ", ".join(REQUIRED_KEYS)
+        + ", and optionally `instead`.",
         at=Location(str(file), 1),
     )
 
 
-def with_reasons(tried: Iterable[Tried], accepted: Sequence[Accepted]) -> list[Tried]:
+def with_reasons(tried: Iterable[MutantResult], accepted: Sequence[Accepted]) -> list[MutantResult]:
     """Attach the baseline's reason to each surviving or undecided mutant that it accepts."""
     return [
-        evolve(mutant, accepted=next((entry.reason for entry in accepted if entry.is_about(mutant)), None))
+        evolve(mutant, accepted=next((entry.reason for entry in accepted if entry.matches(mutant)), None))
         if mutant.fate in (*SURVIVES, "undecided")
         else mutant
         for mutant in tried
     ]
 
 
-def stale(tried: Sequence[Tried], accepted: Sequence[Accepted]) -> list[str]:
+def find_stale(tried: Sequence[MutantResult], accepted: Sequence[Accepted]) -> list[str]:
     """Describe the entries that accept nothing, because their mutant no longer exists or is now killed."""
     messages = []
     for entry in accepted:
-        matching = [mutant for mutant in tried if entry.is_about(mutant)]
+        matching = [mutant for mutant in tried if entry.matches(mutant)]
         if not matching:
             messages.append(f"{entry}: there is no such mutant")
         elif all(mutant.accepted is None for mutant in matching):
-            messages.append(f"{entry}: it is {matching[0].fate}" + _by(matching[0]))
+            messages.append(f"{entry}: it is {matching[0].fate}" + _format_killers(matching[0]))
     return messages
 
 
-def _by(mutant: Tried) -> str:
+def _format_killers(mutant: MutantResult) -> str:
     return f" by {', '.join(mutant.by)}" if mutant.by else ""

@@ -14,7 +14,7 @@ from typing import Any
 import attrs
 
 from checker.changes.rewriting import Draft, derived
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 from checker.lang.introspection import set_annotations
 from checker.lang.model import ROLE, Role
 from checker.lang.types import RecordType
@@ -48,7 +48,7 @@ def same_state(model: Any, state: Any) -> Any:
     return state
 
 
-def within(
+def with_identity_refinement(
     cls: type[Any],
     declared: Declaration,
     other: type[Any],

@@ -8,12 +8,12 @@ from typing import Any, Literal, TypeGuard
 
 import attrs
 
-from checker.changes.methods import Method, find_method, hands_model_on, methods_reached, steps_of
-from checker.changes.same_code import SameCode
 from checker.frontend.classes import functions_in
+from checker.frontend.marks import marked_methods
+from checker.frontend.methods import Method, find_method, hands_model_on, methods_reached, steps_of
+from checker.frontend.same_code import SameCode
 from checker.lang import source
 from checker.lang.hints import function_hints
-from checker.lang.marks import marked_methods
 from checker.lang.model import Universe
 from checker.result.difference import ChangedMethod
 
@@ -79,7 +79,7 @@ def changed_records(old: type[Any], new: type[Any], same: SameCode) -> tuple[Cha
     changes: list[ChangedMethod] = []
     for name, cls in new_globals.items():
         before = old_globals.get(name)
-        if not (_holds_values(cls) and _holds_values(before)) or same.classes(before, cls):
+        if not (_is_value_class(cls) and _is_value_class(before)) or same.classes(before, cls):
             continue
         old_methods, new_methods = dict(functions_in(before)), dict(functions_in(cls))
         for method, function in new_methods.items():
@@ -94,7 +94,7 @@ def changed_records(old: type[Any], new: type[Any], same: SameCode) -> tuple[Cha
     return tuple(changes)
 
 
-def _holds_values(cls: Any) -> TypeGuard[type[Any]]:
+def _is_value_class(cls: Any) -> TypeGuard[type[Any]]:
     """True for a record or enumeration class, whose instances can be part of a state."""
     return (
         isinstance(cls, type) and not issubclass(cls, Universe) and (attrs.has(cls) or issubclass(cls, Enum))

@@ -8,14 +8,14 @@ from typing import Any, Literal
 import attrs
 
 from checker.checking.larger_bounds import bounds_among
+from checker.frontend.constants import names_of_constants
+from checker.frontend.relaxed import marks_of_constants, relaxed_constants
 from checker.lang.bounds import SizeOf
-from checker.lang.constants import names_of_constants
 from checker.lang.model import Model, constants_of
-from checker.lang.relaxed import marks_of_constants, relaxed_constants
 from checker.library.constants import name_in
 
 
-def concerning(assignments: Sequence[str], cls: type[Any], other: type[Any]) -> list[str]:
+def select_assignments(assignments: Sequence[str], cls: type[Any], other: type[Any]) -> list[str]:
     """Return the assignments that apply to `cls`, omitting constants that only `other` has."""
     elsewhere = names_of_constants(other) - names_of_constants(cls)
     return [text for text in assignments if name_in(text) not in elsewhere]
@@ -43,7 +43,7 @@ def with_bounds(
     """Return `own` with the `free` bounds of the other version, since search bounds are not part of a protocol."""
     fields = names_of_constants(type(own))
     values = constants_of(like)
-    other = [name for name in differing(own, like) if name in free]
+    other = [name for name in differing_constants(own, like) if name in free]
     shared = {name: values[name] for name in bounds_among(own, other)}
     shared |= {name: value for name, value in raised.items() if name in fields and value != values.get(name)}
     changed: Model[Any] = attrs.evolve(own, **shared)  # type: ignore[misc]
@@ -52,7 +52,7 @@ def with_bounds(
 
 def narrowed_constants(old: Model[Any], new: Model[Any]) -> list[str]:
     """Return the constants that shrink the new version's search: smaller sorts or bounds, or stronger assumptions."""
-    before, after = constants_of(old), differing(old, new)
+    before, after = constants_of(old), differing_constants(old, new)
     assumptions = relaxed_constants(type(old))
     sizes = {name for _, name, _ in marks_of_constants(type(old), SizeOf)} | {*bounds_among(old, after)}
 
@@ -67,7 +67,7 @@ def narrowed_constants(old: Model[Any], new: Model[Any]) -> list[str]:
     return list(filter(is_narrower, after))
 
 
-def differing(model: Model[Any], other: Model[Any]) -> dict[str, Any]:
+def differing_constants(model: Model[Any], other: Model[Any]) -> dict[str, Any]:
     """Return the constants of `other` whose values differ from those in `model`."""
     values = constants_of(model)
     return {name: value for name, value in constants_of(other).items() if values.get(name, value) != value}

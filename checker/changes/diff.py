@@ -18,58 +18,58 @@ import attrs
 
 from checker.changes.changed import changed_methods, changed_records
 from checker.changes.compared_constants import (
-    concerning,
     given_to_one,
     narrowed_constants,
     other_constants,
+    select_assignments,
     with_bounds,
 )
 from checker.changes.counterparts import narrowed_fields
-from checker.changes.methods import is_protocol
-from checker.changes.mixtures import unmixed
+from checker.changes.mixtures import explain_unmixable
 from checker.changes.newly_needed import newly_needed
 from checker.changes.observation import observers
 from checker.changes.old_properties import check_old_properties
 from checker.changes.one_sided_steps import OneSidedSteps
 from checker.changes.rolling import UNDERSTOOD, Rolling
-from checker.changes.same_code import SameCode
 from checker.changes.same_program import same_steps
 from checker.changes.same_property import Match, PropertyMatcher, properties_of
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
 from checker.changes.searching import Searching
 from checker.changes.untested import untested_conditions
 from checker.changes.versions import Version
-from checker.checking.choice import names_of
 from checker.checking.larger_bounds import larger_models
+from checker.checking.selection import names_of
 from checker.diagnostics import WarningCode
 from checker.explore.search import DEADLOCK
-from checker.lang.declarations import Declaration, Property, declare
+from checker.frontend.declarations import Declaration, Property, declare
+from checker.frontend.methods import is_protocol
+from checker.frontend.same_code import SameCode
 from checker.lang.errors import CallError
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of, identify
 from checker.lang.protocol import NodeProtocol, S
-from checker.library.constants import instantiate, left_free
+from checker.library.constants import instantiate, unassigned_constants
 from checker.result.difference import (
     ChangedMethod,
     ComparedProperty,
     Difference,
     Mixture,
-    outcome_of,
+    classify_outcome,
     with_old_definition,
 )
 from checker.result.larger import WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
 
-MOST = 300_000
+MAX_STATES = 300_000
 """State limit for checking all properties of the old version, unless twice the new version's count is larger."""
 
-REPEATED = 1
+FURTHER_STATES_FACTOR = 1
 """After a violation, the search for further ones may visit this multiple of the old version's state count."""
 
-LEAST = 50_000
+MIN_FURTHER_STATES = 50_000
 """Minimum state limit of the search for further violations, however small the old version is."""
 
-UNREDUCED = 10
+UNREDUCED_FACTOR = 10
 """An old definition may be checked without symmetry, so its search gets this multiple of the reduced states."""
 
 
@@ -89,11 +89,11 @@ class _Comparison:
         self.searching = Searching(asked)
         self.old, self.new = old, new
         self.same = SameCode()
-        self.new_model = instantiate(new.cls, concerning(asked.constants, new.cls, old.cls))
+        self.new_model = instantiate(new.cls, select_assignments(asked.constants, new.cls, old.cls))
         old_constants = asked.constants if asked.old_constants is None else asked.old_constants
-        self.original = declare(instantiate(old.cls, concerning(old_constants, old.cls, new.cls)))
+        self.original = declare(instantiate(old.cls, select_assignments(old_constants, old.cls, new.cls)))
         """The old version with its own bounds."""
-        self.free = left_free(self.new_model, (*asked.constants, *old_constants))
+        self.free = unassigned_constants(self.new_model, (*asked.constants, *old_constants))
         self.old_model = self._old_with({})
         self.declared = declare(self.old_model), declare(self.new_model)
         self.matcher = PropertyMatcher(*self.declared)
@@ -136,10 +136,10 @@ class _Comparison:
             for found in (changed_methods, changed_records)
             for one in found(self.old.cls, self.new.cls, self.same)
         )
-        only_new, only_old, why = (None, None, None) if same else self.one_sided.compared()
+        only_new, only_old, why = (None, None, None) if same else self.one_sided.compare()
         new = self.searching.check(
             self.new_model,
-            properties=self._known(1),
+            properties=self._select_properties(1),
             larger_bounds=False if self._is_unchanged(same) else self.free,
         )
         constants = dict(new.constants)
@@ -167,9 +167,9 @@ class _Comparison:
         if found.still_failing and self.original.model != self.old_model:
             found = attrs.evolve(found, exposed=self._exposed(found))
         if self.asked.rolling:
-            found = self._rolled(found)
+            found = self._with_rolling_upgrade(found)
         if self.asked.assumptions and self.old_model != self.new_model:
-            found = self._needs(found)
+            found = self._with_new_assumptions(found)
         if found.exit_code != 1 and not same and not found.gained:
             found = self._with_evidence(found)
         return attrs.evolve(found, seconds=time.monotonic() - self.searching.began)
@@ -207,25 +207,29 @@ class _Comparison:
         constants = dict(new.constants)
         results = {prop.name: prop for prop in new.properties}
         budget = (
-            MOST if new.states is None else max(MOST, 2 * (new.states.represented or new.states.distinct))
+            MAX_STATES
+            if new.states is None
+            else max(MAX_STATES, 2 * (new.states.represented or new.states.distinct))
         )
         if self.old_model == self.new_model and not new.violated:
             old = new
         else:
             old = self.searching.check(
                 self.old_model,
-                properties=self._known(0),
+                properties=self._select_properties(0),
                 keep_going=True,
-                max_states=MOST if new.violated else budget,
+                max_states=MAX_STATES if new.violated else budget,
             )
         if new.violated and old.states is not None:
-            results |= self._further(new, max(LEAST, REPEATED * old.states.distinct), constants)
+            results |= self._check_remaining(
+                new, max(MIN_FURTHER_STATES, FURTHER_STATES_FACTOR * old.states.distinct), constants
+            )
         before = {prop.name: prop for prop in old.properties}
         if old.stopped or constants != constants_of(self.new_model):
-            before |= self._as_deep(results, constants) | {
+            before |= self._check_old_to_same_depth(results, constants) | {
                 prop.name: prop for prop in old.violated if prop.trace
             }
-        untested = {name for name in results if _says_untested(new, name) and not _says_untested(old, name)}
+        untested = {name for name in results if _is_vacuous(new, name) and not _is_vacuous(old, name)}
         compared = [
             _compare(name, before.get(name), results.get(name), untested=name in untested)
             for name in dict.fromkeys((*results, *before))
@@ -280,10 +284,10 @@ class _Comparison:
             return diff  # the old version refuses these bounds, so it claims nothing there
         matcher = PropertyMatcher(old, declare(attrs.evolve(self.new_model, **constants)))  # type: ignore[misc]
         finished, states = larger.outcome == "holds", larger.states or 1
-        budget = max(MOST, UNREDUCED * states) if finished else states
+        budget = max(MAX_STATES, UNREDUCED_FACTOR * states) if finished else states
         verdicts = check_old_properties(names, original, matcher, self.searching, budget)
         failing = {name: one for name, one in verdicts.items() if one.verdict.evidence is Evidence.VIOLATED}
-        before = self._as_deep(failing, constants)
+        before = self._check_old_to_same_depth(failing, constants)
         properties = tuple(
             with_old_definition(
                 attrs.evolve(prop, old=before.get(prop.name, prop.old)), verdicts[prop.name], restated=False
@@ -303,7 +307,7 @@ class _Comparison:
             return diff, ()
         new = self.searching.check(self.new_model, properties=names, larger_bounds=self.free)
         failing = {prop.name: prop for prop in new.violated}
-        before = self._as_deep(failing, dict(new.constants))
+        before = self._check_old_to_same_depth(failing, dict(new.constants))
         properties = tuple(
             _compare(prop.name, before.get(prop.name), failing[prop.name]) if prop.name in failing else prop
             for prop in diff.properties
@@ -315,7 +319,9 @@ class _Comparison:
     def _exposed(self, diff: Difference) -> tuple[str, ...]:
         """Return the properties that fail in both versions, but are not known to fail within the old version's own bounds."""
         names = [one.name for one in diff.still_failing]
-        own = self.searching.check(self.original.model, properties=names, keep_going=True, max_states=MOST)
+        own = self.searching.check(
+            self.original.model, properties=names, keep_going=True, max_states=MAX_STATES
+        )
         violated = {prop.name for prop in own.violated}
         return tuple(name for name in names if name not in violated)
 
@@ -324,7 +330,7 @@ class _Comparison:
         fields = narrowed_fields(self.declared[0].state, self.declared[1].state) if new.bounds_reached else []
         return *narrowed_constants(self.original.model, self.new_model), *fields
 
-    def _as_deep(
+    def _check_old_to_same_depth(
         self, new: Mapping[str, PropertyResult], constants: dict[str, Any]
     ) -> dict[str, PropertyResult]:
         """Check the properties that the new version violates on the old one, with the same bounds and to the
@@ -356,20 +362,26 @@ class _Comparison:
             results |= {prop.name: prop for prop in result.properties}
         return results
 
-    def _known(self, version: int) -> list[str] | None:
+    def _select_properties(self, version: int) -> list[str] | None:
         """Return the requested properties that a version (0 old, 1 new) declares, or None for the default set."""
         if self.asked.properties is None:
             lemmas = [
                 lemma.name for lemma in self.declared[version].lemmas if lemma.name in self.asked.lemmas
             ]
-            return [*_by_default(self.declared[version]), *lemmas] if lemmas else None
+            return [*_list_default_properties(self.declared[version]), *lemmas] if lemmas else None
         known = (*names_of(self.declared[version]), DEADLOCK)
         return [name for name in self.asked.properties if name in known] or [*self.asked.properties]
 
-    def _further(self, first: Result, states: int, constants: Mapping[str, Any]) -> dict[str, PropertyResult]:
+    def _check_remaining(
+        self, first: Result, states: int, constants: Mapping[str, Any]
+    ) -> dict[str, PropertyResult]:
         """Check the properties that were left undecided when the first violation ended the search."""
         decided = {prop.name for prop in first.properties if prop.verdict.evidence is not Evidence.UNKNOWN}
-        undecided = [one for one in self._known(1) or _by_default(self.declared[1]) if one not in decided]
+        undecided = [
+            one
+            for one in self._select_properties(1) or _list_default_properties(self.declared[1])
+            if one not in decided
+        ]
         if not undecided:
             return {}
         model = attrs.evolve(self.new_model, **constants)  # type: ignore[misc]
@@ -403,7 +415,7 @@ class _Comparison:
             diff, unnoticed=conditions.unnoticed, tested=conditions.tested, untested=conditions.open
         )
 
-    def _needs(self, diff: Difference) -> Difference:
+    def _with_new_assumptions(self, diff: Difference) -> Difference:
         """Add the assumptions that only the new version needs to the result."""
         both = [prop.name for prop in diff.properties if prop.old is not None and prop.new is not None]
         names = [name for name in both if name != DEADLOCK]
@@ -423,9 +435,9 @@ class _Comparison:
         if diff.other_constants:
             names = ", ".join(name for name, _, _ in diff.other_constants)
             return f"the constants of the protocol differ ({names}), and a cluster has one set of constants"
-        return unmixed(self.old.cls, self.new.cls, self.same)
+        return explain_unmixable(self.old.cls, self.new.cls, self.same)
 
-    def _rolled(self, diff: Difference) -> Difference:
+    def _with_rolling_upgrade(self, diff: Difference) -> Difference:
         """Check the safety properties that both versions satisfy during a rolling upgrade, and add the
         outcome to the result.
         """
@@ -450,17 +462,17 @@ class _Comparison:
         )
         if broken.name == UNDERSTOOD:
             properties = (*properties, ComparedProperty(UNDERSTOOD, "kept", None, None, broken))
-        order = rolling.order(_released(diff.methods), broken)
+        order = rolling.order(_list_releasable_methods(diff.methods), broken)
         return attrs.evolve(diff, mixture=mixture, properties=properties, order=order)
 
 
 def _compare(
     name: str, old: PropertyResult | None, new: PropertyResult | None, *, untested: bool = False
 ) -> ComparedProperty:
-    return ComparedProperty(name, outcome_of(old, new, untested), old, new)
+    return ComparedProperty(name, classify_outcome(old, new, untested), old, new)
 
 
-def _released(methods: Sequence[ChangedMethod]) -> list[str]:
+def _list_releasable_methods(methods: Sequence[ChangedMethod]) -> list[str]:
     """Return the methods that can be released separately: the changed ones that both versions have."""
     return [method.name for method in methods if method.where == "changed" and "." not in method.name]
 
@@ -474,14 +486,14 @@ def _title(version: Version, other: Version) -> str:
     return version.given if own_id == other_id else own_id
 
 
-def _says_untested(result: Result, name: str) -> bool:
+def _is_vacuous(result: Result, name: str) -> bool:
     """True if the result warns that a property holds vacuously."""
     return any(
         warning.code is WarningCode.VACUOUS_PROPERTY and warning.name == name for warning in result.warnings
     )
 
 
-def _by_default(declaration: Declaration) -> list[str]:
+def _list_default_properties(declaration: Declaration) -> list[str]:
     """Return the names of the properties that are checked by default."""
     groups = declaration.properties, declaration.temporal, declaration.refinements
     return [*(one.name for group in groups for one in group), DEADLOCK]

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from attrs import frozen
 
-from checker.lang.marks import KINDS
+from checker.frontend.marks import KINDS
 
 QUORATE = {"checker", "quorate"}
 BASES = {"Model", "Cluster"}

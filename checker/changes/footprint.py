@@ -18,19 +18,19 @@ import attrs
 from attrs import define, field
 
 from checker.changes.counterparts import classes_in
-from checker.changes.methods import Method, calls_in, find_method, mangled, name_of_model
+from checker.frontend.bytecode import names_in
 from checker.frontend.classes import declared_attributes
+from checker.frontend.declarations import Declaration
 from checker.frontend.definitions import body_nodes, definition
+from checker.frontend.marks import marked_methods
+from checker.frontend.methods import Method, calls_in, find_method, mangled, name_of_model
+from checker.frontend.owners import is_trusted_module
 from checker.frontend.references import MISSING, free_paths, has_hidden_inputs, is_mangled, lookup, member
 from checker.frontend.walker import Origin, Walker
-from checker.lang.declarations import Declaration
 from checker.lang.hints import sort_sizes
-from checker.lang.marks import marked_methods
 from checker.lang.model import Universe, constants_of
-from checker.lang.reading import names_in
-from checker.lang.spec_files import is_trusted_module
 from checker.lang.temporal import enabled, strongly_fair, taken, weakly_fair
-from checker.lang.wrappers import inside
+from checker.lang.wrappers import strip_wrappers
 
 _REFLECTION = frozenset(
     {"getattr", "hasattr", "vars", "dir", "locals", "attrgetter", "methodcaller", "getattr_static", "asdict", "astuple",
@@ -224,7 +224,7 @@ class _Collector(Walker):
 
     @staticmethod
     def calls_super(value: Any) -> bool:
-        function = inside(value)
+        function = strip_wrappers(value)
         return isinstance(function, FunctionType) and "super" in function.__code__.co_names
 
     def implicit_members(self, cls: type[Any]) -> None:

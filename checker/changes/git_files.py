@@ -16,8 +16,8 @@ from pathlib import Path
 
 from attrs import evolve, frozen
 
+from checker.frontend.owners import Owner, is_within, owner_of
 from checker.lang.errors import CallError, Location
-from checker.lang.spec_files import Owner, is_within, owner_of
 
 _kept: list[tempfile.TemporaryDirectory[str]] = []
 """This process's checkout folders, which are deleted when it exits."""
@@ -86,7 +86,7 @@ def commit_of(repository: Path, revision: str) -> str | None:
     return process.stdout.decode().strip() if process.returncode == 0 else None
 
 
-def near_revisions(repository: Path, text: str) -> str:
+def suggest_revisions(repository: Path, text: str) -> str:
     """Suggest branches and tags that resemble a mistyped revision. Return an empty string if there are none."""
     listed = git(
         repository, "for-each-ref", "--format=%(refname:short)", "refs/heads", "refs/tags", "refs/remotes"
@@ -103,7 +103,7 @@ def snapshot_of(repository: Path, revision: str, at: Location | None = None) -> 
         raise CallError(
             "call/unknown-revision",
             f"`{revision}` is not a revision of the git repository {repository}",
-            instead=near_revisions(repository, revision)
+            instead=suggest_revisions(repository, revision)
             or "Give a commit, a branch or a tag, as `git log` shows them: HEAD~1, main, v1.2.",
             at=at,
         )

@@ -15,14 +15,14 @@ import attrs
 from attrs import evolve
 
 from checker.changes.changed import differs
-from checker.changes.methods import Method, find_method, methods_reached
-from checker.changes.rewriting import Draft, choosing, derived, renamed
-from checker.changes.same_code import SameCode
+from checker.changes.rewriting import Draft, derived, draft_branch, renamed
 from checker.frontend.classes import user_classes
-from checker.lang.constants import names_of_constants
+from checker.frontend.constants import names_of_constants
+from checker.frontend.methods import Method, find_method, methods_reached
+from checker.frontend.same_code import SameCode
 from checker.lang.hints import field_hints, type_arguments
 from checker.lang.protocol import HANDLERS, N, NodeProtocol
-from checker.lang.wrappers import inside
+from checker.lang.wrappers import strip_wrappers
 
 OLD_NODES = "old_nodes"
 """The name of the constant that holds the nodes running the old version."""
@@ -40,9 +40,9 @@ def mixed_by(
 ) -> type[Any]:
     """Build a model in which a node runs the old version if the expression `test` is true for it."""
     versions = Versions(old, new, same)
-    drafts = [versions.dispatched(name, test) for name in HANDLERS if versions.differs(name)]
-    all_constants = {**constants, **more_constants(old, new)}
-    return derived(new, f"{new.__name__}WithOldNodes", [*drafts, *versions.written()], all_constants)
+    drafts = [versions.draft_dispatcher(name, test) for name in HANDLERS if versions.differs(name)]
+    all_constants = {**constants, **extra_constants(old, new)}
+    return derived(new, f"{new.__name__}WithOldNodes", [*drafts, *versions.draft_renamed()], all_constants)
 
 
 def patched(old: type[Any], new: type[Any], names: Iterable[str]) -> type[Any]:
@@ -53,17 +53,19 @@ def patched(old: type[Any], new: type[Any], names: Iterable[str]) -> type[Any]:
     only_new = (helper for helper in methods_reached(new, names) if find_method(old, helper.name) is None)
     versions = Versions(old, new, SameCode())
     drafts = [versions.draft(new, helper, helper.name) for helper in dict.fromkeys((*methods, *only_new))]
-    return derived(old, f"{old.__name__}Between", [*drafts, *versions.written()], more_constants(new, old))
+    return derived(
+        old, f"{old.__name__}Between", [*drafts, *versions.draft_renamed()], extra_constants(new, old)
+    )
 
 
-def more_constants(cls: type[Any], than: type[Any]) -> dict[str, tuple[Any, Any]]:
+def extra_constants(cls: type[Any], than: type[Any]) -> dict[str, tuple[Any, Any]]:
     """Return the constants that `cls` has and `than` lacks, with their types and defaults."""
     own, others = field_hints(cls), field_hints(than)
     defaults = {field.name: field.default for field in attrs.fields(cast(Any, cls))}
     return {name: (kind, defaults[name]) for name, kind in own.items() if name not in others}
 
 
-def unmixed(old: type[Any], new: type[Any], same: SameCode) -> str | None:
+def explain_unmixable(old: type[Any], new: type[Any], same: SameCode) -> str | None:
     """Return the reason why a mixed-version cluster cannot express the change, or None if it can."""
     before, after = _attributes(old), _attributes(new)
     names = [
@@ -87,7 +89,7 @@ def _attributes(cls: type[Any]) -> dict[str, Any]:
         for name, value in vars(owner).items()
         if not name.startswith("__")
         and name not in fields
-        and not isinstance(inside(value), FunctionType)
+        and not isinstance(strip_wrappers(value), FunctionType)
         and not name.startswith("_abc_")
         and name != "_attrs_cached_hash"
     }
@@ -107,14 +109,14 @@ class Versions:
             self._differing[name] = differs(self.old, self.new, name, self.same)
         return self._differing[name]
 
-    def dispatched(self, name: str, test: str) -> Draft:
+    def draft_dispatcher(self, name: str, test: str) -> Draft:
         """Draft a handler that dispatches on its node's version, using the expression `test`."""
         old, new = find_method(self.old, name), find_method(self.new, name)
         assert old is not None
         assert new is not None
         parameters = new.function.__code__.co_varnames[1 : new.function.__code__.co_argcount]
         old_name, new_name = self.name_of(self.old, old), self.name_of(self.new, new)
-        return choosing(
+        return draft_branch(
             name, ("self", *parameters), test.format(*parameters), old_name, new_name, new.function
         )
 
@@ -122,7 +124,7 @@ class Versions:
         """Draft a copy of a version's method under `name`, which calls the methods of the same version."""
         return renamed(cls, method, partial(self._called, cls), name)
 
-    def written(self) -> list[Draft]:
+    def draft_renamed(self) -> list[Draft]:
         """Draft every method that was given a new name, and the methods that those reach."""
         done: set[tuple[type[Any], Method]] = set()
         drafts: list[Draft] = []

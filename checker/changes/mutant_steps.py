@@ -9,21 +9,23 @@ from collections import deque
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from checker.display.changes import ABSENT, changes
+from checker.display.show import call, show
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import State
-from checker.lang.changes import ABSENT, changes
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import QuorateError
 from checker.lang.model import Model
-from checker.lang.show import call, show
 
-MOST = 3_000
+MAX_STATES = 3_000
 """Maximum number of states of the original to examine."""
 
 SAME = "its steps are the same: the change matters with larger constants only, or never"
 
 
-def difference(original: Model[Any], mutant: Model[Any], stopped: Callable[[], bool] = lambda: False) -> str:
+def describe_difference(
+    original: Model[Any], mutant: Model[Any], stopped: Callable[[], bool] = lambda: False
+) -> str:
     """Describe the nearest step or initial state that the mutant adds, or else one that it lacks.
 
     Return an empty string if a limit is reached first.
@@ -39,12 +41,12 @@ def _difference(original: ReferenceSystem, mutant: ReferenceSystem, stopped: Cal
     initial = dict.fromkeys(mutant.initial())
     added = next((state for state in initial if state not in depths), None)
     if added is not None:
-        return f"only the mutant begins with {_told(next(iter(depths)), added)}"
+        return f"only the mutant begins with {_describe_initial(next(iter(depths)), added)}"
     lost = next((state for state in depths if state not in initial), None)
-    lacks = "" if lost is None else f"it never begins with {_told(next(iter(initial)), lost)}"
+    lacks = "" if lost is None else f"it never begins with {_describe_initial(next(iter(initial)), lost)}"
     queue = deque(depths)
     while queue:
-        if len(depths) > MOST or stopped():
+        if len(depths) > MAX_STATES or stopped():
             return ""
         state = queue.popleft()
         depth = depths[state] + 1
@@ -69,7 +71,7 @@ def _difference(original: ReferenceSystem, mutant: ReferenceSystem, stopped: Cal
     return lacks or SAME
 
 
-def _told(reference: State, state: State) -> str:
+def _describe_initial(reference: State, state: State) -> str:
     """Describe the first difference between two initial states."""
     change = changes(reference, state)[0]
     if not change.member:

@@ -15,7 +15,19 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from checker.changes.methods import (
+from checker.changes.operators import (
+    NOT_PERSISTED,
+    OPERATORS,
+    Change,
+    Position,
+    Rewrite,
+    apply_changes,
+    changes_in,
+)
+from checker.changes.rewriting import Draft, derived, renamed
+from checker.frontend.classes import domains_of
+from checker.frontend.marks import marked_methods
+from checker.frontend.methods import (
     Method,
     calls_in,
     find_method,
@@ -23,20 +35,16 @@ from checker.changes.methods import (
     methods_reached,
     steps_of,
 )
-from checker.changes.operators import NOT_PERSISTED, OPERATORS, Change, Place, Rewrite, changed, changes_in
-from checker.changes.rewriting import Draft, derived, renamed
-from checker.frontend.classes import domains_of
 from checker.frontend.per_class import once_per_class
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import durability, field_hints, type_arguments
 from checker.lang.introspection import copy_function
-from checker.lang.marks import marked_methods
 from checker.lang.model import Choice
 from checker.lang.protocol import HANDLERS, NodeProtocol, S
 from checker.lang.records import evolve as evolve_record
 
-REMEMBERING = ("begin_history", "remember")
+HISTORY_METHODS = ("begin_history", "remember")
 """The methods of a cluster that record history for properties and play no part in its steps."""
 
 STEPS = ("initial", "action")
@@ -55,7 +63,7 @@ class Mutant:
     instead: str
     """The source that replaces `text` in the mutant."""
     at: Location | None
-    place: Place | None = field(default=None, repr=False)
+    place: Position | None = field(default=None, repr=False)
     rewrite: Rewrite | None = field(default=None, eq=False, repr=False)
 
     @property
@@ -78,7 +86,9 @@ def mutants_of(
             if method.name == "recover" or (methods is None and method.name == "boot"):
                 mutants += _not_persisted(cls)
     wanted = [one for one in dict.fromkeys(mutants) if one.operator in (operators or OPERATORS)]
-    rewritable = {method: _is_able(parts, method) for method in dict.fromkeys(one.method for one in wanted)}
+    rewritable = {
+        method: _is_rewritable(parts, method) for method in dict.fromkeys(one.method for one in wanted)
+    }
     return [one for one in wanted if rewritable[one.method]]
 
 
@@ -110,10 +120,10 @@ def _not_persisted(cls: type[Any]) -> Iterator[Mutant]:
             yield Mutant(recover, NOT_PERSISTED, f"{name}: Durable", f"{name}: Volatile", at)
 
 
-def _is_able(parts: _Parts, method: Method) -> bool:
+def _is_rewritable(parts: _MethodGroups, method: Method) -> bool:
     """True if a method can be rewritten. One that calls `super()` and lets the model escape cannot."""
     try:
-        _Writing(parts, [Mutant(method, "", "", "", None)]).drafts()
+        _MutantWriter(parts, [Mutant(method, "", "", "", None)]).drafts()
     except SpecError:
         return False
     return True
@@ -127,12 +137,12 @@ def mutated(
     Raises SpecError if a method cannot be rewritten; `mutants_of` never returns such mutants.
     """
     fields = [field_of(item) for item in mutants if item.operator == NOT_PERSISTED]
-    writing = _Writing(_parts(cls), [item for item in mutants if item.operator != NOT_PERSISTED])
+    writing = _MutantWriter(_parts(cls), [item for item in mutants if item.operator != NOT_PERSISTED])
     model = derived(cls, cls.__name__, writing.drafts(), constants)
     for value in list(vars(model).values()):
         if isinstance(value, FunctionType) and domains_of(value):
             value.__defaults__ = tuple(writing.domain(model, item) for item in value.__defaults__ or ())
-    return forgetting(model, dict.fromkeys(fields, "")) if fields else model
+    return with_volatile_fields(model, dict.fromkeys(fields, "")) if fields else model
 
 
 def field_of(mutant: Mutant) -> str:
@@ -140,13 +150,13 @@ def field_of(mutant: Mutant) -> str:
     return mutant.instead.partition(":")[0]
 
 
-def forgetting(cls: type[Any], fields: Mapping[str, str]) -> type[Any]:
+def with_volatile_fields(cls: type[Any], fields: Mapping[str, str]) -> type[Any]:
     """Derive a protocol whose nodes lose `fields` on recovery. Each field maps to a condition, or to "" for always."""
     recover = find_method(cls, "recover")
     assert recover is not None
     like = recover.function
     me, node = like.__code__.co_varnames[1:3]
-    inner = _Writing(_Parts(cls), [])
+    inner = _MutantWriter(_MethodGroups(cls), [])
     inner.rename(recover, "recover_all")
     lost = {name: f"self.boot({me}).{name}" for name in fields}
     kept = {
@@ -162,7 +172,7 @@ def forgetting(cls: type[Any], fields: Mapping[str, str]) -> type[Any]:
     return derived(cls, cls.__name__, [*inner.drafts(), Draft(written, around)])
 
 
-class _Parts:
+class _MethodGroups:
     """A model's methods, divided into those that its steps call and those that its properties call."""
 
     def __init__(self, cls: type[Any]) -> None:
@@ -172,11 +182,11 @@ class _Parts:
         self.roots = {name for name, kind in marked.items() if kind in STEPS} | {*HANDLERS}
         self.observed = {
             method
-            for method in methods_reached(cls, [*checks, *REMEMBERING])
+            for method in methods_reached(cls, [*checks, *HISTORY_METHODS])
             if method.name not in self.roots or find_method(cls, method.name) != method
         }
         moved = methods_reached(cls, [name for name in (*HANDLERS, *marked) if name in self.roots])
-        hidden = {*checks, *REMEMBERING}
+        hidden = {*checks, *HISTORY_METHODS}
         self.every = [method for method in moved if method.name not in hidden]
         self._called: dict[Method, set[Method]] = {}
         own = {*steps_of(cls)}.intersection(methods_reached(cls, self.roots, hidden))
@@ -190,38 +200,38 @@ class _Parts:
             self._called[method] = calls | {one for one in domains if one}
         return self._called[method]
 
-    def is_seen(self, method: Method) -> bool:
+    def is_visible(self, method: Method) -> bool:
         """True if the method is the one that its name resolves to. Overridden methods are reached only by `super()`."""
         return find_method(self.cls, method.name) == method
 
-    def moves(self, method: Method) -> bool:
+    def needs_new_name(self, method: Method) -> bool:
         """True if a mutated method needs a new name, because an override hides it or a property also calls it."""
-        return not self.is_seen(method) or method in self.observed
+        return not self.is_visible(method) or method in self.observed
 
 
-_parts = once_per_class(_Parts)
+_parts = once_per_class(_MethodGroups)
 
 
-class _Writing:
+class _MutantWriter:
     """Drafts the methods of a mutant: the mutated ones, and those that must call them by new names."""
 
-    def __init__(self, parts: _Parts, mutants: Sequence[Mutant]) -> None:
+    def __init__(self, parts: _MethodGroups, mutants: Sequence[Mutant]) -> None:
         self._parts = parts
-        self._changes: dict[Method, dict[Place, list[Rewrite]]] = defaultdict(lambda: defaultdict(list))
+        self._changes: dict[Method, dict[Position, list[Rewrite]]] = defaultdict(lambda: defaultdict(list))
         for mutant in mutants:
             places = self._changes[mutant.method]
             if mutant.place is not None and mutant.rewrite is not None:
                 places[mutant.place].append(mutant.rewrite)
         self._names: dict[Method, str] = {}
         for method in self._affected():
-            self._names[method] = self._new_name(method) if parts.moves(method) else method.name
+            self._names[method] = self._new_name(method) if parts.needs_new_name(method) else method.name
 
     def _affected(self) -> list[Method]:
         """Return the mutated methods and every method that must call one of them by a new name."""
         affected = dict.fromkeys(self._changes)
         grown = True
         while grown:
-            moved = {method for method in affected if self._parts.moves(method)}
+            moved = {method for method in affected if self._parts.needs_new_name(method)}
             callers = [
                 method
                 for method in self._parts.every
@@ -240,7 +250,7 @@ class _Writing:
 
     def _naming(self, target: Method) -> str:
         if target not in self._names:
-            self._names[target] = target.name if self._parts.is_seen(target) else self._new_name(target)
+            self._names[target] = target.name if self._parts.is_visible(target) else self._new_name(target)
         return self._names[target]
 
     def drafts(self) -> list[Draft]:
@@ -274,12 +284,14 @@ class _Writing:
         else:
             draft = Draft(node, method.function).named(self._names[method])
         marked = draft.marked and self._names[method] == method.name
-        return evolve(draft, node=changed(draft.node, self._changes.get(method, {})), marked=marked)
+        return evolve(draft, node=apply_changes(draft.node, self._changes.get(method, {})), marked=marked)
 
     def _is_renamed(self, at: ast.AST, target: Method) -> bool:
         """True if a call must be rewritten to another name. Calls through `super()` or a class always must."""
         by_model = (
-            isinstance(at, ast.Attribute) and isinstance(at.value, ast.Name) and self._parts.is_seen(target)
+            isinstance(at, ast.Attribute)
+            and isinstance(at.value, ast.Name)
+            and self._parts.is_visible(target)
         )
         return not by_model or self._naming(target) != target.name
 

@@ -13,28 +13,35 @@ from typing import Any, TypeVar, cast
 import attrs
 from attrs import evolve, field, frozen
 
-from checker.changes.baseline import Accepted, constants_reviewed, read_baseline, stale, with_reasons
+from checker.changes.baseline import Accepted, find_stale, read_baseline, read_pinned_constants, with_reasons
 from checker.changes.changed_lines import changed_lines
 from checker.changes.git_files import changed_files, deleted_files, repository_of
-from checker.changes.joined import joinable, joined
-from checker.changes.judged_elsewhere import judges, told_by_spec
-from checker.changes.methods import PROPERTIES
-from checker.changes.mutant_steps import difference
+from checker.changes.mutant_owners import count_by_spec, find_other_owners
+from checker.changes.mutant_schema import build_schema, select_joinable
+from checker.changes.mutant_steps import describe_difference
 from checker.changes.mutants import Mutant, mutants_of, mutated
-from checker.changes.survival import Constants, MutationLimits, Usual, refuted, survival, usual
+from checker.changes.survival import (
+    Constants,
+    MutationLimits,
+    ReferenceRun,
+    check_mutant,
+    check_reference,
+    refuted,
+)
 from checker.changes.survival import tried as as_tried
-from checker.checking.choice import select
-from checker.compiler.ir.program import RUNNING
+from checker.checking.selection import select
+from checker.compiler.ir.program import RUNNING_MUTANT
+from checker.frontend.declarations import declare
+from checker.frontend.marks import marked_methods
+from checker.frontend.methods import PROPERTIES
 from checker.frontend.per_class import once_per_class
-from checker.lang.declarations import declare
 from checker.lang.errors import CallError
-from checker.lang.marks import marked_methods
 from checker.library.constants import instantiate
-from checker.library.finding import find, is_path
+from checker.library.discovery import find, is_path
 from checker.library.imports import ROOT
 from checker.library.manifest import Expected, instances
-from checker.result.mutation import About, Elsewhere, Mutation, Tried
-from checker.surveys.processes import is_spread, side_by_side
+from checker.result.mutation import InheritedCoverage, MutantResult, Mutation, MutationTarget
+from checker.surveys.processes import is_distributed, side_by_side
 
 LARGE_STATES = 200_000
 """Maximum number of states of the larger library instance on which surviving mutants are retried."""
@@ -45,7 +52,7 @@ T = TypeVar("T")
 
 every_mutant = once_per_class(mutants_of)
 
-Progress = Callable[[Tried, int, int], None]
+Progress = Callable[[MutantResult, int, int], None]
 """A callback that receives each mutant's result, its number, and the total number of mutants."""
 
 
@@ -82,7 +89,7 @@ class _Task:
     together: tuple[int, ...]
     """The numbers of the mutants that share one compiled library."""
     texts: tuple[str, ...]
-    sizes: tuple[Usual, ...]
+    sizes: tuple[ReferenceRun, ...]
     properties: tuple[str, ...]
     budget: MutationLimits
 
@@ -95,28 +102,30 @@ def mutate(
     Raises CallError if the request is invalid or the original model violates a property.
     """
     start = time.monotonic()
-    request = _as_reviewed(request)
+    request = _with_pinned_constants(request)
     cls = find(request.spec)
 
     def should_stop() -> bool:
         return request.budget.is_over or (stopped is not None and stopped())
 
-    numbers, skipped = _chosen(cls, request)
-    accepted = _without(accepted_for(request, cls, "steps"), skipped)
-    elsewhere = told_by_spec(skipped)
+    numbers, skipped = _select_mutants(cls, request)
+    accepted = _drop_skipped(accepted_for(request, cls, "steps"), skipped)
+    elsewhere = count_by_spec(skipped)
     if not numbers:
-        return _nothing(cls, request, accepted, elsewhere)
+        return _empty_result(cls, request, accepted, elsewhere)
     mutants = {number: one for number, one in enumerate(every_mutant(cls), 1) if number in numbers}
-    together = tuple(joinable(cls, mutants, _constants(cls, request.constants)))
-    family = joined(cls, {number: mutants[number] for number in together}) if together else cls
-    sizes = [original(family, request, stopped)]
-    tried: list[Tried] = []
+    together = tuple(select_joinable(cls, mutants, _constants(cls, request.constants)))
+    family = build_schema(cls, {number: mutants[number] for number in together}) if together else cls
+    sizes = [check_original(family, request, stopped)]
+    tried: list[MutantResult] = []
     for one in _results(request, numbers, together, sizes, should_stop, _run):
         tried += with_reasons([one], accepted)
         if progress is not None:
             progress(tried[-1], len(tried), len(numbers))
     survivors = [index for index, one in enumerate(tried) if one.survives]
-    larger_instance = larger(family, request, sizes, stopped) if survivors and not should_stop() else None
+    larger_instance = (
+        check_larger_instance(family, request, sizes, stopped) if survivors and not should_stop() else None
+    )
     if larger_instance is not None:
         sizes = [*sizes, larger_instance]
         again = _results(
@@ -125,7 +134,9 @@ def mutate(
         for index, one in zip(survivors, again, strict=False):
             tried[index] = one if one.fate == "noticed" else tried[index]
     survivors = [index for index, one in enumerate(tried) if one.survives]
-    steps = _results(request, [numbers[at] for at in survivors], together, sizes, should_stop, _compared)
+    steps = _results(
+        request, [numbers[at] for at in survivors], together, sizes, should_stop, _describe_survivor
+    )
     for index, nearest in zip(survivors, steps, strict=False):
         notes = filter(None, (tried[index].note, nearest))
         tried[index] = evolve(tried[index], note="; ".join(notes))
@@ -137,22 +148,32 @@ def mutate(
         sizes=tuple(tuple(size.constants.items()) for size in sizes),
         tried=tuple(tried),
         total=len(numbers),
-        stale=tuple(stale(tried, accepted)) if is_full_run else (),
+        stale=tuple(find_stale(tried, accepted)) if is_full_run else (),
         stopped=None if finished else ("the time is over" if request.budget.is_over else "interrupted"),
         seconds=time.monotonic() - start,
         elsewhere=elsewhere,
     )
 
 
-def _nothing(
-    cls: type[Any], request: MutationRequest, accepted: Sequence[Accepted], elsewhere: tuple[Elsewhere, ...]
+def _empty_result(
+    cls: type[Any],
+    request: MutationRequest,
+    accepted: Sequence[Accepted],
+    elsewhere: tuple[InheritedCoverage, ...],
 ) -> Mutation:
     """Return the result of a run with no mutants. Raise CallError for an unknown constant or property."""
     select(declare(instantiate(cls, request.constants)), request.properties or None, True)
     unchanged = request.since is not None and _is_unchanged(cls, request.since)
     entries = [] if request.since or request.operators else accepted
     return Mutation(
-        request.spec, "steps", (), (), 0, tuple(stale([], entries)), unchanged=unchanged, elsewhere=elsewhere
+        request.spec,
+        "steps",
+        (),
+        (),
+        0,
+        tuple(find_stale([], entries)),
+        unchanged=unchanged,
+        elsewhere=elsewhere,
     )
 
 
@@ -164,12 +185,12 @@ def _is_unchanged(cls: type[Any], revision: str) -> bool:
     return not changed_files(repository, revision) and not deleted_files(repository, revision)
 
 
-def _as_reviewed(request: MutationRequest) -> MutationRequest:
+def _with_pinned_constants(request: MutationRequest) -> MutationRequest:
     """Fill in the constants that the baseline pins, unless the request has its own."""
     file = _baseline_of(request)
     if request.constants or file is None:
         return request
-    return evolve(request, constants=constants_reviewed(file, request.spec))
+    return evolve(request, constants=read_pinned_constants(file, request.spec))
 
 
 def _baseline_of(request: MutationRequest) -> Path | None:
@@ -179,7 +200,7 @@ def _baseline_of(request: MutationRequest) -> Path | None:
     return None if is_path(request.spec) or not LIBRARY_BASELINE.exists() else LIBRARY_BASELINE
 
 
-def accepted_for(request: MutationRequest, cls: type[Any], about: About) -> list[Accepted]:
+def accepted_for(request: MutationRequest, cls: type[Any], about: MutationTarget) -> list[Accepted]:
     """Return the baseline's entries for mutants of steps or of properties, as `about` selects."""
     file = _baseline_of(request)
     if file is None:
@@ -192,10 +213,12 @@ def accepted_for(request: MutationRequest, cls: type[Any], about: About) -> list
     ]
 
 
-def original(cls: type[Any], request: MutationRequest, stopped: Callable[[], bool] | None = None) -> Usual:
+def check_original(
+    cls: type[Any], request: MutationRequest, stopped: Callable[[], bool] | None = None
+) -> ReferenceRun:
     """Check the unmutated model. Raise CallError if it violates a property or the search does not finish."""
     constants = _constants(cls, request.constants)
-    reference, result = usual(cls, constants, request.properties or None, request.budget, stopped)
+    reference, result = check_reference(cls, constants, request.properties or None, request.budget, stopped)
     if refuted(result):
         raise CallError(
             "call/contradiction",
@@ -212,12 +235,12 @@ def original(cls: type[Any], request: MutationRequest, stopped: Callable[[], boo
     return reference
 
 
-def larger(
+def check_larger_instance(
     cls: type[Any],
     request: MutationRequest,
-    sizes: Sequence[Usual],
+    sizes: Sequence[ReferenceRun],
     stopped: Callable[[], bool] | None = None,
-) -> Usual | None:
+) -> ReferenceRun | None:
     """Check the unmutated model on the largest affordable library instance, if that is larger than the default.
 
     Mutants that survive the default instance are retried on this one.
@@ -225,20 +248,22 @@ def larger(
     requested = next(instance for instance in sizes if instance.asked)
     candidates = [
         instance
-        for instance in _of_manifest(request, requested.constants)
+        for instance in _list_instances(request, requested.constants)
         if requested.states < (instance.distinct or 0) <= LARGE_STATES
     ]
-    return _other(cls, candidates[-1], request, stopped) if candidates else None
+    return _check_instance(cls, candidates[-1], request, stopped) if candidates else None
 
 
-def _other(
+def _check_instance(
     cls: type[Any], instance: Expected, request: MutationRequest, stopped: Callable[[], bool] | None
-) -> Usual | None:
-    other, result = usual(cls, instance.constants, request.properties or None, request.budget, stopped)
+) -> ReferenceRun | None:
+    other, result = check_reference(
+        cls, instance.constants, request.properties or None, request.budget, stopped
+    )
     return evolve(other, asked=False) if result.stopped is None and not refuted(result) else None
 
 
-def _of_manifest(request: MutationRequest, given: Constants) -> list[Expected]:
+def _list_instances(request: MutationRequest, given: Constants) -> list[Expected]:
     """Return the spec's other library instances, smallest first, unless the request has its own constants."""
     if request.constants or is_path(request.spec):
         return []
@@ -261,17 +286,17 @@ def _constants(cls: type[Any], texts: Sequence[str]) -> dict[str, Any]:
     return {
         field.name: getattr(model, field.name)
         for field in attrs.fields(cast(Any, cls))
-        if field.name != RUNNING
+        if field.name != RUNNING_MUTANT
     }
 
 
-def _without(accepted: Sequence[Accepted], skipped: Iterable[Mutant]) -> list[Accepted]:
+def _drop_skipped(accepted: Sequence[Accepted], skipped: Iterable[Mutant]) -> list[Accepted]:
     """Drop the baseline entries for skipped mutants, which matter only if inherited methods are mutated too."""
     others = [as_tried(entry, "undecided") for entry in skipped]
-    return [entry for entry in accepted if not any(entry.is_about(other) for other in others)]
+    return [entry for entry in accepted if not any(entry.matches(other) for other in others)]
 
 
-def _chosen(cls: type[Any], request: MutationRequest) -> tuple[list[int], dict[Mutant, type[Any]]]:
+def _select_mutants(cls: type[Any], request: MutationRequest) -> tuple[list[int], dict[Mutant, type[Any]]]:
     """Return the numbers of the selected mutants, and the skipped mutants with the spec that tests each."""
     selected = [
         (number, mutant)
@@ -287,7 +312,9 @@ def _chosen(cls: type[Any], request: MutationRequest) -> tuple[list[int], dict[M
             for number, mutant in selected
             if mutant.at is not None and not lines[mutant.at.file].isdisjoint(mutant.lines)
         ]
-    elsewhere = {} if request.inherited else judges(cls, [mutant for _, mutant in selected], every_mutant)
+    elsewhere = (
+        {} if request.inherited else find_other_owners(cls, [mutant for _, mutant in selected], every_mutant)
+    )
     return [number for number, mutant in selected if mutant not in elsewhere], elsewhere
 
 
@@ -295,7 +322,7 @@ def _results(
     request: MutationRequest,
     numbers: Sequence[int],
     together: tuple[int, ...],
-    sizes: Sequence[Usual],
+    sizes: Sequence[ReferenceRun],
     stopped: Callable[[], bool],
     run: Callable[[_Task, Callable[[], bool]], T],
 ) -> Iterator[T]:
@@ -306,7 +333,7 @@ def _results(
         for number in numbers
     ]
     at_once = request.at_once or os.cpu_count() or 1
-    if is_spread() or (at_once > 1 and len(tasks) > 1):
+    if is_distributed() or (at_once > 1 and len(tasks) > 1):
         yield from side_by_side(run, tasks, at_once, stopped)
         return
     for task in tasks:
@@ -315,26 +342,28 @@ def _results(
         yield run(task, stopped)
 
 
-def _run(task: _Task, stopped: Callable[[], bool]) -> Tried:
+def _run(task: _Task, stopped: Callable[[], bool]) -> MutantResult:
     cls, mutants = _loaded(task.spec)
     among = (_joined(task.spec, task.together), task.number) if task.number in task.together else None
     own = _constants(cls, task.texts)
     sizes = [evolve(size, constants=own) if size.asked else size for size in task.sizes]
     mutant = mutants[task.number - 1]
-    return survival(cls, mutant, sizes, task.properties or None, task.budget, stopped, among)
+    return check_mutant(cls, mutant, sizes, task.properties or None, task.budget, stopped, among)
 
 
-def _compared(task: _Task, stopped: Callable[[], bool]) -> str:
+def _describe_survivor(task: _Task, stopped: Callable[[], bool]) -> str:
     """Describe the nearest step that distinguishes a mutant from the original."""
     cls, mutants = _loaded(task.spec)
     constants = _constants(cls, task.texts)
-    return difference(cls(**constants), mutated(cls, [mutants[task.number - 1]])(**constants), stopped)
+    return describe_difference(
+        cls(**constants), mutated(cls, [mutants[task.number - 1]])(**constants), stopped
+    )
 
 
 @lru_cache(maxsize=4)
 def _joined(spec: str, numbers: tuple[int, ...]) -> type[Any]:
     cls, mutants = _loaded(spec)
-    return joined(cls, {number: mutants[number - 1] for number in numbers})
+    return build_schema(cls, {number: mutants[number - 1] for number in numbers})
 
 
 @lru_cache(maxsize=4)

@@ -41,7 +41,7 @@ def newly_needed(
         names = tuple(name for name in needed[row.name] if name not in needed_before.get(row.name, ()))
         if names:
             needs.append(NewNeed(row.kind or "constant", row.name, row.without, names))
-    return tuple(needs), _decided(before) and _decided(after)
+    return tuple(needs), _is_conclusive(before) and _is_conclusive(after)
 
 
 def _needed(report: Audit) -> dict[str, list[str]]:
@@ -57,7 +57,7 @@ def _needed(report: Audit) -> dict[str, list[str]]:
     }
 
 
-def _decided(report: Audit) -> bool:
+def _is_conclusive(report: Audit) -> bool:
     return all(
         cell.holds or cell.verdict.evidence is Evidence.VIOLATED
         for row in (report.as_it_is, *report.rows)

@@ -25,7 +25,7 @@ from checker.changes.footprint import footprint
 from checker.changes.same_property import all_inputs, method_name, properties_of
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import State
-from checker.lang.declarations import Declaration, Property
+from checker.frontend.declarations import Declaration, Property
 from checker.lang.errors import SpecError
 from checker.lang.values import Bag, Map, Sort, number_of
 

@@ -18,22 +18,30 @@ from attrs import evolve
 from checker.changes.counterparts import pair_classes, translate
 from checker.changes.footprint import footprint
 from checker.changes.inherited_steps import InheritedSteps
-from checker.changes.methods import Method, mangled, name_of_model
 from checker.changes.renamed_actions import fairness_of
-from checker.changes.rewriting import Draft, derived, renamed, seeing
-from checker.changes.same_code import SameCode
+from checker.changes.rewriting import Draft, derived, renamed, with_environment
 from checker.changes.same_property import Match, PropertyMatcher, method_name, properties_of
 from checker.changes.searching import Searching
+from checker.display.show import show
 from checker.explore.exploration import Move
 from checker.explore.search import DEADLOCK
+from checker.frontend.declarations import (
+    Action,
+    Declaration,
+    Fairness,
+    Property,
+    Refinement,
+    Temporal,
+    declare,
+)
+from checker.frontend.marks import marked_methods
+from checker.frontend.methods import Method, mangled, name_of_model
 from checker.frontend.references import MISSING
-from checker.lang.declarations import Action, Declaration, Fairness, Property, Refinement, Temporal, declare
+from checker.frontend.same_code import SameCode
 from checker.lang.errors import QuorateError, SpecError
 from checker.lang.extensions import extended_types, method_hints
 from checker.lang.hints import sort_sizes
-from checker.lang.marks import marked_methods
 from checker.lang.model import constants_of
-from checker.lang.show import show
 from checker.lang.temporal import Fair, Formula, Now, Pattern, Taken, all_of, conjuncts
 from checker.result.result import Evidence, PropertyResult, Verdict
 from checker.result.why.explain import explain_false, explain_step
@@ -313,7 +321,7 @@ class _Hybrid:
             drafts = [renamed(cls, method, copies.get, copy) for method, copy in copies.items()]
             if extended_types(cls):  # inherited annotations refer to the extended types
                 drafts = [
-                    evolve(draft, like=seeing(draft.like, method_hints(cls, draft.like), {}))
+                    evolve(draft, like=with_environment(draft.like, method_hints(cls, draft.like), {}))
                     for draft in drafts
                 ]
         except SpecError:

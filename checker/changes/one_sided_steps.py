@@ -7,24 +7,24 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.changes.behaviours import MAPPING, same_shape, within
-from checker.changes.compared_constants import differing
+from checker.changes.behaviours import MAPPING, same_shape, with_identity_refinement
+from checker.changes.compared_constants import differing_constants
 from checker.changes.counterparts import pair_classes, translate
 from checker.changes.rewriting import derived
 from checker.changes.searching import Searching
+from checker.display.changes import ABSENT, Change, changes
+from checker.display.show import call, show
 from checker.explore.reference.system import ReferenceSystem
-from checker.lang.changes import ABSENT, Change, changes
-from checker.lang.constants import with_shared_constants
-from checker.lang.declarations import Declaration, declare
+from checker.frontend.constants import with_shared_constants
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, constants_of
-from checker.lang.show import call, show
 from checker.result.difference import OneSided
 from checker.result.result import Evidence
 from checker.result.trace import Step, Trace
 from checker.result.why.explain import explain_disabled
 
-MOST_CONVERTED = 500
+MAX_CONVERTED = 500
 """Maximum number of states to convert between versions whose state classes differ."""
 
 
@@ -37,14 +37,14 @@ class OneSidedSteps:
     free: Collection[str]
     searching: Searching
 
-    def compared(self) -> tuple[OneSided | None, OneSided | None, str | None]:
+    def compare(self) -> tuple[OneSided | None, OneSided | None, str | None]:
         """Return the first new-only step, the first old-only step, and a message if the comparison is incomplete."""
         old, new = declare(self.old), declare(self.new)
         options: tuple[dict[str, Any], dict[str, Any]] = {"larger_bounds": self.free}, {"alike": True}
         if old.state != new.state:
             if not same_shape(old.state, new.state):
-                return None, None, f"behaviours were not compared: {_other_states(old, new)}"
-            slow = {"engine": "python", "max_states": MOST_CONVERTED}
+                return None, None, f"behaviours were not compared: {_describe_state_difference(old, new)}"
+            slow = {"engine": "python", "max_states": MAX_CONVERTED}
             options = slow, slow
         try:
             only_new = self._one_sided(self.new, self.old, **options[0])
@@ -64,7 +64,7 @@ class OneSidedSteps:
         """Return the first step of `model` that `other` lacks, None if there is none, or a message if that is
         unknown.
         """
-        changed = differing(model, other)
+        changed = differing_constants(model, other)
         if not all(isinstance(value, int) for value in changed.values()):
             return f"behaviours were not compared: the constants {', '.join(map(repr, changed))} differ"
         result = self.searching.check(
@@ -86,13 +86,15 @@ class OneSidedSteps:
         cls = type(other)
         if cls.__name__ == type(model).__name__:
             cls = derived(cls, f"{'Old' if other is self.old else 'New'}{cls.__name__}", [])
-        constants = {name: repr(value) for name, value in differing(model, other).items()}
+        constants = {name: repr(value) for name, value in differing_constants(model, other).items()}
         own, abstract = declare(model), declare(other)
-        refining: Model[Any] = within(type(model), own, cls, constants, abstract.state)(**constants_of(model))
+        refining: Model[Any] = with_identity_refinement(type(model), own, cls, constants, abstract.state)(
+            **constants_of(model)
+        )
         return refining
 
 
-def _other_states(old: Declaration, new: Declaration) -> str:
+def _describe_state_difference(old: Declaration, new: Declaration) -> str:
     """Summarise how the state types of two versions differ."""
     if old.state.cls is not new.state.cls and old.state.cls.__name__ != new.state.cls.__name__:
         return f"the state is `{old.state}` in the old version, and `{new.state}` in the new one"

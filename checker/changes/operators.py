@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import field, frozen
 
-LEFT_OUT = "condition left out"
+REMOVE_CONDITION = "condition left out"
 HALF = "majority becomes half"
 OFF_BY_ONE = "comparison off by one"
 NO_MAX = "max dropped"
@@ -21,10 +21,10 @@ NO_MIN = "min dropped"
 USED_AGAIN = "number used again"
 NOT_PERSISTED = "field not persisted"
 
-OPERATORS = (LEFT_OUT, HALF, OFF_BY_ONE, NO_MAX, NO_MIN, USED_AGAIN, NOT_PERSISTED)
+OPERATORS = (REMOVE_CONDITION, HALF, OFF_BY_ONE, NO_MAX, NO_MIN, USED_AGAIN, NOT_PERSISTED)
 """All mutation operators. The last one changes a node's state rather than an expression, and applies on recovery."""
 
-Place = tuple[type[ast.AST], int, int, int | None, int | None]
+Position = tuple[type[ast.AST], int, int, int | None, int | None]
 Rewrite = Callable[[Any], ast.expr]
 
 
@@ -37,9 +37,9 @@ class Change:
     rewrite: Rewrite = field(eq=False)
 
     @property
-    def place(self) -> Place:
+    def place(self) -> Position:
         """The source position of the expression."""
-        return place_of(self.node)
+        return position_of(self.node)
 
     @property
     def instead(self) -> str:
@@ -47,7 +47,7 @@ class Change:
         return ast.unparse(self.rewrite(deepcopy(self.node)))
 
 
-def place_of(node: Any) -> Place:
+def position_of(node: Any) -> Position:
     """Return a key that identifies an expression within its file. Generated nodes have no position."""
     line, column = getattr(node, "lineno", 0), getattr(node, "col_offset", 0)
     return type(node), line, column, getattr(node, "end_lineno", 0), getattr(node, "end_col_offset", 0)
@@ -55,26 +55,26 @@ def place_of(node: Any) -> Place:
 
 def changes_in(function: ast.FunctionDef) -> Iterator[Change]:
     """Yield every possible mutation of a function, in source order."""
-    changes: dict[tuple[Place, str], Change] = {}
+    changes: dict[tuple[Position, str], Change] = {}
     for node in ast.walk(function):
-        for change in (*_conditions(node, function), *_slips(node)):
+        for change in (*_conditions(node, function), *_mistakes(node)):
             changes.setdefault((change.place, change.instead), change)
     yield from sorted(changes.values(), key=lambda item: item.place[1:3])
 
 
-def changed(function: ast.FunctionDef, changes: dict[Place, list[Rewrite]]) -> ast.FunctionDef:
+def apply_changes(function: ast.FunctionDef, changes: dict[Position, list[Rewrite]]) -> ast.FunctionDef:
     """Return a copy of a function with the expressions at the given positions rewritten."""
-    copy = _Put(changes).visit(deepcopy(function))
+    copy = _Replacer(changes).visit(deepcopy(function))
     assert isinstance(copy, ast.FunctionDef)
     return ast.fix_missing_locations(copy)
 
 
-class _Put(ast.NodeTransformer):
-    def __init__(self, changes: dict[Place, list[Rewrite]]) -> None:
+class _Replacer(ast.NodeTransformer):
+    def __init__(self, changes: dict[Position, list[Rewrite]]) -> None:
         self._changes = changes
 
     def visit(self, node: ast.AST) -> Any:
-        rewrites = self._changes.get(place_of(node), ()) if isinstance(node, ast.expr) else ()
+        rewrites = self._changes.get(position_of(node), ()) if isinstance(node, ast.expr) else ()
         result = self.generic_visit(node)
         for rewrite in rewrites:
             result = ast.copy_location(rewrite(result), node)
@@ -88,32 +88,32 @@ def _conditions(node: ast.AST, function: ast.FunctionDef) -> Iterator[Change]:
     """Yield the mutations that replace a condition with True or False."""
     match node:
         case ast.BoolOp(op=op, values=parts):
-            yield from (_without(part, isinstance(op, ast.And)) for part in parts)
+            yield from (_replace_with(part, isinstance(op, ast.And)) for part in parts)
         case ast.If(test=test, body=[ast.Return(value=None | ast.Constant(value=None))]):
             yield from _alone(test, False)  # disable the guard
             if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And):
-                yield _without(test, False)
+                yield _replace_with(test, False)
         case ast.If(test=test) | ast.IfExp(test=test):
             yield from _alone(test, False, True)
         case ast.match_case(guard=ast.expr() as test):
             yield from _alone(test, True)
         case ast.comprehension(ifs=tests):
             yield from (change for test in tests for change in _alone(test, True))
-        case ast.Return(value=ast.expr() as test) if _says_whether(function):
+        case ast.Return(value=ast.expr() as test) if _returns_bool(function):
             yield from _alone(test, True)
 
 
 def _alone(test: ast.expr, *values: bool) -> Iterator[Change]:
     """Yield mutations of a whole condition. The operands of `and` and `or` are mutated individually instead."""
     if not isinstance(test, ast.BoolOp | ast.Constant):
-        yield from (_without(test, value) for value in values)
+        yield from (_replace_with(test, value) for value in values)
 
 
-def _without(test: ast.expr, value: bool) -> Change:
-    return Change(LEFT_OUT, test, lambda _: ast.Constant(value))
+def _replace_with(test: ast.expr, value: bool) -> Change:
+    return Change(REMOVE_CONDITION, test, lambda _: ast.Constant(value))
 
 
-def _says_whether(function: ast.FunctionDef) -> bool:
+def _returns_bool(function: ast.FunctionDef) -> bool:
     return isinstance(function.returns, ast.Name) and function.returns.id == "bool"
 
 
@@ -127,7 +127,7 @@ _NEXT: dict[type[ast.cmpop], type[ast.cmpop]] = {
 }
 
 
-def _slips(node: ast.AST) -> Iterator[Change]:
+def _mistakes(node: ast.AST) -> Iterator[Change]:
     match node:
         case ast.Compare(left=left, ops=ops, comparators=others):
             for number, op in enumerate(ops):
@@ -139,7 +139,7 @@ def _slips(node: ast.AST) -> Iterator[Change]:
                        right=ast.Constant(value=1)):  # fmt: skip
             yield Change(HALF, node, lambda sum_: sum_.left)
         case ast.Call(func=ast.Name(id="majorities"), args=[_], keywords=[]):
-            yield Change(HALF, node, _one_less)
+            yield Change(HALF, node, _shrink_quorums)
         case ast.Call(func=ast.Name(id="max" | "min" as name), args=[_, _, *_] as args, keywords=[]):
             for number in range(len(args)):
                 yield Change(NO_MAX if name == "max" else NO_MIN, node, _only(number))
@@ -174,7 +174,7 @@ def _only(number: int) -> Rewrite:
     return rewrite
 
 
-def _one_less(node: ast.Call) -> ast.expr:
+def _shrink_quorums(node: ast.Call) -> ast.expr:
     """Rewrite `majorities(...)` so that each quorum has one member fewer, and two quorums may be disjoint."""
     text = "frozenset(quorum - {member} for quorum in majorities(everybody) for member in quorum)"
     expression = ast.parse(text, mode="eval").body

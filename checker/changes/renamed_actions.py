@@ -6,8 +6,8 @@ import ast
 
 from attrs import frozen
 
+from checker.frontend.declarations import Action, Declaration
 from checker.frontend.definitions import definition
-from checker.lang.declarations import Action, Declaration
 
 
 @frozen

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from checker.changes.git_files import Snapshot, ignored_files
 from checker.changes.version_modules import VersionModules
-from checker.lang.spec_files import Owner, is_within, owner_of
+from checker.frontend.owners import Owner, is_within, owner_of
 from checker.library.dependencies import Dependencies
 from checker.library.inputs import Aspect, Input
 from checker.result.gaps import GapReason

@@ -20,7 +20,7 @@ from typing import Any, TypeVar, cast
 
 from attrs import evolve, frozen
 
-from checker.changes.methods import Method, calls_in, mangled, name_of_model
+from checker.frontend.methods import Method, calls_in, mangled, name_of_model
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.extensions import method_hints
@@ -78,7 +78,7 @@ def renamed(cls: type[Any], method: Method, naming: Naming, name: str) -> Draft:
     rewritten = deepcopy(node)
     if me is not None:
         targets = {_place(at): target for at, target in calls_in(cls, method)}
-        rewritten = _Calls(targets, naming, me, method).visit(rewritten)
+        rewritten = _CallRenamer(targets, naming, me, method).visit(rewritten)
     rewritten.name = name
     return Draft(rewritten, method.function, around=None if around is FunctionType else around)
 
@@ -100,7 +100,7 @@ def _place(node: Any) -> tuple[int, int, int, int]:
     return node.lineno, node.col_offset, node.end_lineno, node.end_col_offset
 
 
-class _Calls(ast.NodeTransformer):
+class _CallRenamer(ast.NodeTransformer):
     """Redirects the calls in a method to new names."""
 
     def __init__(self, targets: Mapping[Any, Method], naming: Naming, me: str, method: Method) -> None:
@@ -120,7 +120,7 @@ class _Calls(ast.NodeTransformer):
         if name is None and plain:
             return node
         if name is None:
-            raise self._unable(node, f"it calls `{ast.unparse(node)}`")
+            raise self._error(node, f"it calls `{ast.unparse(node)}`")
         return ast.copy_location(ast.Attribute(ast.Name(self._me, ast.Load()), name, node.ctx), node)
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
@@ -134,10 +134,10 @@ class _Calls(ast.NodeTransformer):
 
     def visit_Name(self, node: ast.Name) -> ast.AST:
         if node.id == self._me:
-            raise self._unable(node, f"it hands `{self._me}` on")
+            raise self._error(node, f"it hands `{self._me}` on")
         return node
 
-    def _unable(self, node: ast.expr, why: str) -> SpecError:
+    def _error(self, node: ast.expr, why: str) -> SpecError:
         file = self._method.function.__code__.co_filename
         return SpecError(
             "changes/not-a-call",
@@ -148,7 +148,7 @@ class _Calls(ast.NodeTransformer):
         )
 
 
-def seeing(function: Any, annotations: Mapping[str, Any], names: Mapping[str, Any]) -> Any:
+def with_environment(function: Any, annotations: Mapping[str, Any], names: Mapping[str, Any]) -> Any:
     """Return a copy of a function with new annotations and additional globals."""
     copy = copy_function(function, names=names)
     set_annotations(copy, annotations)
@@ -174,7 +174,7 @@ def derived(
     number = next(_numbers[name])
     module = ModuleType(f"quorate_written_{name}_{number}")
     module.__file__ = file = f"<{name} {number}>"
-    drafts = [evolve(draft, node=_Private(draft.like).visit(deepcopy(draft.node))) for draft in drafts]
+    drafts = [evolve(draft, node=_NameMangler(draft.like).visit(deepcopy(draft.node))) for draft in drafts]
     for draft in drafts:
         setattr(draft.node, "type_params", [])  # noqa: B010 - new in Python 3.12; `_function` makes them globals
     body: list[ast.stmt] = [draft.node for draft in drafts] or [ast.Pass()]
@@ -223,7 +223,7 @@ def _codes_of(module: CodeType) -> dict[str, CodeType]:
     return {code.co_name: code for code in body.co_consts if isinstance(code, CodeType)}
 
 
-class _Private(ast.NodeTransformer):
+class _NameMangler(ast.NodeTransformer):
     """Mangles `self.__mark` to `self._Lock__mark`, because another class would mangle it differently."""
 
     def __init__(self, like: Any) -> None:
@@ -257,7 +257,7 @@ def _function(
     return function
 
 
-def choosing(
+def draft_branch(
     name: str, parameters: Sequence[str], test: str, if_true: str, if_false: str, like: FunctionType
 ) -> Draft:
     """Draft a method that calls `if_true` or `if_false`, depending on `test`. The first parameter is the model."""

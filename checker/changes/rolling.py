@@ -12,14 +12,14 @@ import attrs
 from attrs import frozen
 
 from checker.changes.mixtures import OLD_NODES, mixed, patched
-from checker.changes.releases_joined import Mixtures, mixtures_of
-from checker.changes.same_code import SameCode
+from checker.changes.release_schema import Mixtures, mixtures_of
 from checker.changes.searching import Searching
-from checker.changes.upgrades import begins_like, upgrading
+from checker.changes.upgrades import build_rolling_upgrade, reaches_initial_state
 from checker.explore.symmetry.group import group_of
-from checker.explore.symmetry.naming import named_by
-from checker.lang.constants import with_shared_constants
-from checker.lang.declarations import declare
+from checker.explore.symmetry.named_members import find_named_sorts
+from checker.frontend.constants import with_shared_constants
+from checker.frontend.declarations import declare
+from checker.frontend.same_code import SameCode
 from checker.lang.errors import SpecError
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of
@@ -27,7 +27,7 @@ from checker.lang.protocol import N, NodeProtocol
 from checker.result.difference import Mixture, Release
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
-MOST_METHODS = 5
+MAX_METHODS = 5
 """Maximum number of changed methods for which release orders are searched. The number of orders is exponential."""
 
 UNDERSTOOD = "every_event_is_handled"
@@ -63,11 +63,11 @@ class Rolling:
         upgraded while running.
         """
         joined = mixtures_of(self.old, self.new, self._constants(), self.nodes, self.same)
-        clusters = self._apart(self.old, self.new, self.same) if joined is None else joined.of
-        mixture = self._searched(clusters)
-        if not _works(mixture):
+        clusters = self._build_separately(self.old, self.new, self.same) if joined is None else joined.of
+        mixture = self._check_mixtures(clusters)
+        if not _is_passing(mixture):
             return mixture
-        return self._upgraded(lambda: self._upgrades(self.old, self.new), mixture)
+        return self._check_live_upgrade(lambda: self._build_live_upgrade(self.old, self.new), mixture)
 
     def order(self, methods: Sequence[str], broken: PropertyResult) -> tuple[Release, ...]:
         """Split the changed methods into two releases that can each be rolled out node by node; return () if
@@ -77,7 +77,7 @@ class Rolling:
         violation of a direct upgrade. Most splits fail within as many steps, so a search to that depth
         rejects them early.
         """
-        if not 1 < len(methods) <= MOST_METHODS:
+        if not 1 < len(methods) <= MAX_METHODS:
             return ()
         joined = mixtures_of(self.old, self.new, self._constants(), self.nodes, self.same, methods)
         depth = None if broken.trace is None else len(broken.trace.steps) + 1
@@ -91,7 +91,7 @@ class Rolling:
 
     def _fails_soon(self, clusters: Clusters, depth: int | None) -> bool:
         """True if a cluster with one old node violates a property within `depth` steps."""
-        return self._searched(clusters, self._groups_of_nodes()[:1], depth).refuted is not None
+        return self._check_mixtures(clusters, self._groups_of_nodes()[:1], depth).refuted is not None
 
     def _can_be_upgraded(self, first: tuple[str, ...], steps: Sequence[Clusters]) -> bool:
         """True if it is safe to release the methods `first` and then the rest, before the cluster starts or
@@ -109,25 +109,27 @@ class Rolling:
     def _is_safe(self, old: type[Any], new: type[Any], clusters: Clusters) -> bool:
         """True if the properties hold in these mixed clusters, and in a cluster that is upgraded while it runs."""
         try:
-            model = self._upgrades(old, new)
-            covered = self._among_upgrades(model, clusters)
+            model = self._build_live_upgrade(old, new)
+            covered = self._covers_mixtures(model, clusters)
         except SpecError:
             return False
-        return (covered or _works(self._searched(clusters))) and _works(
-            self._upgraded(lambda: model, Mixture(()))
+        return (covered or _is_passing(self._check_mixtures(clusters))) and _is_passing(
+            self._check_live_upgrade(lambda: model, Mixture(()))
         )
 
-    def _upgrades(self, old: type[Any], new: type[Any]) -> Model[Any]:
+    def _build_live_upgrade(self, old: type[Any], new: type[Any]) -> Model[Any]:
         """Build the cluster whose nodes are upgraded while it runs."""
-        model: Model[Any] = with_shared_constants(upgrading(old, new), self._constants())
+        model: Model[Any] = with_shared_constants(build_rolling_upgrade(old, new), self._constants())
         return model
 
-    def _among_upgrades(self, model: Model[Any], clusters: Clusters) -> bool:
+    def _covers_mixtures(self, model: Model[Any], clusters: Clusters) -> bool:
         """True if the live-upgrade model can reach each mixed cluster's initial states, so that searching it
         covers them all.
         """
         return all(
-            begins_like(model, [one for one in self.nodes if one not in old_nodes], clusters(old_nodes))
+            reaches_initial_state(
+                model, [one for one in self.nodes if one not in old_nodes], clusters(old_nodes)
+            )
             for old_nodes in self._groups_of_nodes()
         )
 
@@ -138,10 +140,10 @@ class Rolling:
             yield lambda old: joined.of(old, first, joined.methods)
             return
         between = patched(self.old, self.new, first)
-        yield self._apart(self.old, between, SameCode())
-        yield self._apart(between, self.new, SameCode())
+        yield self._build_separately(self.old, between, SameCode())
+        yield self._build_separately(between, self.new, SameCode())
 
-    def _apart(self, old: type[Any], new: type[Any], same: SameCode) -> Clusters:
+    def _build_separately(self, old: type[Any], new: type[Any], same: SameCode) -> Clusters:
         """Return a builder of mixed clusters that are compiled separately."""
         cls = mixed(old, new, same)
         return lambda old: with_shared_constants(cls, self._constants(), **{OLD_NODES: frozenset(old)})
@@ -149,7 +151,7 @@ class Rolling:
     def _constants(self) -> Mapping[str, Any]:
         return constants_of(self.model)
 
-    def _upgraded(self, build: Callable[[], Model[Any]], mixture: Mixture) -> Mixture:
+    def _check_live_upgrade(self, build: Callable[[], Model[Any]], mixture: Mixture) -> Mixture:
         """Check a cluster that starts on the old version and is upgraded while it runs. If it passes, return
         `mixture`.
         """
@@ -157,7 +159,7 @@ class Rolling:
             result = self._check(build())
         except SpecError as error:
             if error.problem.code == "protocol/bad-step":
-                return Mixture(tuple(self.nodes), _not_understood(error), upgraded=True)
+                return Mixture(tuple(self.nodes), _report_unhandled_event(error), upgraded=True)
             return attrs.evolve(mixture, stopped=f"no node was upgraded during a run: {error.problem.what}")
         if result.violated:
             return Mixture(tuple(self.nodes), result.violated[0], upgraded=True)
@@ -181,7 +183,7 @@ class Rolling:
             return [tuple(nodes[:number]) for number in numbers]
         return [group for number in numbers for group in combinations(nodes, number)]
 
-    def _searched(
+    def _check_mixtures(
         self, clusters: Clusters, groups: Sequence[tuple[Any, ...]] = (), depth: int | None = None
     ) -> Mixture:
         """Check each mixed cluster, or only those in `groups`, until one violates a property. `depth` limits
@@ -197,7 +199,7 @@ class Rolling:
                     )
                 if error.problem.code != "protocol/bad-step":
                     raise
-                return Mixture(old_nodes, _not_understood(error))
+                return Mixture(old_nodes, _report_unhandled_event(error))
             if result.violated:
                 return Mixture(old_nodes, result.violated[0])
             if result.stopped and depth is None:
@@ -211,11 +213,11 @@ def _groups(methods: Sequence[str]) -> Iterator[tuple[str, ...]]:
         yield from combinations(methods, size)
 
 
-def _works(mixture: Mixture) -> bool:
+def _is_passing(mixture: Mixture) -> bool:
     return mixture.refuted is None and mixture.stopped is None
 
 
-def _not_understood(error: SpecError) -> PropertyResult:
+def _report_unhandled_event(error: SpecError) -> PropertyResult:
     problem = error.problem
     why = (problem.what, *problem.notes)
     doc = "A node of either version handles what the other one sends."
@@ -227,4 +229,4 @@ def symmetric(model: Model[Any], sort: type[Any]) -> bool:
     declared = declare(model)
     group, _ = group_of(declared, {})
     known = () if group is None else (one.cls for one in group.sorts)
-    return sort in known and sort not in named_by(declared, [])
+    return sort in known and sort not in find_named_sorts(declared, [])

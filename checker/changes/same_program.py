@@ -13,9 +13,9 @@ from attrs import evolve
 from checker.changes.normal_form import Numbering, Terms
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Transition
-from checker.lang.declarations import Declaration, Property
+from checker.frontend.declarations import Declaration, Property
+from checker.frontend.marks import marked_methods
 from checker.lang.errors import SpecError
-from checker.lang.marks import marked_methods
 
 
 def same_steps(old: Declaration, new: Declaration) -> bool:
@@ -25,7 +25,7 @@ def same_steps(old: Declaration, new: Declaration) -> bool:
     terms = Terms()
     shared = {action.name for action in old.actions} & {action.name for action in new.actions}
     try:
-        return _meaning(old, terms, shared) == _meaning(new, terms, shared)
+        return _normalise(old, terms, shared) == _normalise(new, terms, shared)
     except (SpecError, OverflowError, RecursionError):
         return False
 
@@ -48,7 +48,7 @@ def _steps_only(declaration: Declaration) -> Declaration:
     return evolve(declaration, properties=(), lemmas=(), refinements=(), temporal=(), fairness=())
 
 
-def _meaning(declaration: Declaration, terms: Terms, named: Collection[str]) -> tuple[Any, ...]:
+def _normalise(declaration: Declaration, terms: Terms, named: Collection[str]) -> tuple[Any, ...]:
     """Return a version's normalised program. Only the `named` actions keep their names; the others may have
     been renamed.
     """

@@ -17,12 +17,12 @@ import attrs
 from checker.changes.counterparts import pair_classes, translate
 from checker.changes.footprint import Footprint, footprint
 from checker.changes.renamed_actions import fairness_of, pair_actions
-from checker.changes.same_code import SameCode
 from checker.changes.same_program import implies
 from checker.explore.search import DEADLOCK
-from checker.lang.declarations import Declaration, Property, Refinement, Temporal
+from checker.frontend.declarations import Declaration, Property, Refinement, Temporal
+from checker.frontend.same_code import SameCode
 from checker.lang.errors import SpecError
-from checker.lang.hints import given_parameters
+from checker.lang.hints import all_type_arguments
 from checker.lang.model import constants_of
 from checker.lang.types import RecordType
 from checker.temporal.refinement.abstract import abstract_of
@@ -123,7 +123,7 @@ class PropertyMatcher:
             return Match.REWORDED
         models = type(self.old.model), type(self.new.model)
         if old.enumerates:
-            types = (list(given_parameters(cls).values()) for cls in models)
+            types = (list(all_type_arguments(cls).values()) for cls in models)
             if not (self.same_constants and self.strict.values(*types)):
                 return Match.UNKNOWN
         if (old.incomplete or new.incomplete) and not self.strict.values(self.old.model, self.new.model):

@@ -12,9 +12,9 @@ from checker.api import check
 from checker.checking.engines import TRIAL_STATES
 from checker.explore.budget import ProgressSink
 from checker.explore.options import processors
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 from checker.lang.model import Model
-from checker.native.flags import quickly
+from checker.native.flags import quick_builds
 from checker.result.result import Result
 
 LARGE = 1_000_000
@@ -73,7 +73,7 @@ class Searching:
         """
         large = self.most > TRIAL_STATES or (alike and self.engine == "native")
         workers = self.asked.workers or (processors() if large else None)
-        with quickly(self.most < LARGE):
+        with quick_builds(self.most < LARGE):
             result = check(
                 model,
                 timeout_s=self.left(),

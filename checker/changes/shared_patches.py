@@ -14,8 +14,8 @@ from types import ModuleType
 from checker.changes.discovery import module_level
 from checker.changes.module_state import differing
 from checker.changes.versions import Version
+from checker.frontend.owners import Owner, location_of, owner_of_module
 from checker.lang.model import Universe
-from checker.lang.spec_files import Owner, location_of, owner_of_module
 from checker.library.inputs import Aspect
 
 ISOLATED = ("sys", "os")

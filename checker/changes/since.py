@@ -24,15 +24,15 @@ from checker.changes.searching import ComparisonRequest
 from checker.changes.version_modules import VersionModules
 from checker.checking.larger_bounds import larger_models
 from checker.compiler.compile_model import compile_model
+from checker.frontend.constants import names_of_constants
+from checker.frontend.declarations import declare
+from checker.frontend.owners import Owner, is_within, location_of, owner_of
 from checker.lang import source
-from checker.lang.constants import names_of_constants
-from checker.lang.declarations import declare
 from checker.lang.errors import Location, QuorateError, SpecError
 from checker.lang.model import Model
-from checker.lang.spec_files import Owner, is_within, location_of, owner_of
-from checker.library.constants import instantiate, left_free, name_in
+from checker.library.constants import instantiate, name_in, unassigned_constants
 from checker.library.dependencies import Dependencies
-from checker.library.finding import file_and_name, is_broken, is_concrete, is_path, load_file, model_in
+from checker.library.discovery import file_and_name, is_broken, is_concrete, is_path, load_file, model_in
 from checker.library.inputs import Aspect, Input
 from checker.library.separation import remove_modules, restore_modules, separate_modules
 from checker.result.gaps import Gap, GapReason
@@ -296,7 +296,7 @@ def _run(cls: type[Model[Any]], constants: Sequence[str], request: ComparisonReq
     try:
         constants = [text for text in constants if name_in(text) in names_of_constants(cls)]
         model = instantiate(cls, constants)
-        free = left_free(model, constants)
+        free = unassigned_constants(model, constants)
         compiles = _compiles(model)
         for larger in larger_models(model, free):
             declare(larger)

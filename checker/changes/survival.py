@@ -17,15 +17,15 @@ from attrs import evolve, frozen
 from checker.api import check
 from checker.changes.mutants import Mutant, mutated
 from checker.compiler.compile_model import compile_model
-from checker.compiler.ir.passes.pipeline import optimised
-from checker.compiler.ir.program import RUNNING, Program
+from checker.compiler.ir.passes.pipeline import optimise
+from checker.compiler.ir.program import RUNNING_MUTANT, Program
 from checker.diagnostics import StopReason
 from checker.explore.options import Engine
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import InternalError, QuorateError, SpecError
 from checker.lang.model import Model
-from checker.native.flags import quickly
-from checker.result.mutation import Fate, Tried
+from checker.native.flags import quick_builds
+from checker.result.mutation import Fate, MutantResult
 from checker.result.result import Result
 
 SPARE_STATES = 1_000
@@ -37,7 +37,7 @@ SMALL_STATES = 2_000
 LARGE_STATES = 200_000
 """From this many states on, a mutant is worth a slower, optimised compilation."""
 
-LARGE_TOGETHER = 30_000
+LARGE_SCHEMA_STATES = 30_000
 """The equivalent of `LARGE_STATES` for a library that many mutants share."""
 
 Constants = Mapping[str, Any]
@@ -69,7 +69,7 @@ class MutationLimits:
 
 
 @frozen
-class Usual:
+class ReferenceRun:
     """The result of checking the unmutated model with some constants, against which mutants are compared."""
 
     constants: Constants
@@ -86,31 +86,33 @@ class Usual:
     """The type bounds that some step would exceed."""
 
 
-def usual(
+def check_reference(
     cls: type[Any],
     constants: Constants,
     properties: Sequence[str] | None,
     budget: MutationLimits,
     stopped: Callable[[], bool] | None = None,
-) -> tuple[Usual, Result]:
+) -> tuple[ReferenceRun, Result]:
     """Check the unmutated model with the given constants, as a reference for its mutants."""
-    with quickly():
-        result = _checked(cls(**constants), properties, budget, None, stopped)
+    with quick_builds():
+        result = _check(cls(**constants), properties, budget, None, stopped)
     assert result.states is not None
     distinct, states = result.states.distinct, result.states.represented or result.states.distinct
     failing, is_native = frozenset(_failing(result)), result.engine == "native"
-    return Usual(constants, failing, distinct, states, is_native, bounds=_left(result)), result
+    return ReferenceRun(
+        constants, failing, distinct, states, is_native, bounds=_exceeded_bounds(result)
+    ), result
 
 
-def survival(
+def check_mutant(
     cls: type[Any],
     mutant: Mutant,
-    sizes: Sequence[Usual],
+    sizes: Sequence[ReferenceRun],
     properties: Sequence[str] | None,
     budget: MutationLimits,
     stopped: Callable[[], bool] | None = None,
     among: tuple[type[Any], int] | None = None,
-) -> Tried:
+) -> MutantResult:
     """Check a mutant on each instance in turn until it is killed, and return the outcome.
 
     `among` is a mutant schema and this mutant's number in it. Large instances use the schema, which is
@@ -133,20 +135,22 @@ def survival(
         try:
             limits = budget
             if among is not None and size.is_native:
-                model, limits = among[0](**size.constants, **{RUNNING: among[1]}), budget.on("native")
+                model, limits = among[0](**size.constants, **{RUNNING_MUTANT: among[1]}), budget.on("native")
             elif size.distinct <= SMALL_STATES:
                 limits = budget.on("python")
-            is_small = size.distinct < (LARGE_STATES if among is None else LARGE_TOGETHER)
-            with quickly(is_small):
-                result = _checked(model, properties, limits, size.distinct, stopped)
+            is_small = size.distinct < (LARGE_STATES if among is None else LARGE_SCHEMA_STATES)
+            with quick_builds(is_small):
+                result = _check(model, properties, limits, size.distinct, stopped)
         except SpecError as error:
             return tried(mutant, "noticed", (f"error {error.problem.code}",), note=error.problem.what)
         except InternalError as error:
             return tried(mutant, "undecided", note=f"internal error: {error}")
         killers = [name for name in _failing(result) if name not in size.failing]
         if killers:
-            return tried(mutant, "noticed", killers, note="" if size.asked else _shown(size.constants))
-        exceeded = _left(result) - size.bounds
+            return tried(
+                mutant, "noticed", killers, note="" if size.asked else _format_constants(size.constants)
+            )
+        exceeded = _exceeded_bounds(result) - size.bounds
         if exceeded and result.stopped is None and _distinct(result) <= size.distinct:
             return tried(mutant, "noticed", (f"the type of {sorted(exceeded)[0]}",))
         if result.stopped is not None and result.stop_reason is not StopReason.STATE_LIMIT:
@@ -160,10 +164,10 @@ def survival(
     return tried(mutant, fate, note="; ".join(notes))
 
 
-def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") -> Tried:
+def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") -> MutantResult:
     """Build the result for a mutant."""
     method, at = mutant.method, mutant.at
-    return Tried(
+    return MutantResult(
         method=f"{method.owner.__name__}.{method.name}",
         operator=mutant.operator,
         text=mutant.text,
@@ -176,7 +180,7 @@ def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") ->
     )
 
 
-def _checked(
+def _check(
     model: Model[Any],
     properties: Sequence[str] | None,
     budget: MutationLimits,
@@ -212,12 +216,12 @@ def _distinct(result: Result) -> int:
     return result.states.distinct
 
 
-def _left(result: Result) -> frozenset[str]:
+def _exceeded_bounds(result: Result) -> frozenset[str]:
     """Return the type bounds that some step would exceed. No property is evaluated beyond them."""
     return frozenset(reached.bound for reached in result.bounds_reached if reached.kind == "type")
 
 
-def _shown(constants: Constants) -> str:
+def _format_constants(constants: Constants) -> str:
     return "with " + " ".join(f"{name}={value}" for name, value in constants.items()) if constants else ""
 
 
@@ -235,7 +239,7 @@ def is_same_program(first: Model[Any], second: Model[Any]) -> bool:
 @lru_cache(maxsize=2)  # the original is compared with each of its mutants
 def _normal(model: Model[Any]) -> str:
     """Format a program without source locations or titles, numbering functions in order of first reference."""
-    program = optimised(compile_model(declare(model)))
+    program = optimise(compile_model(declare(model)))
     bodies = {
         function.name: repr(evolve(function, name="", title="", doc="", at=None))
         for function in program.functions

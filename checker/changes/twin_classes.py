@@ -15,7 +15,7 @@ from importlib.machinery import SourceFileLoader
 from types import CodeType, ModuleType
 from typing import Any
 
-from checker.changes.same_code import SameCode
+from checker.frontend.same_code import SameCode
 from checker.lang.model import Universe
 
 TWINS = "__quorate_twins__"

@@ -9,15 +9,15 @@ from typing import Any, Literal
 
 from attrs import frozen
 
-from checker.changes.methods import find_method, steps_of
 from checker.changes.mutants import Mutant, mutants_of, mutated
-from checker.changes.operators import LEFT_OUT
+from checker.changes.operators import REMOVE_CONDITION
+from checker.frontend.methods import find_method, steps_of
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, constants_of
 from checker.result.difference import Unnoticed
 from checker.result.result import Result
 
-MOST = 12
+MAX_CONDITIONS = 12
 """Maximum number of changed conditions to remove, one at a time."""
 
 
@@ -38,13 +38,13 @@ def untested_conditions(
     If none does, larger bounds are also tried, to find the bounds that a meaningful check needs.
     """
     conditions = changed_conditions(old, type(model)) if properties else []
-    outcomes = [_unnoticed(model, item, properties, check) for item in conditions[:MOST]]
-    missing = len(conditions[MOST:]) + outcomes.count("no time")
+    outcomes = [_test_condition(model, item, properties, check) for item in conditions[:MAX_CONDITIONS]]
+    missing = len(conditions[MAX_CONDITIONS:]) + outcomes.count("no time")
     unnoticed = tuple(item for item in outcomes if isinstance(item, Unnoticed))
     return Conditions(len(unnoticed) + outcomes.count("noticed"), unnoticed, missing)
 
 
-def _unnoticed(
+def _test_condition(
     model: Model[Any], mutants: Sequence[Mutant], properties: Sequence[str], check: Callable[..., Result]
 ) -> Unnoticed | Literal["noticed", "no time", "raises"]:
     """Check the mutants that remove one condition. Return Unnoticed if none is killed within the current bounds."""
@@ -80,8 +80,10 @@ def changed_conditions(old: type[Any], new: type[Any]) -> list[list[Mutant]]:
         if before is not None and before.function is method.function:
             continue
         origins = removed if before is None else [before]
-        old_texts = {mutant.text for mutant in mutants_of(old, origins, [LEFT_OUT])} if origins else set()
-        for one in mutants_of(new, [method], [LEFT_OUT]):
+        old_texts = (
+            {mutant.text for mutant in mutants_of(old, origins, [REMOVE_CONDITION])} if origins else set()
+        )
+        for one in mutants_of(new, [method], [REMOVE_CONDITION]):
             if one.text not in old_texts:
                 by_condition.setdefault((method, one.at), []).append(one)
     return [*by_condition.values()]

@@ -16,14 +16,14 @@ from typing import Any
 import attrs
 from attrs import evolve
 
-from checker.changes.methods import Method, find_method, methods_reached
-from checker.changes.mixtures import Versions, more_constants
-from checker.changes.rewriting import Draft, derived, seeing
-from checker.changes.same_code import SameCode
+from checker.changes.mixtures import Versions, extra_constants
+from checker.changes.rewriting import Draft, derived, with_environment
 from checker.explore.reference.system import ReferenceSystem
+from checker.frontend.declarations import declare
+from checker.frontend.methods import Method, find_method, methods_reached
+from checker.frontend.same_code import SameCode
 from checker.lang.bounds import Durable
 from checker.lang.cluster import Cluster
-from checker.lang.declarations import declare
 from checker.lang.errors import SpecError
 from checker.lang.extensions import method_hints
 from checker.lang.hints import type_arguments
@@ -48,30 +48,30 @@ def {UPGRADE}(self, w, node):
 """
 
 
-def upgrading(old: type[Any], new: type[Any]) -> type[Any]:
+def build_rolling_upgrade(old: type[Any], new: type[Any]) -> type[Any]:
     """Build a model in which every node starts on the old version and may be upgraded once, at any time.
 
     Raises SpecError if the node state cannot be extended with a version field.
     """
     if not issubclass(new, Cluster):
-        raise _unable(f"`{new.__name__}` is not a Cluster")
+        raise _no_upgrade_error(f"`{new.__name__}` is not a Cluster")
     state = type_arguments(new, NodeProtocol)[S]
     if not (isinstance(state, type) and is_frozen(state)) or getattr(state, "__parameters__", None):
-        raise _unable("the node state is not a non-generic frozen record")
+        raise _no_upgrade_error("the node state is not a non-generic frozen record")
     versions = _Upgrading(old, new, _with_version(state))
     handlers = [name for name in HANDLERS if name != "boot" and versions.differs(name)]
-    drafts = [versions.dispatched(name, f"{{1}}.{RUNS_OLD}") for name in handlers]
-    drafts += [versions.booted(), versions.upgrade()]
+    drafts = [versions.draft_dispatcher(name, f"{{1}}.{RUNS_OLD}") for name in handlers]
+    drafts += [versions.draft_boot(), versions.upgrade()]
     return derived(
         new,
         f"{new.__name__}Upgraded",
-        [*drafts, *versions.written()],
-        more_constants(old, new),
+        [*drafts, *versions.draft_renamed()],
+        extra_constants(old, new),
         tuple(_extended_bases(new, state, versions.state)),
     )
 
 
-def begins_like(model: Model[Any], upgraded: Iterable[Any], mixture: Model[Any]) -> bool:
+def reaches_initial_state(model: Model[Any], upgraded: Iterable[Any], mixture: Model[Any]) -> bool:
     """True if upgrading these nodes before any other step yields the initial state of the mixed-version cluster.
 
     In that case the rolling upgrade includes every behaviour of that cluster, so one search covers both.
@@ -129,7 +129,7 @@ def _with_version(state: type[Any]) -> type[Any]:
     return record
 
 
-def _unable(what: str) -> SpecError:
+def _no_upgrade_error(what: str) -> SpecError:
     return SpecError(
         "changes/no-upgrade",
         what,
@@ -155,7 +155,7 @@ class _Upgrading(Versions):
             self._differing[name] = makes or super().differs(name)
         return self._differing[name]
 
-    def booted(self) -> Draft:
+    def draft_boot(self) -> Draft:
         """Draft the `boot` method, which starts every node on the old version."""
         boot = find_method(self.old, "boot")
         assert boot is not None
@@ -176,20 +176,22 @@ class _Upgrading(Versions):
         assert isinstance(node, ast.FunctionDef)
         method = find_method(cls, like)
         assert method is not None
-        return Draft(node, seeing(method.function, method_hints(cls, method.function), {}))
+        return Draft(node, with_environment(method.function, method_hints(cls, method.function), {}))
 
     def draft(self, cls: type[Any], method: Method, name: str) -> Draft:
         """Draft a version's method, so that any node state that it constructs is tagged with that version."""
         draft = super().draft(cls, method, name)
-        node = _Making(self, method, cls is self.old).visit(draft.node)
+        node = _VersionTagger(self, method, cls is self.old).visit(draft.node)
         names = {"extend": extend, self.state.__name__: self.state}
         hints = method_hints(cls, method.function)
-        return evolve(draft, node=node, like=seeing(draft.like, hints, names))
+        return evolve(draft, node=node, like=with_environment(draft.like, hints, names))
 
     def _makes_state(self, method: Method) -> bool:
-        return method.node is not None and any(self.makes(one, method) for one in ast.walk(method.node))
+        return method.node is not None and any(
+            self.constructs_state(one, method) for one in ast.walk(method.node)
+        )
 
-    def makes(self, node: ast.AST, method: Method) -> bool:
+    def constructs_state(self, node: ast.AST, method: Method) -> bool:
         """True if an expression in a method constructs a node state."""
         if not (isinstance(node, ast.Call) and isinstance(node.func, ast.Name)):
             return False
@@ -200,7 +202,7 @@ class _Upgrading(Versions):
         return self.name_of(cls, target) if target.name == "boot" else super()._called(cls, target)
 
 
-class _Making(ast.NodeTransformer):
+class _VersionTagger(ast.NodeTransformer):
     """Rewrites constructor calls so that node states record the version that created them."""
 
     def __init__(self, versions: _Upgrading, method: Method, old: bool) -> None:
@@ -208,7 +210,7 @@ class _Making(ast.NodeTransformer):
 
     def visit_Call(self, node: ast.Call) -> ast.AST:
         """`Server(...)` becomes `extend(Server(...), ServerOfVersion, runs_old_version=True)`."""
-        constructs = self._versions.makes(node, self._method)
+        constructs = self._versions.constructs_state(node, self._method)
         self.generic_visit(node)
         if not constructs:
             return node

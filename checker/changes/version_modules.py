@@ -27,7 +27,7 @@ from types import FrameType, ModuleType
 from checker.changes.git_files import Snapshot
 from checker.changes.module_state import ModuleStates
 from checker.changes.twin_classes import TwinLoader, Twins
-from checker.lang.spec_files import Owner, file_of, is_within, location_of, owner_of
+from checker.frontend.owners import Owner, file_of, is_within, location_of, owner_of
 from checker.library.dependencies import Dependencies, recording
 from checker.library.imports import finder
 from checker.library.interception import IMPORT, IMPORT_MODULE, Call, Handler, Target, intercepting

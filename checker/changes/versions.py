@@ -17,13 +17,13 @@ from typing import Any
 
 from attrs import field, frozen
 
-from checker.changes.git_files import Snapshot, commit_of, near_revisions, repository_of, snapshot_of
+from checker.changes.git_files import Snapshot, commit_of, repository_of, snapshot_of, suggest_revisions
 from checker.changes.twin_classes import TwinLoader, Twins, find_twins
 from checker.changes.version_modules import VersionModules
+from checker.frontend.owners import location_of
 from checker.lang.errors import CallError
 from checker.lang.model import Model, identify
-from checker.lang.spec_files import location_of
-from checker.library.finding import (
+from checker.library.discovery import (
     file_and_name,
     find,
     is_path,
@@ -81,7 +81,7 @@ def version_and_origin(new: str) -> tuple[Version, Version]:
 def _mistyped(text: str) -> CallError | None:
     """Return an error if `text` resembles a revision but names neither a revision nor a spec, and otherwise None."""
     repository = repository_of(Path.cwd())
-    near = "" if repository is None or is_path(text) or ":" in text else near_revisions(repository, text)
+    near = "" if repository is None or is_path(text) or ":" in text else suggest_revisions(repository, text)
     if not near:
         return None
     return CallError(

@@ -10,9 +10,9 @@ from attrs import evolve
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
 from checker.explore.exploration import Exploration
 from checker.explore.stuttering import hidden_deadlocks
-from checker.lang.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.model import Model
-from checker.library.finding import is_broken
+from checker.library.discovery import is_broken
 from checker.lint import lint
 from checker.result.places import locate
 from checker.result.result import PropertyResult, Result
@@ -50,7 +50,7 @@ def search_notes(
             "the generated code. The result is exact, but slower."
         )
         notes.append(Diagnostic(NoteCode.PYTHON_FALLBACK, text))
-    if results and not _of_interest(results) and _declared(declaration):
+    if results and not _checks_progress(results) and _declares_progress(declaration):
         notes.append(
             Diagnostic(NoteCode.SOMETIMES_SKIPPED, NO_SOMETIMES)
         )  # no warning: the user chose the properties
@@ -72,17 +72,17 @@ def search_warnings(
     if not results:
         text = "no property was checked at all: this run counted states, and shows nothing else."
         warnings.append(Diagnostic(WarningCode.NO_PROPERTIES, text))
-    elif not _of_interest(results) and not _declared(declaration):
+    elif not _checks_progress(results) and not _declares_progress(declaration):
         warnings.append(Diagnostic(WarningCode.NO_SOMETIMES, NO_SOMETIMES))
     return [*warnings, *hidden_deadlocks(exploration.stuttering)]
 
 
-def _of_interest(results: Sequence[PropertyResult]) -> bool:
+def _checks_progress(results: Sequence[PropertyResult]) -> bool:
     """True if a checked property can hold only if the model makes progress: a `sometimes` or a temporal property."""
     return any(prop.kind in ("sometimes", "temporal") for prop in results)
 
 
-def _declared(declaration: Declaration) -> bool:
+def _declares_progress(declaration: Declaration) -> bool:
     """True if the model declares a `sometimes` or a temporal property."""
     return bool(declaration.temporal) or any(prop.kind == "sometimes" for prop in declaration.properties)
 

@@ -12,18 +12,18 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from checker.display.changes import ABSENT, Change, changes
+from checker.display.show import show
 from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import OutOfBudget
-from checker.lang.changes import ABSENT, Change, changes
-from checker.lang.constants import with_shared_constants
-from checker.lang.declarations import Declaration, declare
+from checker.frontend.constants import with_shared_constants
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.model import constants_of, identify
-from checker.lang.show import show
-from checker.library.finding import is_broken, is_concrete
+from checker.library.discovery import is_broken, is_concrete
 from checker.result.trace import Decisive
 
-LONGEST = 100
+MAX_VALUE_LENGTH = 100
 """Maximum length of a value in a message, in characters."""
 
 
@@ -78,7 +78,7 @@ def _last_refused(
 
 def _difference(change: Change) -> str:
     """Describe how the state of the correct protocol differs from the trace after a step."""
-    if max(len(show(change.before)), len(show(change.after))) > LONGEST:
+    if max(len(show(change.before)), len(show(change.after))) > MAX_VALUE_LENGTH:
         return f"{change.path} has a different value"
     if not change.member:
         return f"{change.path} is {show(change.after)}, not {show(change.before)}"

@@ -11,14 +11,14 @@ from typing import Any, TypeVar
 
 from attrs import evolve
 
-from checker.checking.message_origins import Journeys
+from checker.checking.message_origins import MessageTracker
+from checker.display.drawing import draw_event, draw_lane_state
+from checker.display.show import show
 from checker.explore.exploration import Move
 from checker.explore.reference.faults import said_where
 from checker.explore.system import OutOfBudget
-from checker.lang.declarations import Declaration
-from checker.lang.drawing import event_drawn, lane_drawn
+from checker.frontend.declarations import Declaration
 from checker.lang.model import Label, Model
-from checker.lang.show import show
 from checker.result.trace import Event, LaneState, Step, Trace
 
 R = TypeVar("R")
@@ -31,7 +31,7 @@ def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> 
     types = [tuple(parameter.type for parameter in action.parameters) for action in declaration.actions]
     hints = _DrawingHints()
     lanes: tuple[Any, ...] = hints.hint("lanes", 0, lambda: tuple(model.lanes(behaviour[0].state))) or ()
-    journeys = Journeys(behaviour[0].state)
+    journeys = MessageTracker(behaviour[0].state)
     steps = []
     for number, move in enumerate(behaviour):
         held = hints.hint("lane_state", number, lambda: _held(model, lanes, move.state)) or ()  # noqa: B023
@@ -48,12 +48,12 @@ def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> 
 
 
 def _event(model: Model[Any], name: str, arguments: dict[str, Any], after: Any) -> Event | None:
-    event = event_drawn(model, name, arguments, after)
+    event = draw_event(model, name, arguments, after)
     return event and Event(*event)
 
 
 def _held(model: Model[Any], lanes: tuple[Any, ...], state: Any) -> tuple[LaneState | None, ...]:
-    held = tuple(lane_drawn(model, lane, state) for lane in lanes)
+    held = tuple(draw_lane_state(model, lane, state) for lane in lanes)
     return held if any(each is not None for each in held) else ()
 
 
@@ -78,7 +78,7 @@ class _DrawingHints:
         return None
 
 
-def labelled(label: Label) -> str:
+def format_label(label: Label) -> str:
     """Format the label of a step in a lane diagram, showing values as reports do elsewhere."""
     parts = label if isinstance(label, tuple) else (label,)
     return "".join(part if isinstance(part, str) else show(part) for part in parts)

@@ -24,13 +24,13 @@ from checker.checking.one_check import run_check
 from checker.diagnostics import NoteCode
 from checker.explore.budget import Budget, ProgressSink
 from checker.explore.options import CheckOptions, processors
-from checker.lang.bounding import written_constants
+from checker.frontend.bounding import written_constants
+from checker.frontend.declarations import Declaration, declare
+from checker.frontend.relaxed import relaxed_constants
 from checker.lang.bounds import SizeOf
-from checker.lang.declarations import Declaration, declare
 from checker.lang.errors import CallError, SpecError
 from checker.lang.hints import field_hints
 from checker.lang.model import Model, constants_of, identify
-from checker.lang.relaxed import relaxed_constants
 from checker.library.manifest import instances
 from checker.result.larger import Outcome, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
@@ -38,7 +38,7 @@ from checker.result.result import Evidence, PropertyResult, Result
 MULTIPLE = 4
 """The state budget of all further searches, as a multiple of the states of the first."""
 
-LEAST = 100_000
+MIN_STATES = 100_000
 """Minimum state budget of the further searches."""
 
 ROUNDS = 4
@@ -62,7 +62,7 @@ def with_larger_bounds(
     bounds = bounds_among(model, _free(model, free))
     if not bounds:
         return first
-    return _Raising(model, first, options, bounds).result()
+    return _LargerBoundsSearch(model, first, options, bounds).result()
 
 
 def _passes(prop: PropertyResult) -> bool:
@@ -116,7 +116,7 @@ def _first_round(model: Model[Any], bounds: dict[str, int]) -> list[Larger]:
         return []
     each = [((name, value + 1),) for name, value in bounds.items()]
     together = tuple((name, value + 1) for name, value in bounds.items())
-    return list(dict.fromkeys([*_known(model, bounds), *each, together]))
+    return list(dict.fromkeys([*_manifest_constants(model, bounds), *each, together]))
 
 
 def _types(declaration: Declaration) -> tuple[object, ...]:
@@ -141,7 +141,7 @@ def _declared(model: Model[Any] | None) -> Declaration | None:
         return None
 
 
-def _known(model: Model[Any], bounds: dict[str, int]) -> Iterator[Larger]:
+def _manifest_constants(model: Model[Any], bounds: dict[str, int]) -> Iterator[Larger]:
     """Yield the constants of manifest entries for this model or its bases that differ from it only by larger bounds."""
     values = constants_of(model)
     ids = {identify(cls) for cls in type(model).__mro__ if issubclass(cls, Model)}
@@ -156,7 +156,7 @@ def _known(model: Model[Any], bounds: dict[str, int]) -> Iterator[Larger]:
 
 
 @define
-class _Raising:
+class _LargerBoundsSearch:
     """Runs the checks with larger bounds after a pass."""
 
     model: Model[Any]
@@ -170,7 +170,7 @@ class _Raising:
     def result(self) -> Result:
         """Return the first result with a violation, or else the original result with the attempts added."""
         assert self.first.states is not None
-        self.left = max(MULTIPLE * self.first.states.distinct, LEAST)
+        self.left = max(MULTIPLE * self.first.states.distinct, MIN_STATES)
         timeout = self.options.budget.timeout_s
         if timeout is not None:
             self.until = time.monotonic() + max(0.0, timeout - self.first.seconds)

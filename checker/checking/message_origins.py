@@ -13,7 +13,7 @@ from typing import Any
 from checker.lang.world import Copy, Packet, Unwritten, World
 
 
-class Journeys:
+class MessageTracker:
     """Tracks the messages in flight along one behaviour, with the step that sent each."""
 
     def __init__(self, first: Any) -> None:

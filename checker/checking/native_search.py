@@ -23,7 +23,7 @@ from checker.native.compiled_model import NativeModel, NativeSymmetry, compiled
 from checker.native.engine import CannotStart, NativeSearch
 from checker.native.finished_search import FinishedSearch
 from checker.native.graph import native_graph
-from checker.temporal.check import look_for_lassos
+from checker.temporal.check import check_liveness
 from checker.temporal.graph import Source, StateGraph
 
 NOT_READY = Diagnostic(
@@ -49,7 +49,7 @@ def search_by_native_code(task: Task) -> Explored:
     reduction, notes = symmetry_of(task, system, checks)
     model = _compiled_in_time(task, reduction)
     if task.options.disk is not None and task.options.disk.resume:
-        from checker.native.parts.folder import discard_outdated
+        from checker.native.partitions.folder import discard_outdated
 
         if fresh := discard_outdated(task.options.disk, identify(type(task.declaration.model)), model):
             task = evolve(task, options=evolve(task.options, disk=fresh))
@@ -68,8 +68,8 @@ def search_by_native_code(task: Task) -> Explored:
                     graph = _NoGraph(
                         exploration.distinct, "without --ray" if task.options.ray else "with more --memory"
                     )
-                exploration = look_for_lassos(exploration, task.liveness, source, graph)
-            exploration = search.leave(exploration)
+                exploration = check_liveness(exploration, task.liveness, source, graph)
+            exploration = search.finalise(exploration)
     except CannotStart:
         raise SpecError(
             "native/initial-states",
@@ -100,12 +100,12 @@ def _search(
     arguments = model, system, checks, task.meter, options, reduction
     spec = identify(type(task.declaration.model))
     if options.ray is not None:
-        from checker.native.parts import ray_pool
-        from checker.native.parts.distributed_search import DistributedSearch
+        from checker.native.partitions import ray_pool
+        from checker.native.partitions.distributed_search import DistributedSearch
 
         return DistributedSearch(*arguments, plan=ray_pool.plan_pool(options), spec=spec)
     if options.disk is not None:
-        from checker.native.parts.disk_search import DiskSearch
+        from checker.native.partitions.disk_search import DiskSearch
 
         return DiskSearch(*arguments, spec=spec)
     return NativeSearch(*arguments)

@@ -12,15 +12,15 @@ from typing import Any
 from attrs import evolve
 
 from checker.checking.caveats import lint_warnings
-from checker.checking.choice import NOT_ASKED, Chosen, only_safety, select, without_temporal
 from checker.checking.engines import explore
-from checker.checking.judge import judge
+from checker.checking.error_trace import attach_error_trace
+from checker.checking.selection import NOT_ASKED, Selection, only_safety, select, without_temporal
 from checker.checking.task import Task
-from checker.checking.way_to_error import telling_the_way
+from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.options import CheckOptions
-from checker.explore.symmetry.naming import chosen_by_order
-from checker.lang.declarations import Declaration, declare
+from checker.explore.symmetry.named_members import order_dependent_choices
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.model import Model, identify
 from checker.result.result import Result
 from checker.temporal.check import liveness_of
@@ -34,8 +34,8 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     declaration = model if isinstance(model, Declaration) else declare(model)
-    warnings = (*lint_warnings(declaration), *map(_order_warning, chosen_by_order(declaration)))
-    chosen = _chosen(declaration, options)
+    warnings = (*lint_warnings(declaration), *map(_order_warning, order_dependent_choices(declaration)))
+    chosen = _select_checkable(declaration, options)
     meter = options.start_meter()
     refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
     declaration = refined.declaration
@@ -50,9 +50,9 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
         refinements=refined.steps,
         liveness=liveness_of(declaration, temporal, symmetry=options.symmetry, cut_loops=options.cut_loops),
     )
-    with telling_the_way(declaration, meter):
+    with attach_error_trace(declaration, meter):
         explored = explore(task)
-    return judge(
+    return build_result(
         declaration,
         [*chosen.properties, *chosen.temporal, *refined.mappings],
         refined.added_to(explored.exploration),
@@ -73,7 +73,7 @@ def _order_warning(choice: str) -> Diagnostic:
     return Diagnostic(WarningCode.ORDER_DEPENDENT_CHOICE, text)
 
 
-def _chosen(declaration: Declaration, options: CheckOptions) -> Chosen:
+def _select_checkable(declaration: Declaration, options: CheckOptions) -> Selection:
     """Select the properties to check, dropping those that are turned off or that this search cannot decide."""
     chosen = select(declaration, options.properties, options.deadlock, lemmas=options.lemmas)
     if not options.temporal:

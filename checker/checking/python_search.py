@@ -13,10 +13,10 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.vacuity import untested_properties
 from checker.explore.search import Checks, Search
 from checker.explore.simulate import Simulation
-from checker.temporal.check import look_for_lassos
-from checker.temporal.explicit_graph import making_listed_graph
+from checker.temporal.check import check_liveness
+from checker.temporal.explicit_graph import explicit_graph_context
 from checker.temporal.graph import Source
-from checker.temporal.refinement.stuttering_only import unmoved
+from checker.temporal.refinement.stuttering_only import find_stuttering_refinements
 
 
 def search_by_python(task: Task, trial: Meter | None = None) -> Explored:
@@ -34,9 +34,11 @@ def search_by_python(task: Task, trial: Meter | None = None) -> Explored:
     if task.liveness is not None and (exploration.complete or (exploration.stopped and not trial)):
         fresh_system = ReferenceSystem(task.declaration, poll=task.meter.poll)
         source = Source(fresh_system, task.liveness.letters, search.states, reduction, task.meter.poll)
-        exploration = look_for_lassos(exploration, task.liveness, source, making_listed_graph(source))
+        exploration = check_liveness(exploration, task.liveness, source, explicit_graph_context(source))
     sorts = reduction.sorts if reduction else ()
-    return Explored(exploration, "python", sorts, notes, _untested(system, checks, exploration, search))
+    return Explored(
+        exploration, "python", sorts, notes, _vacuity_warnings(system, checks, exploration, search)
+    )
 
 
 def _walk(task: Task) -> Explored:
@@ -47,7 +49,7 @@ def _walk(task: Task) -> Explored:
     return Explored(run.run(), "python")
 
 
-def _untested(
+def _vacuity_warnings(
     system: ReferenceSystem, checks: Checks, exploration: Exploration, search: Search
 ) -> tuple[Diagnostic, ...]:
     """Return warnings about properties that hold vacuously. This requires a complete search that reached no bound."""
@@ -56,4 +58,7 @@ def _untested(
     refuted = {violation.name for violation in exploration.violations}
     steps = [predicate for predicate in checks.steps if predicate.name not in refuted]
     names = {predicate.name for predicate in (*checks.always, *steps)} - refuted
-    return (*untested_properties(system, names, search.states), *unmoved(system, steps, search.states))
+    return (
+        *untested_properties(system, names, search.states),
+        *find_stuttering_refinements(system, steps, search.states),
+    )

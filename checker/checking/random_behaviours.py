@@ -10,16 +10,16 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker.checking.caveats import lint_warnings
-from checker.checking.choice import Chosen, only_safety, select
 from checker.checking.engines import explore
-from checker.checking.judge import judge
+from checker.checking.selection import Selection, only_safety, select
 from checker.checking.task import Explored, Task
+from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.options import CheckOptions
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.model import Model, identify
 from checker.result.result import Result
-from checker.temporal.refinement.check import Refining, refining
+from checker.temporal.refinement.check import RefinementCheck, refining
 
 
 @frozen
@@ -27,8 +27,8 @@ class RandomBehaviours:
     """A prepared simulation of one model, with the properties to check."""
 
     task: Task
-    chosen: Chosen
-    refined: Refining
+    chosen: Selection
+    refined: RefinementCheck
     warnings: tuple[Diagnostic, ...]
 
     @classmethod
@@ -57,13 +57,13 @@ class RandomBehaviours:
         """Run all behaviours in this process."""
         return explore(self.task)
 
-    def judged(self, explored: Explored) -> Result:
+    def build_result(self, explored: Explored) -> Result:
         """Build the result of the simulation. Sampling never shows that an invariant holds."""
         options = self.task.options
         seed = Diagnostic(
             NoteCode.SEED, f"seed {options.seed or 0}: the same seed gives the same behaviours."
         )
-        return judge(
+        return build_result(
             self.task.declaration,
             [*self.chosen.properties, *self.refined.mappings],
             self.refined.added_to(explored.exploration),

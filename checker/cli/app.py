@@ -55,13 +55,13 @@ ALIASES = {
 }
 """Former command names. They keep working, but help and suggestions omit them."""
 
-OPERATE = ("cluster", "kv", "counter", "lock", "transfer")
+CLUSTER_COMMANDS = ("cluster", "kv", "counter", "lock", "transfer")
 """Commands that act on a running cluster, so an interrupted one may already have taken effect."""
 
 EXIT_UNKNOWN = 3
 """The exit code for an inconclusive result."""
 
-EXIT_UNREAD = 141
+EXIT_BROKEN_PIPE = 141
 """The exit code when the reader of standard output, such as `head`, closes the pipe. It matches SIGPIPE."""
 
 EXIT_INTERNAL = 70
@@ -71,7 +71,7 @@ EPILOG = """Exit codes: 0 every property holds, 1 a property is violated, 2 erro
 3 inconclusive, 70 an internal error."""
 
 
-class Roof(click.Group):
+class LazyGroup(click.Group):
     """A command group that imports each subcommand on first use."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
@@ -112,22 +112,22 @@ class Roof(click.Group):
         except (click.ClickException, click.exceptions.Exit):
             raise
         except BrokenPipeError:
-            from checker.cli.streams import give_up
+            from checker.cli.streams import discard_output
 
-            give_up(sys.stdout)
-            ctx.exit(EXIT_UNREAD)  # not 1, which means a violation
+            discard_output(sys.stdout)
+            ctx.exit(EXIT_BROKEN_PIPE)  # not 1, which means a violation
         except (KeyboardInterrupt, click.Abort) as error:
-            if ctx.invoked_subcommand in OPERATE:
+            if ctx.invoked_subcommand in CLUSTER_COMMANDS:
                 click.echo("interrupted: the operation may or may not have taken effect", err=True)
                 ctx.exit(EXIT_UNKNOWN)
-            from checker.explore.reference.where_interrupted import stuck_at
+            from checker.explore.reference.where_interrupted import find_interrupted_call
 
-            location = stuck_at(error)
+            location = find_interrupted_call(error)
             where = "" if location is None else f" {location}"
             click.echo(f"interrupted{where} before anything was found out", err=True)
             ctx.exit(EXIT_UNKNOWN)  # not 1, which means a violation
         except Exception as error:
-            ctx.exit(_tell(error))
+            ctx.exit(_report_error(error))
 
 
 def _import_command(target: str) -> click.Command:
@@ -136,16 +136,16 @@ def _import_command(target: str) -> click.Command:
     return command
 
 
-def _tell(error: Exception) -> int:
+def _report_error(error: Exception) -> int:
     """Print an error to standard error, and return its exit code."""
-    from checker.cli.extras import missing
+    from checker.cli.extras import explain_missing_package
     from checker.cli.streams import wants_colour, width_of
+    from checker.display.escaping import escape_lines
     from checker.lang.errors import InternalError, QuorateError
-    from checker.lang.escaping import escape_lines
     from checker.report.errors import render_error
     from checker.report.verdict_line import format_verdict_line
 
-    error = missing(error) or error
+    error = explain_missing_package(error) or error
     if isinstance(error, QuorateError):
         colour = wants_colour(sys.stderr)
         click.echo(
@@ -166,7 +166,7 @@ def _tell(error: Exception) -> int:
     return EXIT_INTERNAL
 
 
-@click.group(cls=Roof, epilog=EPILOG, context_settings={"help_option_names": ["-h", "--help"]})
+@click.group(cls=LazyGroup, epilog=EPILOG, context_settings={"help_option_names": ["-h", "--help"]})
 @click.version_option(package_name="quorate", prog_name="quorate")
 def group() -> None:
     """Check protocols of distributed systems: every interleaving, every state.
@@ -188,8 +188,8 @@ def main() -> None:
         group(prog_name="quorate")
     except OSError as error:
         # Only writing --help can fail here; the group handles errors inside commands.
-        from checker.cli.streams import give_up, unwritable
+        from checker.cli.streams import discard_output, unwritable
 
-        give_up(sys.stdout)
+        discard_output(sys.stdout)
         click.echo(f"error[call/cannot-write]: {unwritable(error.strerror or str(error))}", err=True)
         sys.exit(2)

@@ -21,7 +21,7 @@ HYPHENS = (
 )
 
 
-class Taking(Command):
+class HyphenArgumentsCommand(Command):
     """A command whose arguments may begin with a hyphen."""
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:

@@ -50,10 +50,10 @@ def run(
     from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import watching
     from checker.library.constants import instantiate
-    from checker.library.finding import find
+    from checker.library.discovery import find
     from checker.report.assumptions import render, render_json
     from checker.surveys.assumptions.audit import audit
-    from checker.surveys.assumptions.spread_audit import spread
+    from checker.surveys.assumptions.parallel_audit import make_parallel_checker
     from checker.surveys.budgeted import Limits
     from checker.surveys.processes import on_cluster
 
@@ -67,7 +67,7 @@ def run(
             name=spec,
             progress=watch.sink,
             stopped=watch.stopped,
-            others=None if ray is None else spread(spec, constants, limits, watch.stopped),
+            others=None if ray is None else make_parallel_checker(spec, constants, limits, watch.stopped),
         )
     stream = reports()
     text = (

@@ -136,7 +136,7 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     if given.pop("whole_library"):
         from checker.cli import check_all
 
-        check_all.refuse(ctx)
+        check_all.validate_options(ctx)
         ctx.exit(check_all.run(given["timeout"], given["engine"], given["workers"], jobs, given["ray"]))
     if jobs is not None:
         raise click.UsageError("--jobs goes with --all; one spec has --workers")

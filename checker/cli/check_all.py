@@ -9,7 +9,7 @@ from typing import Literal
 import click
 from click.core import ParameterSource
 
-MOST_AT_ONCE = 8
+MAX_DEFAULT_JOBS = 8
 """Upper limit on the default number of parallel checks, since each has its own threads and memory."""
 
 
@@ -38,7 +38,7 @@ def run(
             timeout_s=timeout,
             engine=engine,
             workers=workers,
-            at_once=jobs or min(os.cpu_count() or 1, MOST_AT_ONCE),
+            at_once=jobs or min(os.cpu_count() or 1, MAX_DEFAULT_JOBS),
             progress=watch.sink,
             stopped=watch.stopped,
         ):
@@ -55,7 +55,7 @@ ALLOWED = {"whole_library", "timeout", "engine", "workers", "jobs", "no_cache", 
 """The parameters allowed with --all. It never uses the cache, so --no-cache has no effect."""
 
 
-def refuse(ctx: click.Context) -> None:
+def validate_options(ctx: click.Context) -> None:
     """Raise UsageError if --all is combined with a SPEC or with an option for a single spec."""
     for param in ctx.command.params:
         given = ctx.get_parameter_source(str(param.name)) is not ParameterSource.DEFAULT

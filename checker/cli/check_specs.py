@@ -16,8 +16,8 @@ import click
 
 from checker.cli.output import Destination
 from checker.cli.streams import wants_colour, width_of
+from checker.display.escaping import escape
 from checker.lang.errors import CallError, QuorateError
-from checker.lang.escaping import escape
 from checker.library.dependencies import Dependencies, recording
 from checker.library.separation import separate_modules
 
@@ -86,7 +86,7 @@ def _outcome(spec: str, options: Mapping[str, Any], dependencies: Dependencies) 
         click.echo(f"{escape(spec)}\n{text}", err=True, nl=False, color=colour)
         unfinished = error.problem.code == "run/unfinished"
         return NotChecked(spec, error, 3 if unfinished else 2), False
-    return _destination(options).judged(result), pressed
+    return _destination(options).with_exit_code(result), pressed
 
 
 def _not_begun(spec: str) -> Outcome:
@@ -106,12 +106,12 @@ def check_one(
     If the result may be cached, everything that the spec reads is recorded in `dependencies`. `before` is
     called once the spec is loaded.
     """
-    from checker.cli.project import blaming_the_file
+    from checker.cli.project import locate_constant_errors
 
     # Reads by other processes and earlier runs are not recorded, and --without checks a model that differs
     # from its source.
     uncached = any(options.get(name) for name in ("no_cache", "disk", "ray", "without"))
-    with blaming_the_file(options["constants"]), nullcontext() if uncached else recording(dependencies):
+    with locate_constant_errors(options["constants"]), nullcontext() if uncached else recording(dependencies):
         return _load_and_check(spec, options, None if uncached else dependencies, before)
 
 
@@ -122,8 +122,8 @@ def _load_and_check(
     from checker.cli.watch import watching
     from checker.explore.storage import RayOptions
     from checker.lang.model import identify
-    from checker.library.constants import instantiate, left_free
-    from checker.library.finding import find
+    from checker.library.constants import instantiate, unassigned_constants
+    from checker.library.discovery import find
 
     constants, without = options["constants"], options["without"]
     if without is not None and options["trace_file"] is not None:
@@ -161,7 +161,7 @@ def _load_and_check(
             progress=watch.sink,
             stopped=watch.stopped,
             temporal=options["temporal"],
-            larger_bounds=left_free(model, constants)
+            larger_bounds=unassigned_constants(model, constants)
             if options["larger_bounds"] and without is None
             else False,
             disk=options["disk"],
@@ -212,7 +212,7 @@ def _had_time(timeout: float | None, seconds: float) -> bool:
 
 
 def _no_trace() -> Exception:
-    from checker.library.finding import on_command_line
+    from checker.library.discovery import on_command_line
 
     return CallError(
         "call/contradiction",

@@ -18,32 +18,34 @@ def exit_with_verdict(ctx: click.Context, code: int, evidence: str) -> NoReturn:
     ctx.exit(code)
 
 
-def violation_seen(history: list[dict[str, Any]], model: str = "linearizable") -> str | None:
+def find_violation(history: list[dict[str, Any]], model: str = "linearizable") -> str | None:
     """Return None if a history satisfies the model, or else a description of the violation or of why the
     check was inconclusive.
     """
-    return judged(history, model)[0]
+    return check_client_history(history, model)[0]
 
 
-def judged(history: list[dict[str, Any]], model: str, seconds: float = 60.0) -> tuple[str | None, int]:
+def check_client_history(
+    history: list[dict[str, Any]], model: str, seconds: float = 60.0
+) -> tuple[str | None, int]:
     """Check a history, spending at most `seconds` on each object. Returns the problem, if any, and the exit code."""
     from checker.history import Budget, judge
-    from checker.history.events import event, pair
+    from checker.history.events import pair_events, parse_event
     from checker.lang.errors import Location
-    from impl.services.store.histories import by_object, wrong_token, wrong_watch
+    from impl.services.store.histories import find_token_violation, find_watch_violation, group_by_object
 
     unknown = None
-    for name, events in by_object(history).items():
+    for name, events in group_by_object(history).items():
         parsed = [
-            event(given, Location("history", line), strict=True) for line, given in enumerate(events, 1)
+            parse_event(given, Location("history", line), strict=True) for line, given in enumerate(events, 1)
         ]
-        result = judge(pair(parsed).operations, object=name, model=model, budget=Budget(seconds))
+        result = judge(pair_events(parsed).operations, object=name, model=model, budget=Budget(seconds))
         if result.holds or result.says_nothing:
             continue
         message = f"what clients saw of the {name}: {result.words}"
         if result.exit_code == 1:
             return message, 1
         unknown = message
-    if violation := wrong_token(history) or wrong_watch(history):
+    if violation := find_token_violation(history) or find_watch_violation(history):
         return violation, 1
     return unknown, 3 if unknown else 0

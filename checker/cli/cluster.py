@@ -62,7 +62,7 @@ def init(
 
     if places and ctx.get_parameter_source("count") is not ParameterSource.DEFAULT:
         _refuse_both(count)
-    hosts = dict(_place(text) for text in places)
+    hosts = dict(_parse_node(text) for text in places)
     if len(hosts) < len(places):
         raise click.UsageError("each node needs a name of its own")
     nodes = [*hosts] or [f"n{number}" for number in range(1, count + 1)]
@@ -77,7 +77,7 @@ def init(
 
 def _refuse_both(count: int) -> NoReturn:
     from checker.lang.errors import CallError
-    from checker.library.finding import on_command_line
+    from checker.library.discovery import on_command_line
 
     raise CallError(
         "call/contradiction",
@@ -88,7 +88,7 @@ def _refuse_both(count: int) -> NoReturn:
     )
 
 
-def _place(text: str) -> tuple[str, str]:
+def _parse_node(text: str) -> tuple[str, str]:
     from impl.cluster.settings import check_host, check_name
 
     name, _, host = text.partition("=")
@@ -112,11 +112,11 @@ def start(folder: Path, names: tuple[str, ...], foreground: bool) -> None:
     from impl.cluster import local, settings
 
     cluster = settings.read(folder)
-    nodes = local.chosen(cluster, names)
+    nodes = local.select_nodes(cluster, names)
     if foreground:
         if len(nodes) != 1:
             raise click.UsageError("name the one node that is to run in the foreground")
-        local.become(folder, nodes[0])
+        local.exec_node(folder, nodes[0])
     local.start(folder, cluster, nodes)
     refused = local.refusals(folder, nodes)
     if run := [name for name in nodes if name not in refused]:
@@ -134,7 +134,7 @@ def stop(folder: Path, names: tuple[str, ...], kill: bool) -> None:
     """Stop all nodes, or the named ones."""
     from impl.cluster import local, settings
 
-    nodes = local.chosen(settings.read(folder), names)
+    nodes = local.select_nodes(settings.read(folder), names)
     if kill and not names:
         raise click.UsageError("--kill requires the names of the nodes to kill")
     ran = [name for name in nodes if local.running(folder, name) is not None]
@@ -154,11 +154,11 @@ def stop(folder: Path, names: tuple[str, ...], kill: bool) -> None:
 @click.pass_context
 def leader(ctx: click.Context, folder: Path) -> None:
     """Wait for a store's leader and print its name."""
-    from checker.cli.store_answers import serves
+    from checker.cli.store_responses import require_service
     from impl.cluster import settings
     from impl.cluster.status import leader_in_time
 
-    serves(settings.read(folder).service, "store")
+    require_service(settings.read(folder).service, "store")
     if name := leader_in_time(folder):
         _say(name)
         return
@@ -179,26 +179,28 @@ def status(ctx: click.Context, /, folder: Path, watch: bool, form: str) -> None:
     import json
     import time
 
-    from impl.cluster.status import survey, without_majority, without_troubles
+    from impl.cluster.status import collect_status, majority_warning, split_problems
 
     while True:
-        rows = survey(folder)
+        rows = collect_status(folder)
         if watch:
             click.clear()
-        table, problems = without_troubles(rows)
-        warning = without_majority(rows)
+        table, problems = split_problems(rows)
+        warning = majority_warning(rows)
         _say(
-            json.dumps(rows, indent=2) if form == "json" else "\n".join([_table(table), *problems, *warning])
+            json.dumps(rows, indent=2)
+            if form == "json"
+            else "\n".join([_format_table(table), *problems, *warning])
         )
         if not watch:
             ctx.exit(1 if warning else 0)
         time.sleep(1)
 
 
-def _table(rows: list[dict[str, Any]]) -> str:
+def _format_table(rows: list[dict[str, Any]]) -> str:
     """Format a table with a row for each node and a column for each status field."""
     columns = [*dict.fromkeys(name for row in rows for name in row)]
-    cells = [columns, *([_cell(row.get(name)) for name in columns] for row in rows)]
+    cells = [columns, *([_format_cell(row.get(name)) for name in columns] for row in rows)]
     widths = [max(len(line[column]) for line in cells) for column in range(len(columns))]
     return "\n".join(
         "  ".join(text.ljust(width) for text, width in zip(line, widths, strict=True)).rstrip()
@@ -206,7 +208,7 @@ def _table(rows: list[dict[str, Any]]) -> str:
     )
 
 
-def _cell(value: Any) -> str:
+def _format_cell(value: Any) -> str:
     """Format a table cell, using a hyphen for a missing value."""
     return ", ".join(value) or "-" if isinstance(value, list) else "-" if value is None else str(value)
 

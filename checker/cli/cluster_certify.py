@@ -31,15 +31,15 @@ def certify(folder: Path, names: tuple[str, ...], begins: bool, ends: bool) -> N
         )
     cluster = settings.read(folder)
     if begins:
-        authorities.begin(folder)
+        authorities.add_authority(folder)
         text = "two authorities are trusted: copy authority.pem to all machines of nodes and clients, then run `quorate cluster certify`"
         click.echo(text, file=reports())
     elif ends:
-        authorities.end(folder, cluster.nodes)
+        authorities.drop_old_authority(folder, cluster.nodes)
         click.echo(
             "only the new authority is trusted: copy authority.pem to all machines of nodes and clients",
             file=reports(),
         )
     else:
-        for name in local.chosen(cluster, names):
+        for name in local.select_nodes(cluster, names):
             click.echo(f"{name}: valid until {renew(folder, name):%Y-%m-%d}", file=reports())

@@ -16,7 +16,7 @@ def unit(folder: Path, name: str) -> None:
     from impl.cluster import deployment, files, local, settings
 
     cluster = settings.read(folder)
-    local.chosen(cluster, [name])
+    local.select_nodes(cluster, [name])
     files.check(folder, cluster, name)
     click.echo(deployment.unit(folder, name), nl=False, file=reports())
 
@@ -44,7 +44,7 @@ def health(ctx: click.Context, /, folder: Path, names: tuple[str, ...], live: bo
     from impl.http.health import LIVE, READY
 
     cluster = settings.read(folder)
-    nodes = local.chosen(cluster, names)
+    nodes = local.select_nodes(cluster, names)
     if not names:
         nodes = [name for name in nodes if local.running(folder, name) is not None]
     with Client(folder) as client:

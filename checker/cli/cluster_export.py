@@ -50,7 +50,7 @@ def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> N
 def write(out: IO[bytes], folder: Path, folders: Sequence[Path]) -> str:
     """Write the state of a running store, or of stopped nodes. Returns a summary of the contents."""
     head = _write_stopped(out, folders) if folders else _write_running(out, folder)
-    return f"{contents(head['counts'])}, up to revision {head['state'].get('revision', 0)}"
+    return f"{format_contents(head['counts'])}, up to revision {head['state'].get('revision', 0)}"
 
 
 def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
@@ -74,15 +74,15 @@ def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
 
 def _write_stopped(out: IO[bytes], folders: Sequence[Path]) -> Mapping[str, Any]:
     """Export the data of stopped nodes, and warn about writes that may be missing."""
-    from impl.services.store.export_file import Told, copy
-    from impl.services.store.export_lines import head_of, lines
-    from impl.services.store.stopped_nodes import folders_of_nodes, read_best
+    from impl.services.store.export_file import ProgressStream, copy
+    from impl.services.store.export_lines import build_header, lines
+    from impl.services.store.stopped_nodes import find_node_folders, read_best
 
-    recovered = read_best([node for each in folders for node in folders_of_nodes(each)])
-    head = head_of(recovered.state, {"cluster": recovered.best.cluster, "node": recovered.best.name})
+    recovered = read_best([node for each in folders for node in find_node_folders(each)])
+    head = build_header(recovered.state, {"cluster": recovered.best.cluster, "node": recovered.best.name})
     with progress("export") as show:
-        copy(Told(lines(recovered.state, head), show), out)
-    for line in recovered.doubts():
+        copy(ProgressStream(lines(recovered.state, head), show), out)
+    for line in recovered.caveats():
         click.echo(line, err=True)
     return head
 
@@ -101,7 +101,7 @@ def check_service(service: str) -> None:
         )
 
 
-def contents(counts: Mapping[str, int]) -> str:
+def format_contents(counts: Mapping[str, int]) -> str:
     """Summarise a store's contents as the number of items in each table."""
     from checker.lang.errors import counted
 
@@ -114,21 +114,21 @@ def make_from(source: str, folder: Path, nodes: Sequence[str], service: str, hos
     from impl.cluster.creation import check_empty, make
     from impl.services.store.export_file import read
     from impl.services.store.export_lines import counts_of
-    from impl.services.store.first_snapshot import begin, renewed
+    from impl.services.store.first_snapshot import seed_nodes, skip_revisions
 
     check_importing(service)
     check_empty(folder)  # before a large file is read
     with progress("read") as show:
-        state = renewed(read(source, show).state)
+        state = skip_revisions(read(source, show).state)
     with progress("write") as show:
-        make(folder, nodes, service, hosts, lambda cluster: begin(folder, cluster, state, show))
-    return f"{contents(counts_of(state))}; the next write has revision {state.revision + 1}"
+        make(folder, nodes, service, hosts, lambda cluster: seed_nodes(folder, cluster, state, show))
+    return f"{format_contents(counts_of(state))}; the next write has revision {state.revision + 1}"
 
 
 def check_importing(service: str) -> None:
     """Raise `CallError` unless the service supports import."""
     from checker.lang.errors import CallError
-    from checker.library.finding import on_command_line
+    from checker.library.discovery import on_command_line
 
     if service != "store":
         raise CallError(

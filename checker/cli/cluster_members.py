@@ -82,16 +82,16 @@ def _say_why(text: str) -> None:
 @contextmanager
 def changing(folder: Path) -> Iterator[None]:
     """Check that the cluster is a store, and turn a rejection, timeout or Ctrl-C into a message and an exit code."""
-    from checker.cli.store_answers import serves
+    from checker.cli.store_responses import require_service
     from impl.cluster import settings
     from impl.cluster.client import Unanswered
-    from impl.cluster.membership import Unchanged
+    from impl.cluster.membership import ChangeRejected
 
-    serves(settings.read(folder).service, "store")
+    require_service(settings.read(folder).service, "store")
     ctx = click.get_current_context()
     try:
         yield
-    except Unchanged as error:
+    except ChangeRejected as error:
         _say_why(f"not done: {error}")
         ctx.exit(1)
     except Unanswered as error:

@@ -45,37 +45,37 @@ def run(
     """Compile as `quorate check` does, and print the result. Unlike a check, the IR also includes the lemmas."""
     from checker.cli.output import Destination
     from checker.compiler.compile_model import compile_model
-    from checker.compiler.ir.passes.pipeline import optimised
-    from checker.compiler.ir.printer import printed
-    from checker.lang.declarations import declare
+    from checker.compiler.ir.passes.pipeline import optimise
+    from checker.compiler.ir.printer import format_program
+    from checker.frontend.declarations import declare
     from checker.library.constants import instantiate
-    from checker.library.finding import find
+    from checker.library.discovery import find
 
     if plain and what != "ir":
         raise click.UsageError("--plain requires --show ir")
     declaration = declare(instantiate(find(spec), constants))
     program = compile_model(declaration if what == "ir" else declaration.without_lemmas())
     if not plain:
-        program = optimised(program)
+        program = optimise(program)
     if what == "ir":
-        text = printed(program)
+        text = format_program(program)
     else:
         from checker.explore.symmetry.group import group_of
-        from checker.native.generate import generated
+        from checker.native.generate import generate_code
 
         group = None if no_symmetry else group_of(declaration)[0]
-        code = generated(program, group.sorts if group else ())
-        text = code.text if what == "c" else summary(program.name, code)
+        code = generate_code(program, group.sorts if group else ())
+        text = code.text if what == "c" else format_summary(program.name, code)
     Destination().echo(text if text.endswith("\n") else f"{text}\n")
 
 
-def summary(name: str, code: Generated) -> str:
+def format_summary(name: str, code: Generated) -> str:
     """Build the library, and describe its path, the size of a packed state and the state's bounds."""
     from checker.native import cache
-    from checker.native.compiler import needed_compiler
+    from checker.native.compiler import require_compiler
 
     packed = code.packed
-    library = cache.library(code.text, name, needed_compiler())
+    library = cache.library(code.text, name, require_compiler())
     lines = [
         f"{name}: {packed.bits} bits a state, in {packed.words} word{'s' * (packed.words != 1)} of 64",
         f"{len(code.text.splitlines()):,} lines of C, compiled to {library}",

@@ -92,7 +92,7 @@ def run(
             workers=workers,
         )
         if len(versions) == 1 and is_revision(versions[0]):
-            pairs, gaps = _changed_specs(versions[0], request)
+            pairs, gaps = _find_changed_specs(versions[0], request)
             for pair in pairs:
                 instance = evolve(
                     request,
@@ -146,7 +146,7 @@ def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Dif
     ]
 
 
-def _changed_specs(revision: str, request: ComparisonRequest) -> tuple[list[Pair], list[Gap]]:
+def _find_changed_specs(revision: str, request: ComparisonRequest) -> tuple[list[Pair], list[Gap]]:
     from checker.changes.git_files import repository_of, snapshot_of, working_files
     from checker.changes.since import changed_specs
 
@@ -154,8 +154,8 @@ def _changed_specs(revision: str, request: ComparisonRequest) -> tuple[list[Pair
     assert repository is not None
     snapshot = snapshot_of(repository, revision)
     gaps: list[Gap] = []
-    listed = _listed(repository, working_files(repository), repository, gaps)
-    listed_before = _listed(snapshot.folder, snapshot.files, repository, gaps)
+    listed = _read_project_entries(repository, working_files(repository), repository, gaps)
+    listed_before = _read_project_entries(snapshot.folder, snapshot.files, repository, gaps)
     pairs, more = changed_specs(snapshot, request, listed, listed_before)
     return pairs, gaps + more
 
@@ -164,12 +164,14 @@ BUDGETS = ("timeout", "memory", "workers", "engine")
 """Settings of `[tool.quorate]` that cannot turn a violation into a pass."""
 
 
-def _listed(root: Path, files: Iterable[str], repository: Path, gaps: list[Gap]) -> list[Listed]:
+def _read_project_entries(
+    root: Path, files: Iterable[str], repository: Path, gaps: list[Gap]
+) -> list[Listed]:
     """Read the entries of every `[tool.quorate]` table in a tree. An invalid table is appended to `gaps`."""
     from checker.changes.since import Listed
     from checker.cli import check, project
     from checker.lang.errors import CallError, Location
-    from checker.library.finding import is_path
+    from checker.library.discovery import is_path
     from checker.result.gaps import Gap, GapReason
 
     listed = []

@@ -12,8 +12,8 @@ from click.core import ParameterSource
 from checker.explore.budget import GIB
 from checker.explore.storage import DiskOptions
 from checker.lang.errors import CallError
-from checker.library.finding import is_path, on_command_line
-from checker.native.parts import checkpoint, part_files
+from checker.library.discovery import is_path, on_command_line
+from checker.native.partitions import checkpoint, partition_files
 
 SAVED = (
     "constants",
@@ -78,7 +78,7 @@ def _new(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapping[s
         raise click.UsageError("--disk goes with a SPEC")
     if not given["disk"].strip():
         raise click.UsageError("--disk needs the name of a folder")
-    part_files.must_be_free(Path(given["disk"]))  # before the spec is compiled
+    partition_files.require_no_search(Path(given["disk"]))  # before the spec is compiled
     spec = str(Path(specs[0]).absolute()) if is_path(specs[0]) else specs[0]
     arguments = {"spec": spec, **{name: _listed(given[name]) for name in SAVED}}
     return specs[0], {**given, "disk": _disk_options(Path(given["disk"]), given, arguments, resume=False)}

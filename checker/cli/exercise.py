@@ -35,31 +35,31 @@ def run(*, name: str | None, answer: str | None, hint: bool, solution: bool, sta
     from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour, width_of
     from checker.exercises.exercise import course, find_exercise
-    from checker.exercises.sheet import exercise_text, judgement_text, list_text
+    from checker.exercises.sheet import format_exercise, format_exercise_list, format_grade
 
     stream = reports()
     style: dict[str, Any] = {"width": width_of(stream), "colour": wants_colour(stream)}
     if name is None:
-        Destination().echo(list_text(course(), **style))
+        Destination().echo(format_exercise_list(course(), **style))
         return 0
     exercise = find_exercise(name)
     if start is not None:
-        _begin(exercise, Path(start))
+        _write_starter_file(exercise, Path(start))
         return 0
     if answer is None:
-        Destination().echo(exercise_text(exercise, hint=hint, solution=solution, **style))
+        Destination().echo(format_exercise(exercise, hint=hint, solution=solution, **style))
         return 0
-    from checker.exercises.judge import judge
+    from checker.exercises.grading import grade_answer
     from checker.report.verdict_line import format_verdict_line
 
-    grade = judge(exercise, answer)
+    grade = grade_answer(exercise, answer)
     code, outcome = (0, "right") if grade.right else (1, "not yet right")
     verdict = format_verdict_line(code, f"the answer to {exercise.id} is {outcome}")
-    Destination().echo(f"{judgement_text(grade, **style)}\n{verdict}\n")
+    Destination().echo(f"{format_grade(grade, **style)}\n{verdict}\n")
     return code
 
 
-def _begin(exercise: Exercise, file: Path) -> None:
+def _write_starter_file(exercise: Exercise, file: Path) -> None:
     """Write the starter file that a student completes."""
     from checker.lang.errors import CallError
 

@@ -79,7 +79,7 @@ def run(
 ) -> None:
     """Serve the explorer until interrupted, or export it as a page or a site."""
     from checker.browser.explorer import Explorer
-    from checker.library.finding import find
+    from checker.library.discovery import find
 
     if site is not None:
         _write_site(spec, site, pyodide)
@@ -87,7 +87,7 @@ def run(
     if spec is None:
         raise click.UsageError("Missing argument 'SPEC'.")
     explorer = Explorer(spec, find(spec), constants)
-    link = _beginning(explorer, trace_file, name)
+    link = _find_initial_link(explorer, trace_file, name)
     explorer.look({"run": link})  # report errors in the spec in the terminal, not on the page
     if save is not None:
         _save(explorer, link, save)
@@ -97,31 +97,31 @@ def run(
 
 def _write_site(spec: str | None, folder: Path, pyodide: Path | None) -> None:
     from checker.browser.site import write_site
-    from checker.exercises.site_page import files_of_course
+    from checker.exercises.site_page import build_course_files
 
     if spec is not None:
         raise click.UsageError("--site writes all protocols of the library: leave out SPEC.")
-    write_site(folder, pyodide, files_of_course)
+    write_site(folder, pyodide, build_course_files)
     click.echo(
         f"The site is in {folder}. Copy it to any web server, or preview it with:\n"
         f"  python3 -m http.server --bind 127.0.0.1 --directory {folder}"
     )
 
 
-def _beginning(explorer: Explorer, trace_file: str | None, name: str | None) -> str:
+def _find_initial_link(explorer: Explorer, trace_file: str | None, name: str | None) -> str:
     """Return the link to the trace that --load-trace or --property selects, or "" for none."""
-    from checker.cli.replay import read_file
+    from checker.cli.replay import read_trace_file
 
     if trace_file is not None:
-        return explorer.link_of_file(read_file(trace_file, name))
+        return explorer.link_of_file(read_trace_file(trace_file, name))
     return "" if name is None else explorer.link_of_property(name)
 
 
 def _save(explorer: Explorer, link: str, save: str) -> None:
-    from checker.browser.saved import saved_page
+    from checker.browser.saved import render_saved_page
     from checker.cli.report_files import write_file
 
-    write_file(save, saved_page(explorer, link))
+    write_file(save, render_saved_page(explorer, link))
 
 
 def _serve(explorer: Explorer, link: str, port: int | None, no_open: bool) -> None:
@@ -129,7 +129,7 @@ def _serve(explorer: Explorer, link: str, port: int | None, no_open: bool) -> No
 
     from checker.browser.server import server
 
-    listener = _listening(port)
+    listener = _open_listener(port)
     address = f"http://localhost:{listener.getsockname()[1]}/{link}"
     try:
         write_report(f"{explorer.name} is at {address}\nCtrl-C ends the command.\n", colour=False)
@@ -142,16 +142,16 @@ def _serve(explorer: Explorer, link: str, port: int | None, no_open: bool) -> No
         explorer.end()
 
 
-def _listening(port: int | None) -> Any:
+def _open_listener(port: int | None) -> Any:
     """Open a listening socket. Without an explicit port, fall back to any free one if PORT is in use."""
-    from checker.browser.server import listening
+    from checker.browser.server import open_listener
     from checker.lang.errors import CallError
 
     try:
-        return listening(PORT if port is None else port)
+        return open_listener(PORT if port is None else port)
     except OSError as error:
         if port is None:
-            return listening(0)
+            return open_listener(0)
         raise CallError(
             "explore/port",
             f"port {port} cannot be used: {error.strerror}",

@@ -8,7 +8,7 @@ from checker.installation.requirements import POSIX_ONLY, find_group, install_ad
 from checker.lang.errors import CallError
 
 
-def missing(error: BaseException) -> CallError | None:
+def explain_missing_package(error: BaseException) -> CallError | None:
     """Return an error with installation advice if `error` is the failed import of a declared dependency, else None."""
     if not isinstance(error, ModuleNotFoundError) or error.name is None:
         return None

@@ -151,7 +151,7 @@ def run(
             model=model,
             object=kind,
             budget=Budget(timeout, memory, start, watch.stopped),
-            initial=_json(initial),
+            initial=_parse_initial_value(initial),
             overdraft=overdraft,
             notes=history.notes,
             notation=history.notation,
@@ -167,11 +167,11 @@ def run(
     return result.exit_code
 
 
-def _json(text: str | None) -> Any:
+def _parse_initial_value(text: str | None) -> Any:
     from checker.files.limits import OverLimit
     from checker.files.strict_json import LimitedDecoder
     from checker.lang.errors import CallError
-    from checker.library.finding import on_command_line
+    from checker.library.discovery import on_command_line
 
     if text is None:
         return None

@@ -9,9 +9,9 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.display.escaping import escape
+from checker.files.journal import JournalEntry, Started, Stepped
 from checker.lang.errors import CallError
-from checker.lang.escaping import escape
-from checker.lang.journal import Noted, Started, Stepped
 
 _HEADING = re.compile(rb'\s*\{[^\n]*?"format"\s*:\s*"quorate-journal"')
 _HEAD = 1 << 12
@@ -41,7 +41,7 @@ class _Journals:
 
     parts: Any
     digest: Any
-    logs: dict[Any, list[Noted]]
+    logs: dict[Any, list[JournalEntry]]
     sources: dict[Any, tuple[Path, str]]
 
 
@@ -66,13 +66,13 @@ def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]
     logs, sources = read.logs, read.sources
     result = validate(read.parts.node.protocol, logs, read.digest)
     gaps = "".join(
-        f"\n{escape(_gap(sources[me][1], entry.missing))}"
+        f"\n{escape(_format_gap(sources[me][1], entry.missing))}"
         for me, log in logs.items()
         for entry in log
         if isinstance(entry, Started) and entry.missing
     )
     if isinstance(result, Unexplained):
-        return _told(result, *sources[result.node]) + gaps, 1
+        return _format_mismatch(result, *sources[result.node]) + gaps, 1
     unseen = f"; of {result.unseen:,} messages no journal records the sending" if result.unseen else ""
     return f"what the nodes did is a behaviour of their protocol: {result.steps:,} steps{unseen}{gaps}", 0
 
@@ -80,13 +80,13 @@ def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]
 def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
     """Read the journals of one cluster, checking that its protocol matches `spec`."""
     from impl.cluster.settings import Timing
-    from impl.services.assembly import Place
+    from impl.services.assembly import NodeConfig
     from impl.services.registry import assemble
     from impl.storage import journal_reader
 
     for path in journals:
         _check_file(path)
-    headings = [journal_reader.heading(path) for path in journals]
+    headings = [journal_reader.read_heading(path) for path in journals]
     if not journal_reader.same_cluster(headings):
         raise CallError(
             "journal/other-cluster",
@@ -101,7 +101,7 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
         )
     logs, sources = {}, {}
     for path, heading in zip(journals, headings, strict=True):
-        place = Place(
+        place = NodeConfig(
             heading.node, heading.nodes, dict.fromkeys(heading.nodes, ""), Timing(), "", heading.version
         )
         default = assemble(heading.service, place)
@@ -109,7 +109,7 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
             raise CallError(
                 "journal/other-spec",
                 f"these nodes ran a `{heading.service}`, and not this spec",
-                instead=f"Take {' or '.join(fitting(default))}.",
+                instead=f"Take {' or '.join(matching_specs(default))}.",
             )
         parts = assemble(heading.service, place, spec)
         script = parts.script()
@@ -129,7 +129,7 @@ def _check_file(path: Path) -> None:
         )
 
 
-def _gap(node: str, missing: range) -> str:
+def _format_gap(node: str, missing: range) -> str:
     """Describe a range of lines that is missing from a journal."""
     lines = f"line {missing[0]}" if missing[0] == missing[-1] else f"lines {missing[0]} to {missing[-1]}"
     return f"the journal of {node} lacks {lines}: what the node did there is not known"
@@ -142,33 +142,33 @@ def protocol_of(assembly: Any) -> type[Any]:
     )
 
 
-def fitting(assembly: Any) -> list[str]:
+def matching_specs(assembly: Any) -> list[str]:
     """Return the ids of the correct library specs that derive from the service's protocol."""
-    from checker.library.finding import library
+    from checker.library.discovery import library
 
     base = protocol_of(assembly)
     return [entry.id for entry in library()[0] if issubclass(entry.cls, base) and not entry.broken]
 
 
-LONGEST = 300
+MAX_SHOWN = 300
 """Maximum number of characters shown of a value. A log may have thousands of entries."""
 
 
-def _told(mismatch: Any, path: Path, node: str) -> str:
+def _format_mismatch(mismatch: Any, path: Path, node: str) -> str:
     """Format a step that the protocol does not allow, with its line number in the journal."""
-    lines = [f"{path}:{mismatch.place + 2}: {_short(mismatch.why)}"]
+    lines = [f"{path}:{mismatch.place + 2}: {_truncate(mismatch.why)}"]
     if isinstance(mismatch.logged, str):  # a digest
         lines.append(
-            f"  by the protocol it changes {_short(mismatch.expected or 'nothing')}, which has another digest"
+            f"  by the protocol it changes {_truncate(mismatch.expected or 'nothing')}, which has another digest"
         )
     elif mismatch.logged is not None:
         lines += [
-            f"  the protocol: {_short(mismatch.expected)}",
-            f"  the journal:  {_short(mismatch.logged)}",
+            f"  the protocol: {_truncate(mismatch.expected)}",
+            f"  the journal:  {_truncate(mismatch.logged)}",
         ]
     return "\n".join(map(escape, [*lines, f"Everything before this line of {node} is explained."]))
 
 
-def _short(value: Any) -> str:
+def _truncate(value: Any) -> str:
     text = str(value)
-    return text if len(text) <= LONGEST else f"{text[:LONGEST]}…"
+    return text if len(text) <= MAX_SHOWN else f"{text[:MAX_SHOWN]}…"

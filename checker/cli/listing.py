@@ -29,13 +29,13 @@ def command(words: tuple[str, ...], verbose: bool) -> None:
     """
     from checker.cli.output import Destination
     from checker.cli.streams import wants_colour, width_of
-    from checker.library.finding import library
-    from checker.library.search import matches, nothing_fits
+    from checker.library.discovery import library
+    from checker.library.search import matches, no_match_error
 
     entries, broken = library()
     selected = matches(entries, words)
     if words and not selected:
-        raise broken[0].error if broken else nothing_fits(entries, words)
+        raise broken[0].error if broken else no_match_error(entries, words)
     selected.sort(key=lambda match: match.entry.family)
     render = _render_details if verbose or any(words) else _render_overview
     stream = reports()
@@ -80,18 +80,18 @@ def _render_details(protocols: Sequence[Match], width: int, colour: bool) -> str
     from checker.report.text import render_sections
 
     return "\n".join(
-        render_sections(heading, "", map(_section, members), width=width, colour=colour)
+        render_sections(heading, "", map(_build_section, members), width=width, colour=colour)
         for heading, members in _group_by_family(protocols)
     )
 
 
-def _section(match: Match) -> Section:
+def _build_section(match: Match) -> Section:
     """Describe a protocol and its variants. Constants and properties are included only if the protocol itself
     matches.
     """
-    from checker.lang.declarations import declare
+    from checker.display.show import show
+    from checker.frontend.declarations import declare
     from checker.lang.errors import QuorateError
-    from checker.lang.show import show
     from checker.library.constants import instantiate
     from checker.library.search import description
     from checker.report.text import Section

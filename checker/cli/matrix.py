@@ -59,7 +59,7 @@ def run(
     from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import watching
-    from checker.library.finding import find, with_variants
+    from checker.library.discovery import find, with_variants
     from checker.report.comparison import render, render_json
     from checker.result.strictness import exit_code
     from checker.surveys.budgeted import Limits
@@ -68,7 +68,7 @@ def run(
     classes = with_variants(specs[0]) if len(specs) == 1 else [(spec, find(spec)) for spec in specs]
     with watching() as watch:
         comparison = compare(
-            models_with(constants, classes),
+            instantiate_all(constants, classes),
             properties=list(properties) or None,
             limits=Limits(max_states, timeout, engine, workers),
             progress=watch.sink,
@@ -85,7 +85,7 @@ def run(
     return code
 
 
-def models_with(
+def instantiate_all(
     assignments: Sequence[str], classes: Sequence[tuple[str, type[Model[Any]]]]
 ) -> list[tuple[str, Model[Any]]]:
     """Instantiate each spec with the assigned constants that it declares.
@@ -94,7 +94,7 @@ def models_with(
     """
     from checker.lang.errors import CallError, suggestion
     from checker.library.constants import instantiate, name_in
-    from checker.library.finding import on_command_line
+    from checker.library.discovery import on_command_line
 
     declared = [{field.name for field in getattr(cls, "__attrs_attrs__", ())} for _, cls in classes]
     all_names = set().union(*declared)
@@ -108,12 +108,12 @@ def models_with(
                 at=on_command_line(f"-c {text}", 3, 3 + len(name)),
             )
     return [
-        (spec, instantiate(cls, [text for text in assignments if _concerns(text, names)]))
+        (spec, instantiate(cls, [text for text in assignments if _applies_to(text, names)]))
         for (spec, cls), names in zip(classes, declared, strict=True)
     ]
 
 
-def _concerns(assignment: str, names: set[str]) -> bool:
+def _applies_to(assignment: str, names: set[str]) -> bool:
     """True if an assignment sets one of these constants, or is malformed and so must reach the parser."""
     name, equals, _ = assignment.partition("=")
     return name.strip() in names or not equals or not name.strip()

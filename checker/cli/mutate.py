@@ -90,8 +90,8 @@ def run(
 ) -> int:
     """Check the mutants, write the report and return the exit code."""
     from checker.changes.mutation_run import MutationRequest, mutate
-    from checker.changes.property_parts import weigh
     from checker.changes.survival import MutationLimits
+    from checker.changes.vacuity import check_vacuity
     from checker.cli.report_files import ReportFiles
     from checker.cli.watch import listening
     from checker.report.mutation import MutationReport, summary
@@ -111,13 +111,13 @@ def run(
         inherited=inherited,
     )
     with on_cluster(ray), listening() as watch:
-        mutation = (weigh if weaker else mutate)(request, _progress(), watch.stopped)
-    _clear()
+        mutation = (check_vacuity if weaker else mutate)(request, _make_progress_callback(), watch.stopped)
+    _clear_progress()
     files.write(MutationReport(mutation), f"{spec}: {summary(mutation)}")
     return mutation.exit_code
 
 
-def _progress() -> Any:
+def _make_progress_callback() -> Any:
     """Return a callback that updates a progress line, or None if standard error is not a terminal."""
     if sys.stderr is None or not sys.stderr.isatty():
         return None
@@ -130,6 +130,6 @@ def _progress() -> Any:
     return show
 
 
-def _clear() -> None:
+def _clear_progress() -> None:
     if sys.stderr is not None and sys.stderr.isatty():
         click.echo("\r" + " " * 40 + "\r", nl=False, err=True)

@@ -11,9 +11,9 @@ from attrs import frozen
 
 from checker.cli.report_files import ReportFiles, check_writable, write_file
 from checker.cli.streams import reports, wants_colour, width_of, write_report
+from checker.display.escaping import escape
 from checker.lang.errors import CallError
-from checker.lang.escaping import escape
-from checker.library.finding import on_command_line
+from checker.library.discovery import on_command_line
 
 if TYPE_CHECKING:
     from checker.report.checks import Checked, CheckReport, Outcome
@@ -53,7 +53,7 @@ class Destination:
 
     def write(self, result: Result) -> int:
         """Write the whole report of one result, and return the exit code."""
-        return self.finish([self.add(self.judged(result))])
+        return self.finish([self.add(self.with_exit_code(result))])
 
     def add(self, outcome: Outcome) -> Outcome:
         """Write what is known after one spec, so that a long run shows its results as they come."""
@@ -65,7 +65,7 @@ class Destination:
         if isinstance(outcome, Checked):
             self.write_counterexample(outcome.result)
             if outcome.exit_code != outcome.result.exit_code:
-                click.echo(f"{escape(outcome.spec)}: {stricter(outcome.exit_code)}", err=True)
+                click.echo(f"{escape(outcome.spec)}: {explain_strict_exit(outcome.exit_code)}", err=True)
         return outcome
 
     def finish(self, outcomes: Sequence[Outcome]) -> int:
@@ -92,7 +92,7 @@ class Destination:
 
         return CheckReport(tuple(outcomes), self.witnesses, self.brief, self.verbose)
 
-    def judged(self, result: Result) -> Checked:
+    def with_exit_code(self, result: Result) -> Checked:
         """Pair a result with its exit code under --strict and --strict-bounds."""
         from checker.report.checks import Checked
         from checker.result.strictness import exit_code
@@ -139,7 +139,7 @@ class Destination:
         click.echo(f"the {of} {traced[0].name} is in {file}", err=True)
 
 
-def stricter(code: int) -> str:
+def explain_strict_exit(code: int) -> str:
     """Explain why the exit code is not 0 although every property holds."""
     return f"everything holds, but the exit code is {code}: --strict rejects warnings, --strict-bounds reached bounds"
 

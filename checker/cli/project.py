@@ -46,12 +46,12 @@ KEYS = ("constants", "properties", *OPTIONS)
 """The keys allowed for a single spec, and at the top of the table as defaults for all specs."""
 
 
-class Written(str):
+class FileConstant(str):
     """A NAME=VALUE constant from pyproject.toml, with its source location."""
 
     at: Location
 
-    def __new__(cls, text: str, at: Location) -> Written:
+    def __new__(cls, text: str, at: Location) -> FileConstant:
         """Create the string with its location."""
         constant = super().__new__(cls, text)
         constant.at = at
@@ -59,13 +59,13 @@ class Written(str):
 
 
 @contextmanager
-def blaming_the_file(constants: Sequence[str]) -> Iterator[None]:
+def locate_constant_errors(constants: Sequence[str]) -> Iterator[None]:
     """Make errors about a constant from pyproject.toml point to that file instead of the command line."""
     try:
         yield
     except CallError as error:
         problem = error.problem
-        written = [constant for constant in constants if isinstance(constant, Written)]
+        written = [constant for constant in constants if isinstance(constant, FileConstant)]
         if not problem.code.startswith("constant/") or not written:
             raise
         source = problem.at.source if problem.at is not None else None
@@ -159,7 +159,7 @@ class _Project:
 
     def _relative_to_cwd(self, spec: str) -> str:
         """Convert a spec path that is relative to pyproject.toml into one relative to the working directory."""
-        from checker.library.finding import is_path
+        from checker.library.discovery import is_path
 
         return os.path.relpath(self.file.parent / spec) if is_path(spec) else spec
 
@@ -181,7 +181,7 @@ class _Project:
             if not isinstance(value, dict) or not all(isinstance(one, int | str) for one in value.values()):
                 raise self._error(key, "`constants` must be a table of values", "Write { clients = 3 }.")
             return key, tuple(
-                Written(f"{name}={_text(one)}", self._at(name, spec)) for name, one in value.items()
+                FileConstant(f"{name}={_text(one)}", self._at(name, spec)) for name, one in value.items()
             )
         if key == "properties":
             if not isinstance(value, list) or not value or not all(isinstance(one, str) for one in value):

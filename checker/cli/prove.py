@@ -115,7 +115,7 @@ def run(
     from checker.cli.output import Destination, prepare_folder
     from checker.cli.watch import watching_proof
     from checker.library.constants import instantiate
-    from checker.library.finding import find
+    from checker.library.discovery import find
 
     if depth is not None and method == "induction":
         raise click.UsageError("--depth goes with --method k-induction, bmc or auto")
@@ -158,7 +158,7 @@ def run(
 
 def _require_free(model: Model[Any], constants: tuple[str, ...]) -> None:
     """Raise CallError if -c sets a constant that a proof for any size leaves free."""
-    from checker.lang.declarations import declare
+    from checker.frontend.declarations import declare
     from checker.lang.errors import CallError
     from checker.library.constants import name_in
     from checker.proofs.first_order.free_constants import free_constants

@@ -6,16 +6,16 @@ import json
 import unicodedata
 
 
-def shown(name: str) -> str:
+def quote_name(name: str) -> str:
     """Return a name unchanged, or as a JSON string if it could be mistaken for another name."""
     composed = unicodedata.normalize("NFC", name) == name
     plain = composed and name.isprintable() and name == name.strip() and "  " not in name
     if plain and name and not name.startswith('"') and not any(map(_is_selector, name)):
         return name
-    return '"' + "".join(_escaped(char, composed=composed) for char in name) + '"'
+    return '"' + "".join(_escape_char(char, composed=composed) for char in name) + '"'
 
 
-def _escaped(char: str, *, composed: bool) -> str:
+def _escape_char(char: str, *, composed: bool) -> str:
     """Escape a character if it is invisible, or if it combines with the preceding one in a name that is not in NFC."""
     standalone = composed or not (unicodedata.combining(char) or unicodedata.normalize("NFC", char) != char)
     visible = standalone and char.isprintable() and not _is_selector(char)

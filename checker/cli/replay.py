@@ -10,9 +10,9 @@ from checker.cli import options
 from checker.cli.streams import Command, reports
 
 if TYPE_CHECKING:
-    from checker.lang.declarations import Declaration
+    from checker.frontend.declarations import Declaration
     from checker.result.trace import Trace
-    from checker.traces.recorded import Recorded
+    from checker.traces.recorded import RecordedTrace
     from checker.traces.replay import Replay
 
 
@@ -58,9 +58,9 @@ def run(
     from checker.cli.output import Destination
     from checker.cli.report_files import check_writable, write_file
     from checker.cli.streams import wants_colour, width_of
-    from checker.lang.declarations import declare
+    from checker.frontend.declarations import declare
     from checker.library.constants import instantiate_recorded
-    from checker.library.finding import find
+    from checker.library.discovery import find
     from checker.report.replay import render
     from checker.traces.replay import replay
 
@@ -69,12 +69,12 @@ def run(
             raise click.UsageError("--output requires --format mermaid or svg")
         check_writable("--output", output)
     cls = find(spec)
-    recorded = read_file(trace, name)
+    recorded = read_trace_file(trace, name)
     model = instantiate_recorded(cls, recorded.constants, constants)
     declaration = declare(model)
     result = replay(declaration, recorded)
     shown = (
-        run_of(declaration, result, recorded.property)
+        _build_trace(declaration, result, recorded.property)
         if show and form == "text" and result.behaviour
         else None
     )
@@ -83,7 +83,7 @@ def run(
     if form == "text":
         Destination().echo(report)
     else:
-        drawing = _drawn(declaration, result, recorded.property, form)
+        drawing = _draw_diagram(declaration, result, recorded.property, form)
         if output is None:
             Destination().echo(drawing)
         else:
@@ -92,7 +92,7 @@ def run(
     return 0 if result else 1
 
 
-def run_of(declaration: Declaration, result: Replay, name: str | None) -> Trace:
+def _build_trace(declaration: Declaration, result: Replay, name: str | None) -> Trace:
     """Convert the replayed steps to a trace. If the invariant `name` fails at its end, mark the decisive step."""
     from attrs import evolve
 
@@ -110,29 +110,29 @@ def run_of(declaration: Declaration, result: Replay, name: str | None) -> Trace:
     return evolve(trace, decisive=decisive_step(declaration, result.behaviour, name))
 
 
-def _drawn(declaration: Declaration, result: Replay, name: str | None, form: str) -> str:
+def _draw_diagram(declaration: Declaration, result: Replay, name: str | None, form: str) -> str:
     from checker.lang.model import identify
     from checker.report.sequence import Run, mermaid, picture
 
     title = identify(type(declaration.model)) + (f": {name}" if name else "")
-    diagram = Run(title, run_of(declaration, result, name))
+    diagram = Run(title, _build_trace(declaration, result, name))
     return mermaid(diagram) if form == "mermaid" else picture(diagram)
 
 
-def read_file(file: str, name: str | None) -> Recorded:
+def read_trace_file(file: str, name: str | None) -> RecordedTrace:
     """Read a saved trace. If the file holds a whole result, `name` selects the property whose trace is read."""
     from checker.files.limits import OverLimit
     from checker.files.text import read_text
     from checker.lang.errors import CallError, Location
-    from checker.library.finding import on_command_line
-    from checker.traces.pieces import located
+    from checker.library.discovery import on_command_line
+    from checker.traces.log_values import with_location
     from checker.traces.recorded import parse, read_trace
 
     instead = "Give a file that `quorate check --save-trace FILE.json` wrote."
     try:
         text = read_text(file, "replay/no-file", instead)
     except CallError as error:
-        raise located(error, on_command_line(file)) from error
+        raise with_location(error, on_command_line(file)) from error
     try:
         data = parse(text)
     except OverLimit as error:
@@ -143,23 +143,23 @@ def read_file(file: str, name: str | None) -> Recorded:
         raise CallError(
             "replay/not-json",
             f"the file `{file}` is not JSON: {getattr(error, 'msg', error)}",
-            why=_why_not(text, error),
+            why=_describe_invalid_json(text, error),
             instead=instead,
             at=Location(file, getattr(error, "lineno", 1), getattr(error, "colno", 1)),
         ) from error
     return read_trace(data, name)
 
 
-def _why_not(text: str, error: Exception) -> str:
+def _describe_invalid_json(text: str, error: Exception) -> str:
     """Describe what a file that is not valid JSON appears to contain; "" if that is unclear."""
-    from checker.files.kinds import kind_of_data, kind_of_text
+    from checker.files.kinds import describe_json, describe_text
     from checker.traces.recorded import parse
 
     if text.lstrip()[:1] not in ("{", "["):
-        return f"It looks like {kind_of_text(text)}."
+        return f"It looks like {describe_text(text)}."
     position = getattr(error, "pos", 0)
     if position >= len(text.rstrip()):
         return "The text ends there, so the file is truncated."
     if getattr(error, "msg", "") == "Extra data":
-        return f"It begins with {kind_of_data(parse(text[:position]))}, and more follows."
+        return f"It begins with {describe_json(parse(text[:position]))}, and more follows."
     return ""

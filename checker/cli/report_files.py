@@ -79,7 +79,7 @@ class ReportFiles:
 def check_writable(option: str, file: str) -> None:
     """Raise CallError if a file is not writable."""
     from checker.lang.errors import CallError
-    from checker.library.finding import on_command_line
+    from checker.library.discovery import on_command_line
 
     if _writable(Path(file)):
         return

@@ -10,8 +10,8 @@ from checker.cli import options
 from checker.cli.streams import Command, reports
 
 if TYPE_CHECKING:
-    from checker.lang.declarations import Action, Declaration, Refinement, Temporal
-    from checker.lang.parameters import Parameter
+    from checker.frontend.declarations import Action, Declaration, Refinement, Temporal
+    from checker.frontend.parameters import Parameter
     from checker.report.text import Section
 
 
@@ -34,10 +34,10 @@ def run(*, spec: str, constants: tuple[str, ...], graph: str | None) -> None:
     from checker.cli.output import Destination
     from checker.cli.report_files import check_writable
     from checker.cli.streams import wants_colour, width_of
-    from checker.lang.declarations import declare
+    from checker.frontend.declarations import declare
     from checker.lang.model import identify
     from checker.library.constants import instantiate
-    from checker.library.finding import find
+    from checker.library.discovery import find
     from checker.report.text import render_sections
 
     cls = find(spec)
@@ -53,7 +53,7 @@ def run(*, spec: str, constants: tuple[str, ...], graph: str | None) -> None:
     text = render_sections(
         identify(cls),
         declaration.doc,
-        sections(declaration),
+        build_sections(declaration),
         width=width_of(stream),
         colour=wants_colour(stream),
     )
@@ -64,48 +64,48 @@ def draw(declaration: Declaration, file: str) -> None:
     """Write the state graph to an SVG file. Raises UsageError if the model has too many states."""
     from checker.cli.report_files import write_file
     from checker.report.state_graph import render
-    from checker.surveys.state_graph import MOST, state_graph
+    from checker.surveys.state_graph import MAX_STATES, state_graph
 
     graph = state_graph(declaration)
     if graph is None:
         constants = ", ".join(f"{constant.name}={constant.value}" for constant in declaration.constants)
         raise click.UsageError(
-            f"--graph draws at most {MOST} states, and {declaration.name} has more with {constants}: "
+            f"--graph draws at most {MAX_STATES} states, and {declaration.name} has more with {constants}: "
             "choose smaller constants with -c"
         )
     write_file(file, render(graph))
     click.echo(f"{len(graph.nodes)} states and {len(graph.steps)} steps are in {file}", err=True)
 
 
-def sections(declaration: Declaration) -> list[Section]:
+def build_sections(declaration: Declaration) -> list[Section]:
     """Group a model's declarations into sections, omitting empty ones."""
-    from checker.lang.declarations import describe
-    from checker.lang.show import show
+    from checker.display.show import show
+    from checker.frontend.declarations import describe
     from checker.report.text import Section
 
     rows = {
         "constants": [(f"{c.name} = {show(c.value)}", describe(c.type)) for c in declaration.constants],
         f"state: {declaration.state}": [(name, describe(kind)) for name, kind in declaration.state.fields],
-        "initial states": [(_signature(a), a.doc) for a in declaration.initial],
-        "actions": [(_signature(a), a.doc) for a in declaration.actions],
+        "initial states": [(_format_signature(a), a.doc) for a in declaration.initial],
+        "actions": [(_format_signature(a), a.doc) for a in declaration.actions],
         "always": [(p.name, p.doc) for p in declaration.properties if p.kind == "always"],
         "always, for every step": [(p.name, p.doc) for p in declaration.properties if p.kind == "step"],
         "sometimes": [(p.name, p.doc) for p in declaration.properties if p.kind == "sometimes"],
-        "temporal, of every fair behaviour": [(_signature(p), p.doc) for p in declaration.temporal],
-        "fair behaviours": _fairness(declaration),
+        "temporal, of every fair behaviour": [(_format_signature(p), p.doc) for p in declaration.temporal],
+        "fair behaviours": _list_fairness(declaration),
         "lemmas": [(p.name, p.doc) for p in declaration.lemmas],
         "may end where": [(p.name, p.doc) for p in declaration.final],
         "explored within": [(p.name, p.doc) for p in declaration.boundary],
-        "refines": [(_refinement(r), r.doc) for r in declaration.refinements],
+        "refines": [(_format_refinement(r), r.doc) for r in declaration.refinements],
     }
     return [Section(title, tuple(entries)) for title, entries in rows.items() if entries]
 
 
-def _signature(declared: Action | Temporal) -> str:
-    return f"{declared.name}({', '.join(_parameter(p) for p in declared.parameters)})"
+def _format_signature(declared: Action | Temporal) -> str:
+    return f"{declared.name}({', '.join(_format_parameter(p) for p in declared.parameters)})"
 
 
-def _fairness(declaration: Declaration) -> list[tuple[str, str]]:
+def _list_fairness(declaration: Declaration) -> list[tuple[str, str]]:
     """Return a row for each fair action and each fairness method."""
     rows = []
     for action in declaration.actions:
@@ -115,13 +115,13 @@ def _fairness(declaration: Declaration) -> list[tuple[str, str]]:
     return rows + [(f"{method.name}()", method.doc) for method in declaration.fairness]
 
 
-def _refinement(refinement: Refinement) -> str:
+def _format_refinement(refinement: Refinement) -> str:
     """Format a refinement with the constants that it sets: `Voting(max_ballot = rounds - 1) by as_voting`."""
     given = ", ".join(f"{name} = {text}" for name, text in refinement.given)
     return f"{refinement.abstract.__name__}{given and f'({given})'} by {refinement.name}"
 
 
-def _parameter(parameter: Parameter) -> str:
+def _format_parameter(parameter: Parameter) -> str:
     """Format a parameter with its domain: `rm: RM`, `m in sent`, `q subset of nodes`."""
     if parameter.over_type:
         return f"{parameter.name}: {parameter.type}"

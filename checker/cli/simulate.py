@@ -92,7 +92,7 @@ def run(
     from checker.cli.output import Destination
     from checker.cli.watch import watching
     from checker.library.constants import instantiate
-    from checker.library.finding import find
+    from checker.library.discovery import find
 
     drawn = show and form in ("mermaid", "svg")
     if show and not drawn and (form != "text" or output is not None):
@@ -145,7 +145,7 @@ def run(
             output,
         )
         return result.exit_code
-    outcome = destination.add(destination.judged(result))
+    outcome = destination.add(destination.with_exit_code(result))
     if show:
         destination.echo_trace(first_behaviour(model, depth, seed), f"the first behaviour of seed {seed}")
         destination.echo("\n")
@@ -180,12 +180,12 @@ def _draw(trace: Trace, title: str, form: str, output: str | None) -> None:
 
 def first_behaviour(model: Model[Any], depth: int, seed: int) -> Trace:
     """Return the first random behaviour of a seed, without checking any property."""
-    from checker.checking.judge import trace_of
+    from checker.checking.verdicts import trace_of
     from checker.explore.budget import Budget, Meter
     from checker.explore.reference.system import ReferenceSystem
     from checker.explore.search import Checks
     from checker.explore.simulate import Simulation
-    from checker.lang.declarations import declare
+    from checker.frontend.declarations import declare
 
     declaration = declare(model)
     system = ReferenceSystem(declaration)

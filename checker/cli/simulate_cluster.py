@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from checker.cli import options
-from checker.cli.client_histories import exit_with_verdict, violation_seen
+from checker.cli.client_histories import exit_with_verdict, find_violation
 from checker.cli.streams import Command, reports
 
 if TYPE_CHECKING:
@@ -88,19 +88,23 @@ def command(
     from checker.lang.errors import counted
     from checker.surveys.processes import side_by_side
     from impl.simulation.faults import Faults
-    from impl.simulation.services import Served
+    from impl.simulation.services import ServiceSubject
 
     chosen = evolve(Faults(), **{name: value for name, value in faults.items() if value is not None})
-    target, _ = judge(subject)  # raises an error for an unknown subject before any process starts
+    target, _ = load_checked_subject(
+        subject
+    )  # raises an error for an unknown subject before any process starts
     began, steps, operations, served = time.monotonic(), 0, 0, 0
-    batches = [range(first, min(first + PART, seed + runs)) for first in range(seed, seed + runs, PART)]
+    batches = [
+        range(first, min(first + BATCH_SIZE, seed + runs)) for first in range(seed, seed + runs, BATCH_SIZE)
+    ]
     workers = min(jobs or os.cpu_count() or 1, len(batches))
     done = 0
     for batch, (taken, completed, finished, failed) in zip(
-        batches, side_by_side(partial(some_runs, subject, chosen, seconds), batches, workers), strict=False
+        batches, side_by_side(partial(run_batch, subject, chosen, seconds), batches, workers), strict=False
     ):
         if failed is not None:
-            click.echo(_failure(subject, chosen, failed, seconds), file=reports())
+            click.echo(_format_failure(subject, chosen, failed, seconds), file=reports())
             tried = counted(failed - seed + 1, "schedule")
             exit_with_verdict(ctx, 1, f"{tried}, violation with seed {failed}")
         steps, operations = steps + taken, operations + completed
@@ -108,7 +112,7 @@ def command(
     spent = time.monotonic() - began
     schedules = counted(done, "schedule")
     click.echo(f"{subject}: {schedules} from seed {seed}, {steps:,} steps; {spent:.1f} s", file=reports())
-    if not isinstance(target, Served):
+    if not isinstance(target, ServiceSubject):
         click.echo(
             f"this does not check the properties of the protocol: `quorate check {subject}` does",
             file=reports(),
@@ -120,18 +124,18 @@ def command(
     exit_with_verdict(ctx, 0, f"{evidence}, {target.model}")
 
 
-PART = 50
+BATCH_SIZE = 50
 """Number of runs in each batch that is given to a worker process."""
 
 
-def some_runs(
+def run_batch(
     subject: str, faults: Faults, seconds: float, seeds: range, stopped: Callable[[], bool]
 ) -> tuple[int, int, int, int | None]:
     """Run a batch of seeds. Returns the numbers of steps, completed operations and finished runs, and the first failing seed."""
     from impl.services.store.histories import WATCH
     from impl.simulation.schedules import play, schedule
 
-    of, wrong = judge(subject)
+    of, wrong = load_checked_subject(subject)
     steps = operations = finished = 0
     for seed in seeds:
         if stopped():
@@ -145,7 +149,7 @@ def some_runs(
     return steps, operations, finished, None
 
 
-def judge(name: str) -> tuple[Subject, Callable[[Run], str | None]]:
+def load_checked_subject(name: str) -> tuple[Subject, Callable[[Run], str | None]]:
     """Return the subject with this name, and a function that returns the violation in a run, or None."""
     from checker.traces.nodes import Unexplained, validate
 
@@ -155,30 +159,30 @@ def judge(name: str) -> tuple[Subject, Callable[[Run], str | None]]:
         if run.failed is not None:
             return run.failed
         result = validate(protocol, run.notes.logs)
-        return result.why if isinstance(result, Unexplained) else violation_seen(run.history, model)
+        return result.why if isinstance(result, Unexplained) else find_violation(run.history, model)
 
     return subject, wrong
 
 
 def _subject(name: str) -> tuple[Subject, Any, str]:
     """Return the subject with this name, the protocol to check its nodes against, and its consistency model."""
-    from impl.simulation.subjects import SUBJECTS, WITHOUT_USERS, served
+    from impl.simulation.subjects import SUBJECTS, WITHOUT_CLIENTS, load_subject
 
     if name in SUBJECTS:
-        service = served(name)
+        service = load_subject(name)
         return service, service.protocol, service.model
     from checker.lang import NodeProtocol
     from checker.lang.errors import CallError, suggestion
     from checker.lang.hints import type_arguments
-    from checker.library.finding import find, library, variant_of
-    from impl.simulation.protocols import Bared, as_large, roomy
+    from checker.library.discovery import find, library, variant_of
+    from impl.simulation.protocols import ProtocolSubject, with_constants_of, with_large_bounds
 
-    if name in WITHOUT_USERS:
+    if name in WITHOUT_CLIENTS:
         raise CallError(
             "sim/no-users",
             f"the service `{name}` has no clients to simulate",
             why="Its nodes answer no requests, so there is no history to check.",
-            instead=f"Take the protocol of its nodes: quorate cluster simulate {WITHOUT_USERS[name]}",
+            instead=f"Take the protocol of its nodes: quorate cluster simulate {WITHOUT_CLIENTS[name]}",
         )
     try:
         cls = find(name)
@@ -201,14 +205,14 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
             f"`{name}` is a model of a whole system, without nodes that can run alone",
             instead=f"Take a service ({', '.join(SUBJECTS)}), or a spec whose class derives from a NodeProtocol, like raft.",
         )
-    protocol = roomy(cls)
+    protocol = with_large_bounds(cls)
     original = variant_of(cls) or cls
     if type_arguments(original, NodeProtocol) != type_arguments(cls, NodeProtocol):
         original = cls  # which extends a protocol, and so does more
-    return Bared(protocol), as_large(original, protocol), "linearizable"
+    return ProtocolSubject(protocol), with_constants_of(original, protocol), "linearizable"
 
 
-def _options(faults: Faults) -> str:
+def _format_options(faults: Faults) -> str:
     """Return the command-line options that reproduce these fault limits."""
     from attrs import fields
 
@@ -224,14 +228,14 @@ def _options(faults: Faults) -> str:
     )
 
 
-def _failure(subject: str, faults: Faults, seed: int, seconds: float) -> str:
+def _format_failure(subject: str, faults: Faults, seed: int, seconds: float) -> str:
     """Shrink a failing run and format its report."""
     from checker.lang.errors import counted
-    from impl.simulation.schedules import TRIES, play, schedule, smallest
+    from impl.simulation.schedules import TRIES, play, schedule, shrink
 
-    target, find_failure = judge(subject)
+    target, find_failure = load_checked_subject(subject)
     first = schedule(target, seed, faults, seconds)
-    small, is_minimal = smallest(first, lambda other: find_failure(play(target, other)) is not None)
+    small, is_minimal = shrink(first, lambda other: find_failure(play(target, other)) is not None)
     extent = "as far as possible" if is_minimal else f"in {TRIES} attempts"
     events = [f"  {event}" for event in (*small.strikes, *small.work)]
     return "\n".join(
@@ -240,6 +244,6 @@ def _failure(subject: str, faults: Faults, seed: int, seconds: float) -> str:
             f"the run, reduced {extent}: {counted(len(small.strikes), 'fault')}, {counted(len(small.work), 'request')}",
             *events[:SHOWN],
             *([f"  and {len(events) - SHOWN} more"] if len(events) > SHOWN else []),
-            f"to repeat the run: quorate cluster simulate {subject} --seed {seed} --runs 1 --seconds {seconds:g}{_options(faults)}",
+            f"to repeat the run: quorate cluster simulate {subject} --seed {seed} --runs 1 --seconds {seconds:g}{_format_options(faults)}",
         ]
     )

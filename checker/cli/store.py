@@ -14,16 +14,16 @@ from typing import Any
 
 import click
 
-from checker.cli.arguments import Taking
+from checker.cli.arguments import HyphenArgumentsCommand
 from checker.cli.cluster import folder
 from checker.cli.options import Finite
-from checker.cli.quoting import shown
-from checker.cli.store_answers import KEEP, ask_store, at_node, finish, lacks_entry
-from checker.cli.store_transactions import expires, milliseconds, txn
+from checker.cli.quoting import quote_name
+from checker.cli.store_responses import KV_SERVICES, call_store, describe_missing_key, finish, node_option
+from checker.cli.store_transactions import expires_option, to_milliseconds, txn
 from checker.cli.store_watch import watch
 from checker.cli.streams import reports
 
-only_if = click.option(
+revision_option = click.option(
     "--revision",
     type=click.IntRange(min=0),
     help="Proceed only if the key is at this revision; 0 means it must not exist.",
@@ -35,25 +35,25 @@ def kv() -> None:
     """Read and write a key-value store started with `quorate cluster start`."""
 
 
-@kv.command("get", cls=Taking)
+@kv.command("get", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("key")
 @click.option("--raw", is_flag=True, help="Print the value without a trailing newline.")
-@at_node
+@node_option
 def get(folder: Path, key: str, node: str | None, raw: bool) -> None:
     """Print the value of KEY."""
-    response = ask_store(folder, lambda store: store.get(key), node, KEEP)
+    response = call_store(folder, lambda store: store.get(key), node, KV_SERVICES)
     if response.is_success:
         click.echo(response.content, file=reports(), nl=not raw)
         return
-    finish(response, lacks_entry(response, key))
+    finish(response, describe_missing_key(response, key))
 
 
-@kv.command("list", cls=Taking)
+@kv.command("list", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("prefix", default="")
 @click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True)
-@at_node
+@node_option
 def list_keys(folder: Path, prefix: str, form: str, node: str | None) -> None:
     """List the keys that start with PREFIX in sorted order, with their revisions if the service has them.
 
@@ -63,7 +63,7 @@ def list_keys(folder: Path, prefix: str, form: str, node: str | None) -> None:
     entries: list[dict[str, Any]] = []
     after, more = "", True
     while more:
-        response = ask_store(folder, lambda store, after=after: store.list(prefix, after), node, KEEP)  # type: ignore[misc]
+        response = call_store(folder, lambda store, after=after: store.list(prefix, after), node, KV_SERVICES)  # type: ignore[misc]
         if not response.is_success:
             finish(response)
         keys, more = response.json()["keys"], response.json()["more"]
@@ -73,18 +73,18 @@ def list_keys(folder: Path, prefix: str, form: str, node: str | None) -> None:
             continue
         for key, revision in keys.items():
             suffix = "" if revision is None else f"  revision {revision}"
-            click.echo(f"{shown(key)}{suffix}", file=reports())
+            click.echo(f"{quote_name(key)}{suffix}", file=reports())
     if form == "json":
         click.echo(json.dumps(entries, indent=2), file=reports())
 
 
-@kv.command("put", cls=Taking)
+@kv.command("put", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("key")
 @click.argument("value")
-@only_if
-@expires
-@at_node
+@revision_option
+@expires_option
+@node_option
 def put(
     folder: Path, key: str, value: str, revision: int | None, lease_s: float | None, node: str | None
 ) -> None:
@@ -93,9 +93,9 @@ def put(
     If VALUE is -, the value is read from standard input. To store a single hyphen, pass it on standard input.
     """
     content = sys.stdin.buffer.read() if value == "-" else os.fsencode(value)
-    lease_ms, services = milliseconds(lease_s), KEEP if lease_s is None else ("store",)
-    response = ask_store(folder, lambda store: store.put(key, content, revision, lease_ms), node, services)
-    missing = lacks_entry(response, key)
+    lease_ms, services = to_milliseconds(lease_s), KV_SERVICES if lease_s is None else ("store",)
+    response = call_store(folder, lambda store: store.put(key, content, revision, lease_ms), node, services)
+    missing = describe_missing_key(response, key)
     finish(response, f"{missing}: use --revision 0 to create it" if missing else None)
 
 
@@ -103,26 +103,26 @@ kv.add_command(txn)
 kv.add_command(watch)
 
 
-@kv.command("swap", cls=Taking)
+@kv.command("swap", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("key")
 @click.argument("old")
 @click.argument("new")
 def swap(folder: Path, key: str, old: str, new: str) -> None:
     """Compare and swap: set KEY to NEW if its value is OLD."""
-    response = ask_store(folder, lambda store: store.swap(key, old, new))
-    finish(response, lacks_entry(response, key))
+    response = call_store(folder, lambda store: store.swap(key, old, new))
+    finish(response, describe_missing_key(response, key))
 
 
-@kv.command("delete", cls=Taking)
+@kv.command("delete", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("key")
-@only_if
-@at_node
+@revision_option
+@node_option
 def delete(folder: Path, key: str, revision: int | None, node: str | None) -> None:
     """Delete KEY."""
-    response = ask_store(folder, lambda store: store.delete(key, revision), node, KEEP)
-    finish(response, lacks_entry(response, key))
+    response = call_store(folder, lambda store: store.delete(key, revision), node, KV_SERVICES)
+    finish(response, describe_missing_key(response, key))
 
 
 @click.group("counter", short_help="Read and change the counters of a running store.")
@@ -130,21 +130,21 @@ def counter() -> None:
     """Atomic counters in a running store."""
 
 
-@counter.command("add", cls=Taking)
+@counter.command("add", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("name")
 @click.argument("amount", type=int, default=1)
 def add(folder: Path, name: str, amount: int) -> None:
     """Add AMOUNT, which may be negative, to a counter and print the new value."""
-    finish(ask_store(folder, lambda store: store.add(name, amount)))
+    finish(call_store(folder, lambda store: store.add(name, amount)))
 
 
-@counter.command("get", cls=Taking)
+@counter.command("get", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("name")
 def value(folder: Path, name: str) -> None:
     """Print the value of a counter."""
-    finish(ask_store(folder, lambda store: store.add(name, 0)))
+    finish(call_store(folder, lambda store: store.add(name, 0)))
 
 
 @click.group(
@@ -156,7 +156,7 @@ def lock() -> None:
     """
 
 
-@lock.command("acquire", cls=Taking)
+@lock.command("acquire", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("name")
 @click.option("--owner", required=True, help="Name of the owner. Acquiring again extends the lease.")
@@ -165,13 +165,13 @@ def lock() -> None:
 )
 def acquire(folder: Path, name: str, owner: str, lease_s: float) -> None:
     """Acquire a lock and print its fencing token."""
-    finish(ask_store(folder, lambda store: store.acquire(name, owner, int(lease_s * 1000))))
+    finish(call_store(folder, lambda store: store.acquire(name, owner, int(lease_s * 1000))))
 
 
-@lock.command("release", cls=Taking)
+@lock.command("release", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("name")
 @click.argument("token", type=int)
 def release(folder: Path, name: str, token: int) -> None:
     """Release a lock."""
-    finish(ask_store(folder, lambda store: store.release(name, token)))
+    finish(call_store(folder, lambda store: store.release(name, token)))

@@ -12,8 +12,8 @@ import click
 
 from checker.cli.cluster import folder
 from checker.cli.options import Finite
-from checker.cli.quoting import shown
-from checker.cli.store_answers import ask_store, finish
+from checker.cli.quoting import quote_name
+from checker.cli.store_responses import call_store, finish
 from checker.cli.streams import Command, reports
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 F = TypeVar("F", bound=Callable[..., Any])
 Pairs = tuple[tuple[str, str], ...]
 
-expires = click.option(
+expires_option = click.option(
     "--expires",
     "lease_s",
     type=Finite(0.001, 30 * 24 * 3600),
@@ -31,17 +31,17 @@ expires = click.option(
 )
 
 
-def milliseconds(lease_s: float | None) -> int | None:
+def to_milliseconds(lease_s: float | None) -> int | None:
     """Convert a lease from seconds to whole milliseconds, at least 1."""
     return None if lease_s is None else max(1, round(lease_s * 1000))
 
 
-def pairs(name: str, metavar: str, help_: str, second: Any = str) -> Callable[[F], F]:
+def pair_option(name: str, metavar: str, help_: str, second: Any = str) -> Callable[[F], F]:
     """Define a repeatable option that takes a key and a second argument."""
     return click.option(name, type=(str, second), multiple=True, metavar=metavar, help=help_)
 
 
-def keys(name: str, help_: str) -> Callable[[F], F]:
+def key_option(name: str, help_: str) -> Callable[[F], F]:
     """Define a repeatable option that takes a key."""
     return click.option(name, multiple=True, metavar="KEY", help=help_)
 
@@ -51,13 +51,15 @@ def keys(name: str, help_: str) -> Callable[[F], F]:
 @click.option(
     "--if", "if_", type=(str, str), multiple=True, metavar="KEY VALUE", help="Only if the key has this value."
 )
-@pairs("--if-revision", "KEY REVISION", "Only if the key still has this revision.", click.IntRange(min=0))
-@keys("--if-exists", "Only if the key exists.")
-@keys("--if-missing", "Only if the key does not exist.")
-@pairs("--put", "KEY VALUE", "Set the key to the value.")
-@keys("--delete", "Delete the key, if it exists.")
-@keys("--get", "Print the key's value from before the transaction.")
-@expires
+@pair_option(
+    "--if-revision", "KEY REVISION", "Only if the key still has this revision.", click.IntRange(min=0)
+)
+@key_option("--if-exists", "Only if the key exists.")
+@key_option("--if-missing", "Only if the key does not exist.")
+@pair_option("--put", "KEY VALUE", "Set the key to the value.")
+@key_option("--delete", "Delete the key, if it exists.")
+@key_option("--get", "Print the key's value from before the transaction.")
+@expires_option
 @click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True)
 def txn(
     folder: Path,
@@ -90,10 +92,12 @@ def txn(
     if not (conditions or put or delete or get):
         raise click.UsageError("the transaction is empty: add --put KEY VALUE, --delete KEY or --get KEY")
     if duplicates := [key for index, (key, _) in enumerate(put) if key in [*dict(put[:index]), *delete]]:
-        raise click.UsageError(f"`{shown(duplicates[0])}` is written twice: a transaction writes a key once")
+        raise click.UsageError(
+            f"`{quote_name(duplicates[0])}` is written twice: a transaction writes a key once"
+        )
     values = {key: os.fsencode(value) for key, value in put}
-    response = ask_store(
-        folder, lambda store: store.transact(conditions, values, delete, get, milliseconds(lease_s))
+    response = call_store(
+        folder, lambda store: store.transact(conditions, values, delete, get, to_milliseconds(lease_s))
     )
     if form == "json" and response.status_code in {200, 412}:
         click.echo(json.dumps(response.json(), indent=2, ensure_ascii=False), file=reports())
@@ -109,9 +113,9 @@ def _print_result(response: httpx.Response) -> None:
     content = response.json()
     for key, entry in content["entries"].items():
         description = "missing" if entry is None else f"revision {entry['revision']}  {_format_value(entry)}"
-        click.echo(f"{shown(key)}  {description}", file=reports())
+        click.echo(f"{quote_name(key)}  {description}", file=reports())
     finish(response, f"revision {content['revision']}" if response.is_success else content["error"])
 
 
 def _format_value(entry: dict[str, Any]) -> str:
-    return shown(entry["value"]) if "value" in entry else f"base64 {entry['base64']}"
+    return quote_name(entry["value"]) if "value" in entry else f"base64 {entry['base64']}"

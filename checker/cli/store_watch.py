@@ -9,14 +9,14 @@ from typing import Any
 
 import click
 
-from checker.cli.arguments import Taking
+from checker.cli.arguments import HyphenArgumentsCommand
 from checker.cli.cluster import folder
-from checker.cli.quoting import shown
-from checker.cli.store_answers import at_node, serves, unanswered
+from checker.cli.quoting import quote_name
+from checker.cli.store_responses import exit_if_unanswered, node_option, require_service
 from checker.cli.streams import reports
 
 
-@click.command("watch", cls=Taking)
+@click.command("watch", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("key", required=False)
 @click.option("--prefix", help="Watch all keys with this prefix instead of KEY; '' watches every key.")
@@ -28,7 +28,7 @@ from checker.cli.streams import reports
 )
 @click.option("--count", type=click.IntRange(min=1), help="Exit after printing this many revisions.")
 @click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True)
-@at_node
+@node_option
 def watch(
     folder: Path,
     key: str | None,
@@ -50,14 +50,14 @@ def watch(
     if (key is None) is (prefix is None):
         raise click.UsageError("specify either KEY or --prefix TEXT")
     cluster = settings.read(folder)
-    serves(cluster.service, "store")
+    require_service(cluster.service, "store")
     if node is not None:
-        local.chosen(cluster, [node])
+        local.select_nodes(cluster, [node])
     text = key if key is not None else prefix or ""
     try:
         with StoreClient(folder, node=node) as store:
             stream = Watching(store, text, prefix=key is None, after=after)
-            with unanswered(lambda _: _resume_hint(stream.revision)):
+            with exit_if_unanswered(lambda _: _resume_hint(stream.revision)):
                 for line in islice(stream, count):
                     _print_changes(line, form)
     except Refused as error:
@@ -78,7 +78,7 @@ def _print_changes(line: dict[str, Any], form: str) -> None:
         return
     for change in line["changes"]:
         field = next(name for name in ("value", "base64", "deleted", "expired") if name in change)
-        text = shown(change["value"]) if field == "value" else field
+        text = quote_name(change["value"]) if field == "value" else field
         if field == "base64":
             text += f" {change['base64']}"
-        click.echo(f"{shown(change['key'])}  revision {line['revision']}  {text}", file=reports())
+        click.echo(f"{quote_name(change['key'])}  revision {line['revision']}  {text}", file=reports())

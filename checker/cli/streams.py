@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 WIDTH = 100
 NARROWEST, WIDEST = 60, 160
 
-WITHOUT_PYTHON_S = 20.0
+KILL_GRACE_S = 20.0
 """CPU seconds that a call into C may continue after the timeout before the process is killed."""
 
 process: list[bool] = []
@@ -42,7 +42,7 @@ def reports() -> IO[Any] | None:
 
 
 @contextmanager
-def reports_alone() -> Iterator[None]:
+def reserve_stdout() -> Iterator[None]:
     """Redirect `sys.stdout` to standard error for the duration of the block."""
     _kept.append(sys.stdout)
     try:
@@ -71,7 +71,7 @@ def write_report(text: str, *, colour: bool, commands: bool = False) -> None:
 
     Text that a CI runner would read as a workflow command is escaped, unless `commands` is true.
     """
-    from checker.lang.escaping import escape_lines
+    from checker.display.escaping import escape_lines
 
     text = text if commands else escape_lines(text, colour=colour)
     stream = reports()
@@ -82,11 +82,11 @@ def write_report(text: str, *, colour: bool, commands: bool = False) -> None:
     except BrokenPipeError:
         raise
     except OSError as error:
-        give_up(stream)
+        discard_output(stream)
         raise _cannot_write(error.strerror or str(error)) from error
 
 
-def give_up(stream: IO[Any] | None) -> None:
+def discard_output(stream: IO[Any] | None) -> None:
     """Discard a stream's buffered output, so that Python does not retry the write at exit and print an error."""
     with suppress(OSError, ValueError, AttributeError):
         nowhere = os.open(os.devnull, os.O_WRONLY)
@@ -109,19 +109,19 @@ class Command(click.Command):
         except BrokenPipeError:
             raise
         except OSError as error:
-            give_up(sys.stdout)
+            discard_output(sys.stdout)
             raise _cannot_write(error.strerror or str(error)) from error
 
     def invoke(self, ctx: click.Context) -> Any:
         """Run the command. Its --timeout, if any, also limits the time to load the spec."""
-        with reports_alone():
+        with reserve_stdout():
             timeout = ctx.params.get("timeout")
             if timeout is None:
                 return super().invoke(ctx)
             from checker.explore.reference.watchdog import Watchdog, alive
 
-            if process and end_without_python not in alive:
-                alive.append(end_without_python)
+            if process and set_kill_timer not in alive:
+                alive.append(set_kill_timer)
             _loading.append(Watchdog(timeout))
             try:
                 return _loading[-1].run(lambda: super(Command, self).invoke(ctx))
@@ -129,7 +129,7 @@ class Command(click.Command):
                 _loading.pop()
 
 
-def end_without_python(seconds: float | None) -> None:
+def set_kill_timer(seconds: float | None) -> None:
     """Have the OS kill this process, with a traceback, if it is stuck in C code long after the timeout.
 
     Python cannot interrupt an endless C call such as `sum(count())`. `seconds` is the remaining budget; None
@@ -141,7 +141,7 @@ def end_without_python(seconds: float | None) -> None:
         signal.setitimer(signal.ITIMER_VIRTUAL, 0)
         return
     faulthandler.register(signal.SIGVTALRM, sys.__stderr__ or 2, all_threads=False, chain=True)
-    signal.setitimer(signal.ITIMER_VIRTUAL, seconds * (os.cpu_count() or 1) + WITHOUT_PYTHON_S)
+    signal.setitimer(signal.ITIMER_VIRTUAL, seconds * (os.cpu_count() or 1) + KILL_GRACE_S)
 
 
 def loaded() -> None:

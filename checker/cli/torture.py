@@ -12,12 +12,12 @@ from typing import Any
 import click
 
 from checker.cli import options
-from checker.cli.client_histories import exit_with_verdict, judged
+from checker.cli.client_histories import check_client_history, exit_with_verdict
 from checker.cli.streams import Command, reports
 
 LISTED = 30
 """Maximum number of faults that are listed individually."""
-JUDGES_S = 60.0
+CHECK_EXTRA_S = 60.0
 """Seconds allowed for checking the history, in addition to the duration of the run."""
 NOTHING = "no operation completed"
 
@@ -70,23 +70,27 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
     from checker.cli.journals import explain
     from checker.cli.watch import listening
     from checker.lang.errors import counted
-    from impl.services.store.histories import by_object
-    from impl.torture.run import answers, torture
+    from impl.services.store.histories import group_by_object
+    from impl.torture.run import count_completed, torture
 
-    folder = unused(folder)
+    folder = unused_folder(folder)
     with listening() as watch:
         run = torture(folder, watch.stopped, tell=partial(click.echo, err=True), **given)
-    for name, events in by_object(run.history).items():
+    for name, events in group_by_object(run.history).items():
         kept = "kv" if name == "store" else name  # the same keys, with transactions
         (folder / f"{kept}.jsonl").write_text(
             "".join(json.dumps(event) + "\n" for event in events), encoding="utf-8"
         )
     (folder / "strikes.txt").write_text("".join(f"{strike}\n" for strike in run.strikes), encoding="utf-8")
-    done = answers(run.history)
-    click.echo(f"{counted(len(run.strikes), 'fault')}: {listed(run.strikes)}", file=reports())
+    done = count_completed(run.history)
+    click.echo(f"{counted(len(run.strikes), 'fault')}: {format_faults(run.strikes)}", file=reports())
     problems: dict[int, str] = {}  # the first reason for each exit code
 
-    problem, code = judged(run.history, "linearizable", JUDGES_S + given["seconds"]) if done else (NOTHING, 1)
+    problem, code = (
+        check_client_history(run.history, "linearizable", CHECK_EXTRA_S + given["seconds"])
+        if done
+        else (NOTHING, 1)
+    )
     click.echo(problem or f"what clients saw is linearizable; the history is in {folder}", file=reports())
     if code:
         violation = "the client history has a violation" if done else NOTHING
@@ -113,7 +117,7 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
     exit_with_verdict(ctx, code, f"{evidence}, {problems.get(code, 'linearizable')}")
 
 
-def listed(strikes: Sequence[str]) -> str:
+def format_faults(strikes: Sequence[str]) -> str:
     """List a few faults individually, or many as counts by type."""
     if len(strikes) <= LISTED:
         return ", ".join(strikes)
@@ -121,7 +125,7 @@ def listed(strikes: Sequence[str]) -> str:
     return ", ".join(f"{kind} a node ({times:,})" for kind, times in kinds.most_common())
 
 
-def unused(folder: Path) -> Path:
+def unused_folder(folder: Path) -> Path:
     """Return `folder` if it does not exist, or else the first free name with a numeric suffix."""
     numbered = (folder.with_name(f"{folder.name}-{number}") for number in count(2))
     return next(each for each in (folder, *islice(numbered, 1000)) if not each.exists())

@@ -6,13 +6,13 @@ from pathlib import Path
 
 import click
 
-from checker.cli.arguments import Taking
+from checker.cli.arguments import HyphenArgumentsCommand
 from checker.cli.cluster import folder
-from checker.cli.store_answers import serves, unanswered
+from checker.cli.store_responses import exit_if_unanswered, require_service
 from checker.cli.streams import reports
 
 
-@click.command("transfer", cls=Taking, short_help="Transfer money between banks atomically.")
+@click.command("transfer", cls=HyphenArgumentsCommand, short_help="Transfer money between banks atomically.")
 @folder
 @click.argument("payer", required=False)
 @click.argument("payee", required=False)
@@ -34,21 +34,23 @@ def command(
     twice.
     """
     from impl.cluster import local, settings
-    from impl.cluster.client import Unanswered, reason
+    from impl.cluster.client import Unanswered, error_message
     from impl.services.bank.client import BankClient
     from impl.services.bank.ledger import Transfer
     from impl.services.bank.numbers import new_number
 
     cluster = settings.read(folder)
-    serves(cluster.service, "two-phase-bank", "three-phase-bank")
-    local.chosen(
+    require_service(cluster.service, "two-phase-bank", "three-phase-bank")
+    local.select_nodes(
         cluster, [account.partition("@")[2] for account in (payer, payee) if account and "@" in account]
     )
-    with unanswered(), BankClient(folder) as banks:
+    with exit_if_unanswered(), BankClient(folder) as banks:
         if payer is None:
             unreachable = _print_balances(banks.balances())
             if unreachable:
-                click.echo(f"no answer from {', '.join(unreachable)}: {banks.who_runs()}", err=True)
+                click.echo(
+                    f"no answer from {', '.join(unreachable)}: {banks.describe_reachability()}", err=True
+                )
             ctx.exit(3 if unreachable else 0)
         if payee is None or amount is None:
             raise click.UsageError("a transfer needs PAYER, PAYEE and AMOUNT")
@@ -63,10 +65,10 @@ def command(
                 )
             raise
     if response.status_code == 410:
-        click.echo(reason(response), err=True)
+        click.echo(error_message(response), err=True)
         ctx.exit(3)
     if response.status_code not in {200, 409}:
-        raise click.UsageError(reason(response))
+        raise click.UsageError(error_message(response))
     click.echo(response.json()["outcome"], file=reports())
     if not response.is_success:
         click.echo(

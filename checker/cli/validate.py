@@ -82,12 +82,12 @@ def run(
     from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import listening, read_in_time, watching
     from checker.explore.budget import Budget, Meter
-    from checker.library.finding import find
+    from checker.library.discovery import find
     from checker.report.validation import render, render_json
-    from checker.traces.formats import ValidationRequest, validate
-    from checker.traces.lines import by_container, read_log
-    from checker.traces.mapped import judge as judge_mapped
-    from checker.traces.mappings import mapping_for
+    from checker.traces.log_reader import read_log, split_by_container
+    from checker.traces.mapped import validate_mapped as judge_mapped
+    from checker.traces.mappings import find_mapping
+    from checker.traces.validator import ValidationRequest, validate
 
     destination = Destination(trace_file=trace_file)
     destination.prepare()
@@ -98,7 +98,7 @@ def run(
         if form == "json" or trace_file or constants or skip is not None:
             raise click.UsageError("--format, --save-trace, --skip and -c do not apply to node journals")
         with listening() as watch:
-            text, code = read_in_time(lambda: _explain_journals(cls, logs, shiviz), timeout, watch)
+            text, code = read_in_time(lambda: _validate_journals(cls, logs, shiviz), timeout, watch)
         destination.echo(text)
         return code
     if shiviz is not None:
@@ -106,14 +106,14 @@ def run(
     with watching() as watch:
         meter = Meter(Budget(timeout_s=timeout, memory_gib=memory), watch.sink, watch.stopped)
         parsed_logs = read_in_time(
-            lambda: tuple(each for log in logs for each in by_container(read_log(log))), timeout, watch
+            lambda: tuple(each for log in logs for each in split_by_container(read_log(log))), timeout, watch
         )
         if mapping is None:
             result = validate(ValidationRequest(cls, parsed_logs, constants, skip, meter))
         else:
-            result = judge_mapped(mapping_for(cls, mapping), parsed_logs, meter)
+            result = judge_mapped(find_mapping(cls, mapping), parsed_logs, meter)
     if trace_file is not None:
-        _write(result, trace_file)
+        _save_trace(result, trace_file)
     stream = reports()
     if form == "json":
         destination.echo(render_json(result))
@@ -122,7 +122,7 @@ def run(
     return result.exit_code
 
 
-def _explain_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str | None) -> tuple[str, int]:
+def _validate_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str | None) -> tuple[str, int]:
     """Validate node journals, and return the report and the exit code. Also write the ShiViz file, if one is named."""
     from pathlib import Path
 
@@ -143,7 +143,7 @@ def _explain_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str | 
     return "\n".join([*details, format_verdict_line(code, evidence), ""]), code
 
 
-def _write(result: Validation, file: str) -> None:
+def _save_trace(result: Validation, file: str) -> None:
     """Save the behaviour that explains the log, or the longest prefix of the log, as a trace file."""
     from checker.cli.report_files import write_file
     from checker.report.as_json import trace_file

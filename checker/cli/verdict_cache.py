@@ -27,8 +27,8 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from checker.diagnostics import StopReason, stop_reason_of
+from checker.frontend.owners import Owner, location_of, owner_of
 from checker.lang.model import Model
-from checker.lang.spec_files import Owner, location_of, owner_of
 from checker.library.dependencies import Dependencies
 from checker.library.imports import ROOT
 from checker.library.inputs import Aspect, Input
@@ -81,7 +81,10 @@ class VerdictCache:
     def keep(self, result: Result) -> None:
         """Store a result if it is reproducible."""
         if not (
-            self.key and is_certain(result) and self.dependencies.certain and self.dependencies.is_current()
+            self.key
+            and is_reproducible(result)
+            and self.dependencies.certain
+            and self.dependencies.is_current()
         ):
             return
         when = time.strftime("%Y-%m-%d %H:%M", time.gmtime())
@@ -102,7 +105,7 @@ class VerdictCache:
         return folder() / "verdicts" / self.key
 
 
-def is_certain(result: Result) -> bool:
+def is_reproducible(result: Result) -> bool:
     """True if a result is reproducible: no budget ran out, and the native engine was available if needed."""
     return (
         result.exit_code in (0, 1)

@@ -11,7 +11,7 @@ from typing import cast
 
 from attrs import evolve
 
-from checker.compiler.flavours import met
+from checker.compiler.flavours import join_flavoured
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -39,7 +39,15 @@ from checker.compiler.ir.nodes import (
     Or,
     Stuck,
 )
-from checker.compiler.ir.typing import closed, fits, is_open, join, option_for, options, same
+from checker.compiler.ir.typing import (
+    close_map_type,
+    is_open,
+    is_subtype,
+    join,
+    option_for,
+    options,
+    same_type,
+)
 from checker.lang.errors import Location
 from checker.lang.types import (
     NOTHING,
@@ -56,8 +64,8 @@ from checker.lang.types import (
     UnionType,
 )
 
-YES = Literal(True, type=BOOL)
-NO = Literal(False, type=BOOL)
+TRUE = Literal(True, type=BOOL)
+FALSE = Literal(False, type=BOOL)
 NONE = Literal(None, type=NoneType())
 
 
@@ -71,13 +79,13 @@ def local(name: str, value: Expr) -> Local:
     return Local(name, type=value.type, at=value.at)
 
 
-def simple(value: Expr) -> bool:
+def is_simple(value: Expr) -> bool:
     """True if an expression is safe to duplicate: it is cheap and cannot be stuck."""
     if isinstance(value, Local | Literal | Constant):
         return True
     if isinstance(value, Field):
-        return simple(value.record)
-    return isinstance(value, Item) and simple(value.tuple)
+        return is_simple(value.record)
+    return isinstance(value, Item) and is_simple(value.tuple)
 
 
 def let(name: str, value: Expr, body: Expr) -> Expr:
@@ -87,12 +95,12 @@ def let(name: str, value: Expr, body: Expr) -> Expr:
     return Let(name, value, body, type=body.type, at=value.at)
 
 
-def condition(test: Expr, then: Expr, other: Expr, at: Location | None = None) -> Expr:
+def conditional(test: Expr, then: Expr, other: Expr, at: Location | None = None) -> Expr:
     """Build a conditional, coercing both branches to their least common supertype."""
     if isinstance(test, Literal):
         return then if test.value else other
-    type_ = met(then.type, other.type)
-    return If(test, sure(then, type_), sure(other, type_), type=type_, at=at)
+    type_ = join_flavoured(then.type, other.type)
+    return If(test, coerce(then, type_), coerce(other, type_), type=type_, at=at)
 
 
 def conjunction(operands: Iterable[Expr], at: Location | None = None) -> Expr:
@@ -100,7 +108,7 @@ def conjunction(operands: Iterable[Expr], at: Location | None = None) -> Expr:
     flat: list[Expr] = []
     for operand in operands:
         flat.extend(operand.operands if isinstance(operand, And) else (operand,))
-    return _chain(flat, YES, NO, lambda terms: And(terms, type=BOOL, at=at))
+    return _chain(flat, TRUE, FALSE, lambda terms: And(terms, type=BOOL, at=at))
 
 
 def disjunction(operands: Iterable[Expr], at: Location | None = None) -> Expr:
@@ -108,7 +116,7 @@ def disjunction(operands: Iterable[Expr], at: Location | None = None) -> Expr:
     flat: list[Expr] = []
     for operand in operands:
         flat.extend(operand.operands if isinstance(operand, Or) else (operand,))
-    return _chain(flat, NO, YES, lambda terms: Or(terms, type=BOOL, at=at))
+    return _chain(flat, FALSE, TRUE, lambda terms: Or(terms, type=BOOL, at=at))
 
 
 def _chain(
@@ -129,17 +137,17 @@ def _chain(
 def negation(operand: Expr, at: Location | None = None) -> Expr:
     """Build the negation of a boolean, simplifying literals and double negation."""
     if isinstance(operand, Literal):
-        return NO if operand.value else YES
+        return FALSE if operand.value else TRUE
     return operand.operand if isinstance(operand, Not) else Not(operand, type=BOOL, at=at)
 
 
-def belongs(value: Expr, types: Iterable[FiniteType], at: Location | None = None) -> Expr:
+def option_test(value: Expr, types: Iterable[FiniteType], at: Location | None = None) -> Expr:
     """Build a test of whether a value belongs to one of the given options of its type."""
     targets = tuple(types)
     if not isinstance(value.type, UnionType):
-        return YES if any(same(value.type, type_) for type_ in targets) else NO
-    if all(any(same(option, type_) for type_ in targets) for option in value.type.options):
-        return YES
+        return TRUE if any(same_type(value.type, type_) for type_ in targets) else FALSE
+    if all(any(same_type(option, type_) for type_ in targets) for option in value.type.options):
+        return TRUE
     return disjunction([Is(value, type_, type=BOOL, at=at) for type_ in targets], at)
 
 
@@ -149,11 +157,11 @@ def equal(left: Expr, right: Expr, at: Location | None = None) -> Expr:
     if isinstance(left, Literal) and left.value is None:
         left, right = right, left
     if isinstance(right, Literal) and right.value is None:
-        return belongs(left, [NoneType()], at)
-    return Equal(sure(left, type_), sure(right, type_), type=BOOL, at=at)
+        return option_test(left, [NoneType()], at)
+    return Equal(coerce(left, type_), coerce(right, type_), type=BOOL, at=at)
 
 
-def truth(value: Expr, at: Location | None = None) -> Expr | None:
+def truthiness(value: Expr, at: Location | None = None) -> Expr | None:
     """Build Python's truthiness test for a bool, integer or collection. Return None for other types."""
     match value.type:
         case BoolType():
@@ -166,21 +174,21 @@ def truth(value: Expr, at: Location | None = None) -> Expr | None:
             return None
 
 
-def sure(value: Expr, type_: FiniteType) -> Expr:
+def coerce(value: Expr, type_: FiniteType) -> Expr:
     """Coerce a value to a type that it is known to fit."""
-    result = coerced(value, type_)
+    result = try_coerce(value, type_)
     assert result is not None, f"{value.type} does not fit {type_}"
     return result
 
 
-def coerced(value: Expr, type_: FiniteType) -> Expr | None:
+def try_coerce(value: Expr, type_: FiniteType) -> Expr | None:
     """Coerce a value to a type, or return None if it does not fit.
 
     The coercion is pushed into literals, constructors and branches, so that they are built at the target
     type.
     """
-    type_ = closed(type_, value.type)
-    if same(value.type, type_):
+    type_ = close_map_type(type_, value.type)
+    if same_type(value.type, type_):
         return value
     if value.type == NOTHING:
         if is_open(type_):
@@ -188,22 +196,22 @@ def coerced(value: Expr, type_: FiniteType) -> Expr | None:
         if isinstance(value, Stuck):
             return evolve(value, type=type_)
         return Stuck("there is no such value", type=type_, at=value.at)
-    if not fits(value.type, type_):
+    if not is_subtype(value.type, type_):
         return None
-    push_down = _INSIDE.get(type(value))
+    push_down = _COERCIONS.get(type(value))
     if push_down is not None:
         return push_down(value, type_)
     if isinstance(type_, UnionType) and not isinstance(value.type, UnionType):
         option = option_for(value.type, type_)
         assert option is not None
-        return Coerce(sure(value, option), type=type_, at=value.at)
+        return Coerce(coerce(value, option), type=type_, at=value.at)
     return Coerce(value, type=type_, at=value.at)
 
 
-Change = Callable[[Expr, FiniteType], Expr]
+Coercion = Callable[[Expr, FiniteType], Expr]
 
 
-def _as_option(change: Change) -> Change:
+def _as_option(change: Coercion) -> Coercion:
     """Extend a constructor's coercion to union targets: coerce to the matching option, then to the union."""
 
     def coerce_to_option(value: Expr, type_: FiniteType) -> Expr:
@@ -211,7 +219,7 @@ def _as_option(change: Change) -> Change:
             return change(value, type_)
         option = option_for(value.type, type_)
         assert option is not None
-        return Coerce(sure(value, option), type=type_, at=value.at)
+        return Coerce(coerce(value, option), type=type_, at=value.at)
 
     return coerce_to_option
 
@@ -222,17 +230,17 @@ def _literal(value: Expr, type_: FiniteType) -> Expr:
 
 def _let(value: Expr, type_: FiniteType) -> Expr:
     node = cast(Let, value)
-    return evolve(node, body=sure(node.body, type_), type=type_)
+    return evolve(node, body=coerce(node.body, type_), type=type_)
 
 
 def _if(value: Expr, type_: FiniteType) -> Expr:
     node = cast(If, value)
-    return evolve(node, then=sure(node.then, type_), other=sure(node.other, type_), type=type_)
+    return evolve(node, then=coerce(node.then, type_), other=coerce(node.other, type_), type=type_)
 
 
 def _coerce(value: Expr, type_: FiniteType) -> Expr:
     inner = cast(Coerce, value).value
-    return sure(inner, type_) if fits(inner.type, type_) else Coerce(value, type=type_, at=value.at)
+    return coerce(inner, type_) if is_subtype(inner.type, type_) else Coerce(value, type=type_, at=value.at)
 
 
 def _tuple(value: Expr, type_: FiniteType) -> Expr:
@@ -240,27 +248,27 @@ def _tuple(value: Expr, type_: FiniteType) -> Expr:
     if isinstance(type_, SeqType):
         return sequence(items, type_, value.at)
     assert isinstance(type_, TupleType)
-    coerced_items = tuple(sure(item, item_type) for item, item_type in zip(items, type_.items, strict=True))
+    coerced_items = tuple(coerce(item, item_type) for item, item_type in zip(items, type_.items, strict=True))
     return MakeTuple(coerced_items, type=type_, at=value.at)
 
 
 def sequence(items: Iterable[Expr], type_: SeqType, at: Location | None) -> Expr:
     """Build a sequence from the given items, coercing each to the item type."""
-    coerced_items = tuple(sure(item, type_.item) for item in items)
+    coerced_items = tuple(coerce(item, type_.item) for item in items)
     return MakeSeq(coerced_items, type=type_, at=at) if coerced_items else Literal((), type=type_, at=at)
 
 
 def _items(value: Expr, type_: FiniteType) -> Expr:
     node = cast(MakeSeq | MakeSet, value)
     assert isinstance(type_, SeqType | SetType)
-    return evolve(node, items=tuple(sure(item, type_.item) for item in node.items), type=type_)
+    return evolve(node, items=tuple(coerce(item, type_.item) for item in node.items), type=type_)
 
 
 def _record(value: Expr, type_: FiniteType) -> Expr:
     node = cast(MakeRecord, value)
     assert isinstance(type_, RecordType)
     values = tuple(
-        sure(item, field_type) for item, (_, field_type) in zip(node.values, type_.fields, strict=True)
+        coerce(item, field_type) for item, (_, field_type) in zip(node.values, type_.fields, strict=True)
     )
     return MakeRecord(values, type=type_, at=value.at)
 
@@ -268,16 +276,16 @@ def _record(value: Expr, type_: FiniteType) -> Expr:
 def _comprehension(value: Expr, type_: FiniteType) -> Expr:
     node = cast(Comprehension, value)
     assert isinstance(type_, SeqType | SetType | BagType)
-    return evolve(node, element=sure(node.element, type_.item), type=type_)
+    return evolve(node, element=coerce(node.element, type_.item), type=type_)
 
 
 def _map_comprehension(value: Expr, type_: FiniteType) -> Expr:
     node = cast(MapComprehension, value)
     assert isinstance(type_, MapType)
-    return evolve(node, key=sure(node.key, type_.key), value=sure(node.value, type_.value), type=type_)
+    return evolve(node, key=coerce(node.key, type_.key), value=coerce(node.value, type_.value), type=type_)
 
 
-_INSIDE: dict[type[object], Change] = {
+_COERCIONS: dict[type[object], Coercion] = {
     Literal: _literal,
     Stuck: _literal,
     Let: _let,
@@ -292,27 +300,27 @@ _INSIDE: dict[type[object], Change] = {
 }
 
 
-def confusable(left: FiniteType, right: FiniteType) -> bool:
+def mixes_bool_and_int(left: FiniteType, right: FiniteType) -> bool:
     """True if comparing values of the two types could compare a bool with an int, where True equals 1."""
-    return any(_confusable(a, b) for a in options(left) for b in options(right))
+    return any(_options_mix_bool_and_int(a, b) for a in options(left) for b in options(right))
 
 
-def _confusable(left: FiniteType, right: FiniteType) -> bool:
+def _options_mix_bool_and_int(left: FiniteType, right: FiniteType) -> bool:
     if isinstance(left, RecordType) and isinstance(right, RecordType):
         pairs = zip(left.fields, right.fields, strict=True) if left.cls is right.cls else ()
-        return any(confusable(a, b) for (_, a), (_, b) in pairs)
+        return any(mixes_bool_and_int(a, b) for (_, a), (_, b) in pairs)
     if isinstance(left, MapType) and isinstance(right, MapType):
-        return confusable(left.key, right.key) or confusable(left.value, right.value)
+        return mixes_bool_and_int(left.key, right.key) or mixes_bool_and_int(left.value, right.value)
     if {type(left), type(right)} == {BoolType, IntType}:
         return True
     alike = type(left) is type(right) or {type(left), type(right)} == {TupleType, SeqType}
     if isinstance(left, TupleType) and isinstance(right, TupleType):
         same_length = len(left.items) == len(right.items)
-        return same_length and any(map(confusable, left.items, right.items))
-    return alike and any(confusable(a, b) for a in _parts(left) for b in _parts(right))
+        return same_length and any(map(mixes_bool_and_int, left.items, right.items))
+    return alike and any(mixes_bool_and_int(a, b) for a in _item_types(left) for b in _item_types(right))
 
 
-def _parts(type_: FiniteType) -> tuple[FiniteType, ...]:
+def _item_types(type_: FiniteType) -> tuple[FiniteType, ...]:
     match type_:
         case TupleType(items=items):
             return items
@@ -324,10 +332,14 @@ def _parts(type_: FiniteType) -> tuple[FiniteType, ...]:
 
 def overlap(left: FiniteType, right: FiniteType) -> bool:
     """True if some value may belong to both types."""
-    return any(fits(a, b) or fits(b, a) or _alike(a, b) for a in options(left) for b in options(right))
+    return any(
+        is_subtype(a, b) or is_subtype(b, a) or _options_overlap(a, b)
+        for a in options(left)
+        for b in options(right)
+    )
 
 
-def _alike(left: FiniteType, right: FiniteType) -> bool:
+def _options_overlap(left: FiniteType, right: FiniteType) -> bool:
     match left, right:
         case TupleType(items=a), TupleType(items=b):
             return len(a) == len(b) and all(overlap(x, y) for x, y in zip(a, b, strict=True))

@@ -12,81 +12,91 @@ from typing import Any
 
 import attrs
 
-from checker.compiler.body import Body, Handler
-from checker.compiler.calls import call
-from checker.compiler.comparisons import comparison
-from checker.compiler.displays import generator, list_comprehension, sequence, set_comprehension, set_display
-from checker.compiler.expressions import (
-    attribute,
-    choice,
-    compile_name,
-    constant,
-    junction,
-    subscript,
-    walrus,
+from checker.compiler.blocks import StatementHandler
+from checker.compiler.calls import compile_call
+from checker.compiler.comparisons import compile_comparison
+from checker.compiler.context import Context, Handler
+from checker.compiler.displays import (
+    compile_list_comprehension,
+    compile_sequence_display,
+    compile_set_comprehension,
+    compile_set_display,
+    reject_generator,
 )
-from checker.compiler.faults import mismatch
-from checker.compiler.flow import Statement
-from checker.compiler.instances import Target, call_values, whole
+from checker.compiler.errors import type_mismatch
+from checker.compiler.expressions import (
+    compile_attribute,
+    compile_bool_op,
+    compile_conditional,
+    compile_constant,
+    compile_name,
+    compile_subscript,
+    compile_walrus,
+)
+from checker.compiler.functions import Callee, call_values, compile_function_body
 from checker.compiler.ir.nodes import BOOL, Expr, Field, Local
-from checker.compiler.ir.passes.unused import drop_unused
+from checker.compiler.ir.passes.dead_functions import drop_unused
 from checker.compiler.ir.program import Choice, Predicate, Program, Transition
-from checker.compiler.ir.scopes import item_of
-from checker.compiler.ir.typing import fits
-from checker.compiler.loops import loop
-from checker.compiler.maps import dictionary
-from checker.compiler.operators import binary, unary
-from checker.compiler.patterns import match
-from checker.compiler.scope import SELF, Bound, Scope
+from checker.compiler.ir.scopes import item_type_of
+from checker.compiler.ir.typing import is_subtype
+from checker.compiler.loops import compile_for
+from checker.compiler.maps import compile_dict
+from checker.compiler.operators import compile_binary, compile_unary
+from checker.compiler.patterns import compile_match
+from checker.compiler.scope import SELF, Binding, Scope
 from checker.compiler.sources import Source
-from checker.compiler.statements import SIMPLE
-from checker.compiler.temporal_atoms import LetterCompiler, Letters
+from checker.compiler.statements import BASIC_STATEMENTS
+from checker.compiler.temporal_atoms import LabelCompiler, Labels
 from checker.compiler.unit import Unit
+from checker.frontend.declarations import Action, Declaration, Property
+from checker.frontend.parameters import Parameter
 from checker.lang import source as locations
-from checker.lang.declarations import Action, Declaration, Property
-from checker.lang.parameters import Parameter
 from checker.lang.types import FiniteType, NoneType, RecordType, SetType, UnionType
 
 EXPRESSIONS: Mapping[type[ast.expr], Handler] = {
-    ast.Constant: constant,
+    ast.Constant: compile_constant,
     ast.Name: compile_name,
-    ast.NamedExpr: walrus,
-    ast.Attribute: attribute,
-    ast.Subscript: subscript,
-    ast.IfExp: choice,
-    ast.BoolOp: junction,
-    ast.Compare: comparison,
-    ast.BinOp: binary,
-    ast.UnaryOp: unary,
-    ast.Tuple: sequence,
-    ast.List: sequence,
-    ast.Set: set_display,
-    ast.Dict: dictionary,
-    ast.DictComp: dictionary,
-    ast.ListComp: list_comprehension,
-    ast.SetComp: set_comprehension,
-    ast.GeneratorExp: generator,
-    ast.Call: call,
+    ast.NamedExpr: compile_walrus,
+    ast.Attribute: compile_attribute,
+    ast.Subscript: compile_subscript,
+    ast.IfExp: compile_conditional,
+    ast.BoolOp: compile_bool_op,
+    ast.Compare: compile_comparison,
+    ast.BinOp: compile_binary,
+    ast.UnaryOp: compile_unary,
+    ast.Tuple: compile_sequence_display,
+    ast.List: compile_sequence_display,
+    ast.Set: compile_set_display,
+    ast.Dict: compile_dict,
+    ast.DictComp: compile_dict,
+    ast.ListComp: compile_list_comprehension,
+    ast.SetComp: compile_set_comprehension,
+    ast.GeneratorExp: reject_generator,
+    ast.Call: compile_call,
 }
 
-STATEMENTS: Mapping[type[ast.stmt], Statement] = {**SIMPLE, ast.For: loop, ast.Match: match}
+STATEMENTS: Mapping[type[ast.stmt], StatementHandler] = {
+    **BASIC_STATEMENTS,
+    ast.For: compile_for,
+    ast.Match: compile_match,
+}
 
 
-def compile_model(declaration: Declaration, letters: Letters | None = None) -> Program:
+def compile_model(declaration: Declaration, letters: Labels | None = None) -> Program:
     """Compile a model to an IR program, including the state and step labels in `letters`, if given.
 
     Raises SpecError if the model uses Python that the compiler does not support.
     """
-    return _Compiler(declaration).program(letters)
+    return ModelCompiler(declaration).program(letters)
 
 
-class _Compiler:
+class ModelCompiler:
     """Compiles the decorated methods of one model: initial states, actions and predicates."""
 
     def __init__(self, declaration: Declaration):
         self.declaration = declaration
         self.unit = Unit(declaration, EXPRESSIONS, STATEMENTS)
-        state = self.unit.kinds.interned(declaration.state)
+        state = self.unit.types.intern(declaration.state)
         assert isinstance(state, RecordType)
         self.state = state
         methods: tuple[Action | Property, ...] = (*declaration.initial, *declaration.actions, *declaration.properties,
@@ -94,7 +104,7 @@ class _Compiler:
         for method in methods:
             self.unit.fresh_name(method.name)
 
-    def program(self, letters: Letters | None) -> Program:
+    def program(self, letters: Labels | None) -> Program:
         """Compile the whole model, with the state and step labels in `letters`, if given."""
         declared = self.declaration
         program = Program(
@@ -111,7 +121,7 @@ class _Compiler:
             functions=(),
         )
         if letters is not None:
-            program = LetterCompiler(self.unit, program, self.state).with_letters(letters)
+            program = LabelCompiler(self.unit, program, self.state).add_labels(letters)
         functions = tuple(self.unit.functions)
         return drop_unused(attrs.evolve(program, functions=functions, sources=tuple(self.unit.files)))
 
@@ -120,11 +130,11 @@ class _Compiler:
         owner = next(owner for owner in mro if function in vars(owner).values())
         return self.unit.source(function, owner, locations.at_function(function))
 
-    def _begun(self, function: Callable[..., Any], result: FiniteType) -> tuple[Body, list[str]]:
+    def begin_method(self, function: Callable[..., Any], result: FiniteType) -> tuple[Context, list[str]]:
         """Create the compilation context for a decorated method, and return it with the parameter names."""
         source = self._source(function)
         arguments = source.node.args
-        ctx = Body(self.unit, source, result)
+        ctx = Context(self.unit, source, result)
         names = [
             argument.arg for argument in (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs)
         ]
@@ -134,8 +144,8 @@ class _Compiler:
 
     def _transition(self, action: Action, *, initial: bool) -> Transition:
         result = UnionType((self.state, NoneType()))
-        ctx, names = self._begun(action.function, result)
-        bindings: dict[str, Bound] = {names[0]: SELF}
+        ctx, names = self.begin_method(action.function, result)
+        bindings: dict[str, Binding] = {names[0]: SELF}
         state = None if initial else names[1]
         if state is not None:
             bindings[state] = Local(state, type=self.state)
@@ -144,13 +154,13 @@ class _Compiler:
             choices.append(self._choice(ctx, parameter, bindings, state))
             bindings[parameter.name] = Local(parameter.name, type=choices[-1].type)
         at = locations.at_function(action.function)
-        value = self.unit.finished(whole(ctx, Scope(bindings), at), names[1:])
+        value = self.unit.finish_body(compile_function_body(ctx, Scope(bindings), at), names[1:])
         return Transition(action.name, state, tuple(choices), value, action.doc, at, fault=action.fault)
 
     def _choice(
-        self, ctx: Body, parameter: Parameter, bindings: dict[str, Bound], state: str | None
+        self, ctx: Context, parameter: Parameter, bindings: dict[str, Binding], state: str | None
     ) -> Choice:
-        type_ = self.unit.kinds.interned(parameter.type)
+        type_ = self.unit.types.intern(parameter.type)
         domain: Expr | None = None
         if parameter.field is not None:
             assert state is not None
@@ -159,24 +169,26 @@ class _Compiler:
         elif parameter.function is not None:
             values = [bindings[state or ""] if name == "" else bindings[name] for name in parameter.arguments]
             domain = self._domain(ctx, parameter.function, values)
-        item_type = None if domain is None else item_of(domain.type)
+        item_type = None if domain is None else item_type_of(domain.type)
         expected = type_.item if parameter.subsets and isinstance(type_, SetType) else type_
-        if item_type is not None and not fits(item_type, expected):
-            raise mismatch(item_type, expected, locations.at_parameter(ctx.source.function, parameter.name))
+        if item_type is not None and not is_subtype(item_type, expected):
+            raise type_mismatch(
+                item_type, expected, locations.at_parameter(ctx.source.function, parameter.name)
+            )
         return Choice(parameter.name, type_, domain, parameter.subsets)
 
-    def _domain(self, ctx: Body, function: Callable[..., Any], values: list[Bound]) -> Expr:
+    def _domain(self, ctx: Context, function: Callable[..., Any], values: list[Binding]) -> Expr:
         """Compile the call of a method that computes a parameter's domain from the state and earlier choices."""
         mro = type(self.declaration.model).__mro__
         owner = next((owner for owner in mro if function in vars(owner).values()), None)
         source = self.unit.source(function, owner, locations.at_function(function))
-        return call_values(ctx, Target(source), [SELF, *values])
+        return call_values(ctx, Callee(source), [SELF, *values])
 
     def _predicate(self, declared: Property, kind: Any) -> Predicate:
-        ctx, names = self._begun(declared.function, BOOL)
-        bindings: dict[str, Bound] = {names[0]: SELF}
+        ctx, names = self.begin_method(declared.function, BOOL)
+        bindings: dict[str, Binding] = {names[0]: SELF}
         for name in names[1:]:
             bindings[name] = Local(name, type=self.state)
         at = locations.at_function(declared.function)
-        value = self.unit.finished(whole(ctx, Scope(bindings), at), names[1:])
+        value = self.unit.finish_body(compile_function_body(ctx, Scope(bindings), at), names[1:])
         return Predicate(declared.name, kind, tuple(names[1:]), value, declared.doc, at)

@@ -14,12 +14,30 @@ from typing import Any, Union, get_args, get_origin
 from attrs import field, frozen
 
 from checker.compiler import build
-from checker.compiler.body import Body
-from checker.compiler.faults import outside
-from checker.compiler.flavours import DICT, ITEMS, MIXED, MUTABLE, ONCE, PLAIN, RANGE, VIEW, flavour, refused
+from checker.compiler.context import Context
+from checker.compiler.errors import subset_error
+from checker.compiler.flavours import (
+    DICT,
+    ITEMS,
+    ITERATOR,
+    MIXED,
+    MUTABLE,
+    PLAIN,
+    RANGE,
+    VIEW,
+    flavour,
+    flavour_error,
+)
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.typing import options
-from checker.compiler.scope import Facts, Scope, both, either, impossible, path
+from checker.compiler.scope import (
+    Facts,
+    Scope,
+    access_path_of,
+    conjoin_facts,
+    disjoin_facts,
+    is_contradictory,
+)
 from checker.compiler.sources import MISSING
 from checker.lang.types import (
     BagType,
@@ -44,57 +62,63 @@ class Condition:
     """A compiled boolean test, with the narrowing facts that hold if it is true and if it is false."""
 
     value: Expr
-    yes: Facts = field(factory=dict)
-    no: Facts = field(factory=dict)
+    if_true: Facts = field(factory=dict)
+    if_false: Facts = field(factory=dict)
     raw: Expr | None = None
     """The original non-boolean value, if the test is only its truthiness."""
 
 
-def condition(ctx: Body, node: ast.expr, scope: Scope) -> Condition:
+def compile_condition(ctx: Context, node: ast.expr, scope: Scope) -> Condition:
     """Compile an expression as a condition, with its narrowing facts."""
     handler = _CONDITIONS.get(type(node))
     result = handler(ctx, node, scope) if handler is not None else None
     if result is None:
-        return _plain(ctx, node, scope)
-    if impossible(result.yes):
-        return Condition(build.NO, result.yes, result.no) if _sure(result.value) else result
+        return _truthiness(ctx, node, scope)
+    if is_contradictory(result.if_true):
+        return (
+            Condition(build.FALSE, result.if_true, result.if_false)
+            if _is_bool_literal(result.value)
+            else result
+        )
     return result
 
 
-def _sure(value: Expr) -> bool:
-    return value in (build.YES, build.NO)
+def _is_bool_literal(value: Expr) -> bool:
+    return value in (build.TRUE, build.FALSE)
 
 
-def _plain(ctx: Body, node: ast.expr, scope: Scope) -> Condition:
+def _truthiness(ctx: Context, node: ast.expr, scope: Scope) -> Condition:
     """Compile a truthiness test. If it succeeds, an optional value is narrowed to exclude None."""
     value = ctx.expr(node, scope)
-    test = ctx.true(value, scope, node)
-    access_path = path(value)
+    test = ctx.truthiness(value, scope, node)
+    access_path = access_path_of(value)
     if isinstance(value.type, UnionType) and access_path is not None:
-        kept = tuple(type_ for type_ in scope.possible(value) if not isinstance(type_, NoneType))
+        kept = tuple(type_ for type_ in scope.possible_options(value) if not isinstance(type_, NoneType))
         return Condition(test, {access_path: kept}, {}, value)
     return Condition(test, raw=None if isinstance(value.type, BoolType) else value)
 
 
-def _junction(ctx: Body, node: ast.BoolOp, scope: Scope) -> Condition:
+def _bool_op(ctx: Context, node: ast.BoolOp, scope: Scope) -> Condition:
     """Compile `and` or `or`. Each operand sees the facts implied by not short-circuiting earlier."""
     conjunction = isinstance(node.op, ast.And)
     operands: list[Condition] = []
     passed: Facts = {}  # facts if no operand so far has short-circuited
     stopped: Facts | None = None  # facts if some operand has
     for part in node.values:
-        operand = condition(ctx, part, scope)
+        operand = compile_condition(ctx, part, scope)
         operands.append(operand)
-        if_continued, if_stopped = (operand.yes, operand.no) if conjunction else (operand.no, operand.yes)
-        before = both(passed, if_stopped)
-        stopped = before if stopped is None else either(stopped, before)
-        passed = both(passed, if_continued)
-        scope = scope.inner().knowing(if_continued)
-        if operand.value == (build.NO if conjunction else build.YES):
+        if_continued, if_stopped = (
+            (operand.if_true, operand.if_false) if conjunction else (operand.if_false, operand.if_true)
+        )
+        before = conjoin_facts(passed, if_stopped)
+        stopped = before if stopped is None else disjoin_facts(stopped, before)
+        passed = conjoin_facts(passed, if_continued)
+        scope = scope.forbid_walrus().assume(if_continued)
+        if operand.value == (build.FALSE if conjunction else build.TRUE):
             break
     at = ctx.at(node)
     raw = (
-        _chosen(ctx, operands, conjunction, scope, node)
+        _bool_op_value(ctx, operands, conjunction, scope, node)
         if any(compiled.raw is not None for compiled in operands)
         else None
     )
@@ -104,32 +128,36 @@ def _junction(ctx: Body, node: ast.BoolOp, scope: Scope) -> Condition:
     return Condition(build.disjunction(values, at), stopped or {}, passed, raw)
 
 
-def _chosen(ctx: Body, parts: list[Condition], conjunction: bool, scope: Scope, node: ast.BoolOp) -> Expr:
+def _bool_op_value(
+    ctx: Context, parts: list[Condition], conjunction: bool, scope: Scope, node: ast.BoolOp
+) -> Expr:
     """Build the value of `and` or `or` on non-boolean operands, which is the last operand evaluated."""
     values = [part.value if part.raw is None else part.raw for part in parts]
     result = values[-1]
     for value in reversed(values[:-1]):
-        result = _decided(ctx, value, result, conjunction, scope, node)
+        result = _short_circuit(ctx, value, result, conjunction, scope, node)
     return result
 
 
-def _decided(ctx: Body, value: Expr, rest: Expr, conjunction: bool, scope: Scope, node: ast.BoolOp) -> Expr:
+def _short_circuit(
+    ctx: Context, value: Expr, rest: Expr, conjunction: bool, scope: Scope, node: ast.BoolOp
+) -> Expr:
     def choose(option: Expr) -> Expr:
-        test = ctx.true(option, scope, node)
+        test = ctx.truthiness(option, scope, node)
         then, other = (rest, option) if conjunction else (option, rest)
-        return build.condition(test, then, other, ctx.at(node))
+        return build.conditional(test, then, other, ctx.at(node))
 
-    return ctx.named(value, "value", lambda reference: ctx.each_option(reference, Scope({}), choose))
+    return ctx.share(value, "value", lambda reference: ctx.each_option(reference, Scope({}), choose))
 
 
-def _negation(ctx: Body, node: ast.UnaryOp, scope: Scope) -> Condition | None:
+def _negation(ctx: Context, node: ast.UnaryOp, scope: Scope) -> Condition | None:
     if not isinstance(node.op, ast.Not):
         return None
-    inner = condition(ctx, node.operand, scope)
-    return Condition(build.negation(inner.value, ctx.at(node)), inner.no, inner.yes)
+    inner = compile_condition(ctx, node.operand, scope)
+    return Condition(build.negation(inner.value, ctx.at(node)), inner.if_false, inner.if_true)
 
 
-def _comparison(ctx: Body, node: ast.Compare, scope: Scope) -> Condition | None:
+def _comparison(ctx: Context, node: ast.Compare, scope: Scope) -> Condition | None:
     """Compile `x is None`, `x == None` or their negations. Return None for other comparisons."""
     right = node.comparators[0]
     if len(node.ops) > 1 or not isinstance(node.ops[0], ast.Is | ast.IsNot | ast.Eq | ast.NotEq):
@@ -137,61 +165,63 @@ def _comparison(ctx: Body, node: ast.Compare, scope: Scope) -> Condition | None:
     if not (isinstance(right, ast.Constant) and right.value is None):
         return None
     value = ctx.expr(node.left, scope)
-    test = among(ctx, value, scope, lambda type_: isinstance(type_, NoneType), node)
+    test = narrow_options(ctx, value, scope, lambda type_: isinstance(type_, NoneType), node)
     if isinstance(node.ops[0], ast.Is | ast.Eq):
         return test
-    return Condition(build.negation(test.value, ctx.at(node)), test.no, test.yes)
+    return Condition(build.negation(test.value, ctx.at(node)), test.if_false, test.if_true)
 
 
-def among(
-    ctx: Body, value: Expr, scope: Scope, accepts: Callable[[FiniteType], bool], node: ast.AST
+def narrow_options(
+    ctx: Context, value: Expr, scope: Scope, accepts: Callable[[FiniteType], bool], node: ast.AST
 ) -> Condition:
     """Build a narrowing test of whether a value belongs to a union option that `accepts` selects."""
-    types = tuple(type_ for type_ in scope.possible(value) if not ctx.unit.kinds.empty(type_))
+    types = tuple(type_ for type_ in scope.possible_options(value) if not ctx.unit.types.is_empty(type_))
     yes = tuple(type_ for type_ in types if accepts(type_))
     no = tuple(type_ for type_ in types if not accepts(type_))
-    access_path = path(value)
-    test = build.YES if not no else build.NO if not yes else _shorter(value, yes, no, ctx.at(node))
-    if not build.simple(value) and test in (build.YES, build.NO):
-        test = ctx.named(value, "value", lambda _: test)
+    access_path = access_path_of(value)
+    test = build.TRUE if not no else build.FALSE if not yes else _shortest_test(value, yes, no, ctx.at(node))
+    if not build.is_simple(value) and test in (build.TRUE, build.FALSE):
+        test = ctx.share(value, "value", lambda _: test)
     if access_path is None or not isinstance(value.type, UnionType):
         return Condition(test)
     return Condition(test, {access_path: yes}, {access_path: no})
 
 
-def _shorter(value: Expr, yes: tuple[FiniteType, ...], no: tuple[FiniteType, ...], at: Any) -> Expr:
+def _shortest_test(value: Expr, yes: tuple[FiniteType, ...], no: tuple[FiniteType, ...], at: Any) -> Expr:
     """Test for the options in `yes`, or against those in `no`, whichever takes fewer tests."""
     if len(yes) <= len(no):
-        return build.belongs(value, yes, at)
-    return build.negation(build.belongs(value, no, at), at)
+        return build.option_test(value, yes, at)
+    return build.negation(build.option_test(value, no, at), at)
 
 
-def _call(ctx: Body, node: ast.Call, scope: Scope) -> Condition | None:
+def _call(ctx: Context, node: ast.Call, scope: Scope) -> Condition | None:
     """Compile `isinstance(value, classes)`. Return None for other calls."""
     if ctx.source.static(node.func, scope.names) is not isinstance:
         return None
     if len(node.args) != 2 or node.keywords:
         return None
-    classes = classes_of(ctx, node.args[1], scope)
+    classes = resolve_classes(ctx, node.args[1], scope)
     value = ctx.expr(node.args[0], scope)
     for type_ in options(value.type):
-        if flavour(type_) in (MIXED, ONCE):
-            raise refused(type_, ctx.at(node))
-    return among(ctx, value, scope, lambda type_: any(is_of(type_, cls) for cls in classes), node)
+        if flavour(type_) in (MIXED, ITERATOR):
+            raise flavour_error(type_, ctx.at(node))
+    return narrow_options(
+        ctx, value, scope, lambda type_: any(is_instance_type(type_, cls) for cls in classes), node
+    )
 
 
-def classes_of(ctx: Body, node: ast.expr, scope: Scope) -> tuple[Any, ...]:
+def resolve_classes(ctx: Context, node: ast.expr, scope: Scope) -> tuple[Any, ...]:
     """Resolve the second argument of `isinstance` (a class, tuple or union) to a tuple of classes."""
     if isinstance(node, ast.Tuple):
-        return tuple(cls for part in node.elts for cls in classes_of(ctx, part, scope))
+        return tuple(cls for part in node.elts for cls in resolve_classes(ctx, part, scope))
     if isinstance(node, ast.BinOp) and isinstance(node.op, ast.BitOr):
-        return (*classes_of(ctx, node.left, scope), *classes_of(ctx, node.right, scope))
+        return (*resolve_classes(ctx, node.left, scope), *resolve_classes(ctx, node.right, scope))
     if isinstance(node, ast.Constant) and node.value is None:
         return (type(None),)
     target = ctx.source.static(node, scope.names)
-    classes = _flat(target)
+    classes = _flatten_classes(target)
     if target is MISSING or not all(isinstance(cls, type) for cls in classes):
-        raise outside(
+        raise subset_error(
             "subset/call",
             "the second argument of isinstance is not a class",
             "The class must be known before the model runs.",
@@ -201,15 +231,15 @@ def classes_of(ctx: Body, node: ast.expr, scope: Scope) -> tuple[Any, ...]:
     return classes
 
 
-def _flat(target: Any) -> tuple[Any, ...]:
+def _flatten_classes(target: Any) -> tuple[Any, ...]:
     if isinstance(target, tuple):
-        return tuple(cls for part in target for cls in _flat(part))
+        return tuple(cls for part in target for cls in _flatten_classes(part))
     if isinstance(target, PythonUnion) or get_origin(target) is Union:
-        return tuple(cls for part in get_args(target) for cls in _flat(part))
+        return tuple(cls for part in get_args(target) for cls in _flatten_classes(part))
     return (get_origin(target) or target,)
 
 
-_PYTHON: dict[type[Any], type[Any]] = {
+_PYTHON_CLASSES: dict[type[Any], type[Any]] = {
     BoolType: bool,
     IntType: int,
     NoneType: type(None),
@@ -221,7 +251,7 @@ _PYTHON: dict[type[Any], type[Any]] = {
 }
 
 
-_FLAVOURS: dict[tuple[type[Any], str], type[Any]] = {
+_FLAVOUR_CLASSES: dict[tuple[type[Any], str], type[Any]] = {
     (SeqType, MUTABLE): list,
     (SetType, MUTABLE): set,
     (SeqType, RANGE): range,
@@ -231,17 +261,17 @@ _FLAVOURS: dict[tuple[type[Any], str], type[Any]] = {
 }
 
 
-def is_of(type_: FiniteType, cls: type[Any]) -> bool:
+def is_instance_type(type_: FiniteType, cls: type[Any]) -> bool:
     """True if the values of a non-union type are instances of a Python class."""
     if isinstance(type_, RecordType | EnumType | SortType):
         return issubclass(type_.cls, cls)
     if flavour(type_) != PLAIN:
-        return issubclass(_FLAVOURS.get((type(type_), flavour(type_)), object), cls)
-    return issubclass(_PYTHON[type(type_)], cls)
+        return issubclass(_FLAVOUR_CLASSES.get((type(type_), flavour(type_)), object), cls)
+    return issubclass(_PYTHON_CLASSES[type(type_)], cls)
 
 
-_CONDITIONS: dict[type[ast.expr], Callable[[Body, Any, Scope], Condition | None]] = {
-    ast.BoolOp: _junction,
+_CONDITIONS: dict[type[ast.expr], Callable[[Context, Any, Scope], Condition | None]] = {
+    ast.BoolOp: _bool_op,
     ast.UnaryOp: _negation,
     ast.Compare: _comparison,
     ast.Call: _call,

@@ -6,33 +6,33 @@ import ast
 from collections.abc import Iterable, Sequence
 
 
-def falls(statements: Sequence[ast.stmt]) -> bool:
+def can_fall_through(statements: Sequence[ast.stmt]) -> bool:
     """True if control may reach the end of a block."""
-    return all(_falls(statement) for statement in statements)
+    return all(_can_fall_through(statement) for statement in statements)
 
 
-def _falls(node: ast.stmt) -> bool:
+def _can_fall_through(node: ast.stmt) -> bool:
     match node:
         case ast.Return() | ast.Raise() | ast.Continue() | ast.Break():
             return False
         case ast.If(body=then, orelse=other):
-            return falls(then) or falls(other)
+            return can_fall_through(then) or can_fall_through(other)
         case ast.Match(cases=cases):
             last = cases[-1]
             has_catch_all = (
                 last.guard is None and isinstance(last.pattern, ast.MatchAs) and not last.pattern.pattern
             )
-            return not has_catch_all or any(falls(case.body) for case in cases)
+            return not has_catch_all or any(can_fall_through(case.body) for case in cases)
         case _:
             return True
 
 
-def leaves(statements: Sequence[ast.stmt]) -> bool:
+def can_exit_early(statements: Sequence[ast.stmt]) -> bool:
     """True if a block may exit early through `return`, `continue` or `break`."""
-    return any(_leaves(statement, in_loop=False) for statement in statements)
+    return any(_can_exit_early(statement, in_loop=False) for statement in statements)
 
 
-def _leaves(node: ast.AST, *, in_loop: bool) -> bool:
+def _can_exit_early(node: ast.AST, *, in_loop: bool) -> bool:
     if isinstance(node, ast.Return):
         return True
     if isinstance(node, ast.Continue | ast.Break):
@@ -40,7 +40,7 @@ def _leaves(node: ast.AST, *, in_loop: bool) -> bool:
     if isinstance(node, ast.expr):
         return False
     nested = in_loop or isinstance(node, ast.For)
-    return any(_leaves(child, in_loop=nested) for child in ast.iter_child_nodes(node))
+    return any(_can_exit_early(child, in_loop=nested) for child in ast.iter_child_nodes(node))
 
 
 def has_break(statements: list[ast.stmt]) -> bool:
@@ -58,7 +58,7 @@ def has_break(statements: list[ast.stmt]) -> bool:
     return False
 
 
-def assigned(nodes: Iterable[ast.AST]) -> list[str]:
+def assigned_names(nodes: Iterable[ast.AST]) -> list[str]:
     """Return the distinct names that the statements assign, in a deterministic order."""
     names: dict[str, None] = {}
     for node in nodes:
@@ -70,6 +70,6 @@ def assigned(nodes: Iterable[ast.AST]) -> list[str]:
     return list(names)
 
 
-def read(nodes: Iterable[ast.AST]) -> set[str]:
+def used_names(nodes: Iterable[ast.AST]) -> set[str]:
     """Return every name that the statements mention, which over-approximates the names they read."""
     return {n.id for node in nodes for n in ast.walk(node) if isinstance(n, ast.Name)}

@@ -10,13 +10,13 @@ import ast
 from attrs import evolve
 
 from checker.compiler import build
-from checker.compiler.body import Body
-from checker.compiler.faults import outside
-from checker.compiler.flavours import MUTABLE, flavoured
+from checker.compiler.context import Context
+from checker.compiler.errors import subset_error
+from checker.compiler.flavours import MUTABLE, with_flavour
 from checker.compiler.ir.nodes import Comprehension, Expr, Literal, MakeSet, MakeTuple
 from checker.compiler.ir.typing import options
-from checker.compiler.iteration import collected, comprehended, domain, is_lazy
-from checker.compiler.operators import concatenated, set_operation
+from checker.compiler.iteration import collect, compile_clauses, compile_domain, is_lazy
+from checker.compiler.operators import build_set_operation, concatenate
 from checker.compiler.scope import Scope
 from checker.compiler.targets import as_sequence
 from checker.lang.types import BagType, FiniteType, SeqType, SetType, TupleType
@@ -30,15 +30,17 @@ def item_hint(
     return matches[0].item if len(matches) == 1 else None
 
 
-def sequence(ctx: Body, node: ast.Tuple | ast.List, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_sequence_display(
+    ctx: Context, node: ast.Tuple | ast.List, scope: Scope, expected: FiniteType | None
+) -> Expr:
     """Compile a tuple or list display: `(a, b)`, `[a, b]` or `(*a, b)`."""
     if isinstance(node, ast.List):
         return _list(ctx, node, scope, expected)
     if any(isinstance(part, ast.Starred) for part in node.elts):
         return _with_stars(ctx, node, scope, item_hint(expected, SeqType))
-    hints = _hints(len(node.elts), expected)
+    hints = _item_hints(len(node.elts), expected)
     items = tuple(
-        ctx.immutable(scope.view(ctx.expr(part, scope, hint)), ctx.at(part))
+        ctx.require_immutable(scope.narrow(ctx.expr(part, scope, hint)), ctx.at(part))
         for part, hint in zip(node.elts, hints, strict=True)
     )
     type_ = TupleType(tuple(value.type for value in items))
@@ -48,25 +50,25 @@ def sequence(ctx: Body, node: ast.Tuple | ast.List, scope: Scope, expected: Fini
     return MakeTuple(items, type=type_, at=ctx.at(node))
 
 
-def _list(ctx: Body, node: ast.List, scope: Scope, expected: FiniteType | None) -> Expr:
+def _list(ctx: Context, node: ast.List, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile a list display to a sequence that cannot be stored in another value."""
     hint = item_hint(expected, SeqType)
     if any(isinstance(part, ast.Starred) for part in node.elts):
         result = as_sequence(_with_stars(ctx, node, scope, hint))
     else:
-        items = [scope.view(ctx.expr(part, scope, hint)) for part in node.elts]
+        items = [scope.narrow(ctx.expr(part, scope, hint)) for part in node.elts]
         type_ = SeqType(ctx.join([value.type for value in items], ctx.at(node)), None)
         result = build.sequence(items, type_, ctx.at(node))
-    return listed(result)
+    return as_mutable(result)
 
 
-def listed(value: Expr) -> Expr:
+def as_mutable(value: Expr) -> Expr:
     """Mark a sequence or set as mutable, that is, as a Python list or set."""
     type_ = value.type
-    return evolve(value, type=flavoured(type_, MUTABLE))
+    return evolve(value, type=with_flavour(type_, MUTABLE))
 
 
-def _hints(count: int, expected: FiniteType | None) -> list[FiniteType | None]:
+def _item_hints(count: int, expected: FiniteType | None) -> list[FiniteType | None]:
     for type_ in options(expected) if expected is not None else ():
         if isinstance(type_, TupleType) and len(type_.items) == count:
             return list(type_.items)
@@ -75,7 +77,7 @@ def _hints(count: int, expected: FiniteType | None) -> list[FiniteType | None]:
     return [None] * count
 
 
-def _with_stars(ctx: Body, node: ast.Tuple | ast.List, scope: Scope, hint: FiniteType | None) -> Expr:
+def _with_stars(ctx: Context, node: ast.Tuple | ast.List, scope: Scope, hint: FiniteType | None) -> Expr:
     parts: list[Expr] = []
     pending: list[Expr] = []
 
@@ -94,79 +96,83 @@ def _with_stars(ctx: Body, node: ast.Tuple | ast.List, scope: Scope, hint: Finit
         parts.append(_starred(ctx, part.value, scope, expected))
     flush()
     if hint is not None:
-        fitting = [build.coerced(part, SeqType(hint, None)) for part in parts]
+        fitting = [build.try_coerce(part, SeqType(hint, None)) for part in parts]
         if all(candidate is not None for candidate in fitting):
             parts = [candidate for candidate in fitting if candidate is not None]
-    return concatenated(ctx, parts, node)
+    return concatenate(ctx, parts, node)
 
 
-def _starred(ctx: Body, node: ast.expr, scope: Scope, expected: FiniteType | None) -> Expr:
+def _starred(ctx: Context, node: ast.expr, scope: Scope, expected: FiniteType | None) -> Expr:
     if not is_lazy(ctx, node, scope):
-        value = scope.view(ctx.expr(node, scope, expected))
+        value = scope.narrow(ctx.expr(node, scope, expected))
         if isinstance(value.type, TupleType | SeqType):
             return value
-    return collected(ctx, domain(ctx, node, scope), SeqType, node)
+    return collect(ctx, compile_domain(ctx, node, scope), SeqType, node)
 
 
-def set_display(ctx: Body, node: ast.Set, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_set_display(ctx: Context, node: ast.Set, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile a set display: `{a, b}` or `{*a, b}`."""
     hint = item_hint(expected, SetType)
     items = [
-        ctx.immutable(scope.view(ctx.expr(part, scope, hint)), ctx.at(part))
+        ctx.require_immutable(scope.narrow(ctx.expr(part, scope, hint)), ctx.at(part))
         for part in node.elts
         if not isinstance(part, ast.Starred)
     ]
     result = None
     if items:
         type_ = ctx.join([value.type for value in items], ctx.at(node))
-        members = tuple(build.sure(value, type_) for value in items)
+        members = tuple(build.coerce(value, type_) for value in items)
         result = _set(members, SetType(type_), ctx, node)
     for part in node.elts:
         if isinstance(part, ast.Starred):
-            unpacked = collected(ctx, domain(ctx, part.value, scope), SetType, part)
-            result = unpacked if result is None else set_operation(ctx, "|", result, unpacked, node)
+            unpacked = collect(ctx, compile_domain(ctx, part.value, scope), SetType, part)
+            result = unpacked if result is None else build_set_operation(ctx, "|", result, unpacked, node)
     assert result is not None
-    return listed(result)
+    return as_mutable(result)
 
 
-def _set(items: tuple[Expr, ...], type_: SetType, ctx: Body, node: ast.expr) -> Expr:
+def _set(items: tuple[Expr, ...], type_: SetType, ctx: Context, node: ast.expr) -> Expr:
     if all(isinstance(value, Literal) for value in items):
         values = frozenset(value.value for value in items if isinstance(value, Literal))
         return Literal(values, type=type_, at=ctx.at(node))
     return MakeSet(items, type=type_, at=ctx.at(node))
 
 
-def list_comprehension(ctx: Body, node: ast.ListComp, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_list_comprehension(
+    ctx: Context, node: ast.ListComp, scope: Scope, expected: FiniteType | None
+) -> Expr:
     """Compile `[f(x) for x in xs if p(x)]`."""
     return _comprehension(ctx, node, scope, item_hint(expected, SeqType), SeqType)
 
 
-def set_comprehension(ctx: Body, node: ast.SetComp, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_set_comprehension(
+    ctx: Context, node: ast.SetComp, scope: Scope, expected: FiniteType | None
+) -> Expr:
     """Compile `{f(x) for x in xs if p(x)}`."""
     return _comprehension(ctx, node, scope, item_hint(expected, SetType), SetType)
 
 
 def _comprehension(
-    ctx: Body,
+    ctx: Context,
     node: ast.ListComp | ast.SetComp,
     scope: Scope,
     hint: FiniteType | None,
     cls: type[SeqType] | type[SetType],
 ) -> Expr:
-    qualifiers, inner, _ = comprehended(ctx, node.generators, scope)
-    element = inner.view(ctx.expr(node.elt, inner.inner(), hint))
-    element = element if hint is None else build.coerced(element, hint) or element
+    qualifiers, inner, _ = compile_clauses(ctx, node.generators, scope)
+    element = inner.narrow(ctx.expr(node.elt, inner.forbid_walrus(), hint))
+    element = element if hint is None else build.try_coerce(element, hint) or element
     if cls is SetType:
-        ctx.immutable(element, ctx.at(node.elt))
+        ctx.require_immutable(element, ctx.at(node.elt))
     result_type = (
         SeqType(element.type, None, MUTABLE) if cls is SeqType else SetType(element.type, None, MUTABLE)
     )
     return Comprehension(qualifiers, element, type=result_type, at=ctx.at(node))
 
 
-def generator(ctx: Body, node: ast.GeneratorExp, scope: Scope, expected: FiniteType | None) -> Expr:
+def reject_generator(ctx: Context, node: ast.GeneratorExp, scope: Scope, expected: FiniteType | None) -> Expr:
     """Reject a generator expression that is used as a value."""
-    raise outside(
+    raise subset_error(
         "subset/expression",
         "a generator is not a value in the spec language",
         "It can be consumed only once, so it cannot be stored in a state.",

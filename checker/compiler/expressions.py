@@ -6,11 +6,11 @@ import ast
 from typing import Any
 
 from checker.compiler import build
-from checker.compiler.body import Body
-from checker.compiler.conditions import condition
-from checker.compiler.faults import mismatch, outside, unknown_field
-from checker.compiler.flavours import MUTABLE, RANGE, require
-from checker.compiler.instances import call_method, call_record
+from checker.compiler.conditions import compile_condition
+from checker.compiler.context import Context
+from checker.compiler.errors import subset_error, type_mismatch, unknown_field
+from checker.compiler.flavours import MUTABLE, RANGE, require_flavour
+from checker.compiler.functions import call_method, call_record
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -25,12 +25,12 @@ from checker.compiler.ir.nodes import (
     Slice,
     Stuck,
 )
-from checker.compiler.ir.typing import fits
-from checker.compiler.ir.walk import NODES
-from checker.compiler.records import field_of, own_attribute
+from checker.compiler.ir.traversal import NODES
+from checker.compiler.ir.typing import is_subtype
+from checker.compiler.records import build_field_access, class_attribute
 from checker.compiler.scope import Scope, Self
 from checker.compiler.sources import MISSING
-from checker.compiler.targets import as_sequence, item
+from checker.compiler.targets import as_sequence, tuple_item
 from checker.lang.errors import suggestion
 from checker.lang.types import (
     NOTHING,
@@ -47,7 +47,7 @@ from checker.lang.types import (
 # -- constants and names --------------------------------------------------------------------------
 
 
-def constant(ctx: Body, node: ast.Constant, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_constant(ctx: Context, node: ast.Constant, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile an integer, bool or None constant. Reject all others, such as strings and floats."""
     if isinstance(node.value, bool | int) or node.value is None:
         return ctx.literal(node.value, node)
@@ -57,7 +57,7 @@ def constant(ctx: Body, node: ast.Constant, scope: Scope, expected: FiniteType |
         float: "Use integers, in a unit of your choice.",
     }
     type_ = type(node.value)
-    raise outside(
+    raise subset_error(
         "subset/expression",
         f"a {noun.get(type_, type_.__name__)} is not a value in the spec language",
         "Values are bool, int, Enum, Sort, None, frozen records, tuples, frozenset, Map and Bag.",
@@ -66,26 +66,26 @@ def constant(ctx: Body, node: ast.Constant, scope: Scope, expected: FiniteType |
     )
 
 
-def compile_name(ctx: Body, node: ast.Name, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_name(ctx: Context, node: ast.Name, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile a reference to a local variable or a module-level constant."""
-    target = ctx.variable(node, scope)
+    target = ctx.resolve_name(node, scope)
     if isinstance(target, NODES):
         return target  # type: ignore[no-any-return]
     if isinstance(target, Self):
-        raise outside(
+        raise subset_error(
             "subset/expression",
             "the model itself is not a value",
             "A model has constants and methods; it is not part of a state.",
             "Use its constants, or call its methods.",
             ctx.at(node),
         )
-    return _static(ctx, target, node)
+    return _static_value(ctx, target, node)
 
 
-def _static(ctx: Body, target: Any, node: ast.expr) -> Expr:
+def _static_value(ctx: Context, target: Any, node: ast.expr) -> Expr:
     """Compile a Python object known at compile time to a literal. Reject functions and classes."""
     if isinstance(target, type) or callable(target):
-        raise outside(
+        raise subset_error(
             "subset/expression",
             f"`{ast.unparse(node)}` is not a value in the spec language",
             "A function or a class can be called, but not passed as a value.",
@@ -95,10 +95,10 @@ def _static(ctx: Body, target: Any, node: ast.expr) -> Expr:
     return ctx.literal(target, node)
 
 
-def walrus(ctx: Body, node: ast.NamedExpr, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_walrus(ctx: Context, node: ast.NamedExpr, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `(name := value)`, which is only allowed where it is evaluated unconditionally."""
     if not scope.may_bind or scope.walrus is None:
-        raise outside(
+        raise subset_error(
             "subset/walrus",
             "`:=` is in a position that may not be evaluated",
             "The name would be assigned on only some paths.",
@@ -114,52 +114,52 @@ def walrus(ctx: Body, node: ast.NamedExpr, scope: Scope, expected: FiniteType | 
 # -- attributes -----------------------------------------------------------------------------------
 
 
-def attribute(ctx: Body, node: ast.Attribute, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_attribute(ctx: Context, node: ast.Attribute, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile an attribute access: a model constant, an Enum member, or a record's field or property."""
     if ctx.is_model(node.value, scope):
-        return _of_model(ctx, node, scope)
+        return _model_attribute(ctx, node, scope)
     target = ctx.source.static(node, scope.names)
     if target is not MISSING:
-        return _static(ctx, target, node)
+        return _static_value(ctx, target, node)
     owner = ctx.source.static(node.value, scope.names)
     if isinstance(owner, type):
-        raise outside("subset/unknown-name", f"`{owner.__name__}` has no member `{node.attr}`",
+        raise subset_error("subset/unknown-name", f"`{owner.__name__}` has no member `{node.attr}`",
                       "An Enum has only the members that its class declares.",
-                      _members(owner, node.attr), ctx.at(node))  # fmt: skip
-    return of_value(ctx, ctx.expr(node.value, scope), node, scope)
+                      _suggest_member(owner, node.attr), ctx.at(node))  # fmt: skip
+    return _value_attribute(ctx, ctx.expr(node.value, scope), node, scope)
 
 
-def _members(owner: type[Any], name: str) -> str:
+def _suggest_member(owner: type[Any], name: str) -> str:
     return suggestion(name, [member for member in vars(owner) if not member.startswith("_")])
 
 
-def of_value(ctx: Body, value: Expr, node: ast.Attribute, scope: Scope) -> Expr:
+def _value_attribute(ctx: Context, value: Expr, node: ast.Attribute, scope: Scope) -> Expr:
     """Compile an attribute access on a value: a record's field, property or class constant, or an Enum's `value`."""
-    types = scope.possible(value)
+    types = scope.possible_options(value)
     if any(isinstance(type_, EnumType) for type_ in types) and node.attr == "value":
         return ctx.each_option(value, scope, lambda option: _member_value(ctx, option, node))
     properties = [
         type_
         for type_ in types
-        if isinstance(type_, RecordType) and isinstance(own_attribute(type_.cls, node.attr), property)
+        if isinstance(type_, RecordType) and isinstance(class_attribute(type_.cls, node.attr), property)
     ]
     if not properties:
-        constants = [k for k in types if isinstance(k, RecordType) and _class_constant(k, node.attr)]
+        constants = [k for k in types if isinstance(k, RecordType) and _is_class_constant(k, node.attr)]
         if constants and len(constants) == len(types) == 1:
-            return ctx.literal(own_attribute(constants[0].cls, node.attr), node)
-        return field_of(ctx, value, node.attr, scope, node)
+            return ctx.literal(class_attribute(constants[0].cls, node.attr), node)
+        return build_field_access(ctx, value, node.attr, scope, node)
 
     def read_attribute(option: Expr) -> Expr:
         if isinstance(option.type, RecordType):
-            descriptor = own_attribute(option.type.cls, node.attr)
+            descriptor = class_attribute(option.type.cls, node.attr)
             if isinstance(descriptor, property):
                 return call_record(ctx, option, descriptor.fget, node, scope)
-        return field_of(ctx, option, node.attr, scope, node)
+        return build_field_access(ctx, option, node.attr, scope, node)
 
     return ctx.each_option(value, scope, read_attribute)
 
 
-def _member_value(ctx: Body, member: Expr, node: ast.Attribute) -> Expr:
+def _member_value(ctx: Context, member: Expr, node: ast.Attribute) -> Expr:
     """Compile `member.value` to a case split over the members of the Enum."""
     if not isinstance(member.type, EnumType):
         return Stuck("this has no value", type=NOTHING, at=ctx.at(node))
@@ -170,18 +170,18 @@ def _member_value(ctx: Body, member: Expr, node: ast.Attribute) -> Expr:
         result = values[-1]
         for candidate, value in zip(members[-2::-1], values[-2::-1], strict=True):
             test = Equal(reference, Literal(candidate, type=reference.type), type=BOOL, at=ctx.at(node))
-            result = build.condition(test, value, result, ctx.at(node))
+            result = build.conditional(test, value, result, ctx.at(node))
         return result
 
-    return ctx.named(member, "member", select_value)
+    return ctx.share(member, "member", select_value)
 
 
-def _class_constant(type_: RecordType, name: str) -> bool:
-    value = own_attribute(type_.cls, name)
+def _is_class_constant(type_: RecordType, name: str) -> bool:
+    value = class_attribute(type_.cls, name)
     return value is not None and name not in dict(type_.fields) and not callable(value)
 
 
-def _of_model(ctx: Body, node: ast.Attribute, scope: Scope) -> Expr:
+def _model_attribute(ctx: Context, node: ast.Attribute, scope: Scope) -> Expr:
     constant_type = ctx.unit.constants.get(node.attr)
     if constant_type is not None:
         return Constant(node.attr, type=constant_type, at=ctx.at(node))
@@ -193,31 +193,33 @@ def _of_model(ctx: Body, node: ast.Attribute, scope: Scope) -> Expr:
         raise unknown_field(
             node.attr, type(ctx.unit.model).__name__, [*ctx.unit.constants, *names], ctx.at(node)
         )
-    return _static(ctx, target, node)
+    return _static_value(ctx, target, node)
 
 
 # -- subscripts -----------------------------------------------------------------------------------
 
 
-def subscript(ctx: Body, node: ast.Subscript, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_subscript(ctx: Context, node: ast.Subscript, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `x[i]`: a map lookup, a sequence index or slice, or the number of copies in a bag."""
-    value = scope.view(ctx.expr(node.value, scope))
+    value = scope.narrow(ctx.expr(node.value, scope))
     if isinstance(value.type, UnionType) and value.type != NOTHING:
         types = tuple(
-            k for k in scope.possible(value) if isinstance(k, MapType | SeqType | TupleType | BagType)
+            k for k in scope.possible_options(value) if isinstance(k, MapType | SeqType | TupleType | BagType)
         )
         if not types:
-            raise _no_subscript(ctx, node, value)
-        return ctx.named(
+            raise _not_subscriptable(ctx, node, value)
+        return ctx.share(
             value,
             "value",
-            lambda reference: ctx.cases(reference, types, lambda option: _at(ctx, option, node, scope)),
+            lambda reference: ctx.split_cases(
+                reference, types, lambda option: _subscript_value(ctx, option, node, scope)
+            ),
         )
-    return _at(ctx, value, node, scope)
+    return _subscript_value(ctx, value, node, scope)
 
 
-def _no_subscript(ctx: Body, node: ast.Subscript, value: Expr) -> Exception:
-    return outside(
+def _not_subscriptable(ctx: Context, node: ast.Subscript, value: Expr) -> Exception:
+    return subset_error(
         "subset/type",
         f"`{value.type}` cannot be indexed with [...]",
         "A map is indexed by key, a sequence by position, and a bag by member.",
@@ -226,55 +228,55 @@ def _no_subscript(ctx: Body, node: ast.Subscript, value: Expr) -> Exception:
     )
 
 
-def _at(ctx: Body, value: Expr, node: ast.Subscript, scope: Scope) -> Expr:
+def _subscript_value(ctx: Context, value: Expr, node: ast.Subscript, scope: Scope) -> Expr:
     at = ctx.at(node)
     match value.type:
         case MapType(key=key, value=type_):
-            return Get(value, key_of(ctx, node.slice, key, scope), type=type_, at=at)
+            return Get(value, compile_key(ctx, node.slice, key, scope), type=type_, at=at)
         case BagType(item=type_):
-            return CountOf(value, ctx.fit(node.slice, scope, type_), type=INT, at=at)
+            return CountOf(value, ctx.compile_as(node.slice, scope, type_), type=INT, at=at)
         case TupleType() | SeqType():
-            require(value.type, at, MUTABLE, RANGE)
+            require_flavour(value.type, at, MUTABLE, RANGE)
             if isinstance(node.slice, ast.Slice):
                 return _slice(ctx, value, node.slice, scope, at)
             return _index(ctx, value, node.slice, scope, at)
     if value.type == NOTHING:
         return value
-    raise _no_subscript(ctx, node, value)
+    raise _not_subscriptable(ctx, node, value)
 
 
-def key_of(ctx: Body, node: ast.expr, type_: FiniteType, scope: Scope) -> Expr:
+def compile_key(ctx: Context, node: ast.expr, type_: FiniteType, scope: Scope) -> Expr:
     """Compile a map key. A union value is downcast to the key type, and is stuck if that fails."""
     key = ctx.expr(node, scope, type_)
-    coerced = build.coerced(key, type_)
+    coerced = build.try_coerce(key, type_)
     if coerced is not None:
         return coerced
-    fitting = tuple(option for option in scope.possible(key) if fits(option, type_))
+    fitting = tuple(option for option in scope.possible_options(key) if is_subtype(option, type_))
     if not fitting or not isinstance(key.type, UnionType):
-        raise mismatch(key.type, type_, ctx.at(node))
-    return ctx.named(
-        key, "key", lambda k: ctx.cases(k, fitting, lambda narrowed: build.sure(narrowed, type_))
+        raise type_mismatch(key.type, type_, ctx.at(node))
+    return ctx.share(
+        key, "key", lambda k: ctx.split_cases(k, fitting, lambda narrowed: build.coerce(narrowed, type_))
     )
 
 
-def _index(ctx: Body, value: Expr, node: ast.expr, scope: Scope, at: Any) -> Expr:
+def _index(ctx: Context, value: Expr, node: ast.expr, scope: Scope, at: Any) -> Expr:
     index = ctx.integer(node, scope)
     if isinstance(value.type, TupleType):
         count = len(value.type.items)
         if isinstance(index, Literal) and -count <= index.value < count:
             number = index.value % count
-            return ctx.named(value, "items", lambda items: item(items, number))
+            return ctx.share(value, "items", lambda items: tuple_item(items, number))
         if not value.type.items or isinstance(index, Literal):
-            raise outside("subset/type", f"this tuple has {count} items, so this index is out of range",
+            raise subset_error("subset/type", f"this tuple has {count} items, so this index is out of range",
                           "A tuple of fixed length has a known number of items.", "Use an index that is in range.", at)  # fmt: skip
         value = as_sequence(value)
     assert isinstance(value.type, SeqType)
     return Index(value, index, type=value.type.item, at=at)
 
 
-def _slice(ctx: Body, value: Expr, node: ast.Slice, scope: Scope, at: Any) -> Expr:
+def _slice(ctx: Context, value: Expr, node: ast.Slice, scope: Scope, at: Any) -> Expr:
     if node.step is not None:
-        raise outside("subset/expression", "a slice with a step is outside the subset", "Only contiguous slices are supported.",
+        raise subset_error("subset/expression", "a slice with a step is outside the subset", "Only contiguous slices are supported.",
                       "Write tuple(s[i] for i in range(low, high, step)).", ctx.at(node.step))  # fmt: skip
     low = ctx.integer(node.lower, scope) if node.lower is not None else None
     high = ctx.integer(node.upper, scope) if node.upper is not None else None
@@ -284,10 +286,10 @@ def _slice(ctx: Body, value: Expr, node: ast.Slice, scope: Scope, at: Any) -> Ex
         indices = range(len(value.type.items))[slice(*bounds)]
 
         def take_items(reference: Expr) -> Expr:
-            items = tuple(item(reference, index) for index in indices)
+            items = tuple(tuple_item(reference, index) for index in indices)
             return MakeTuple(items, type=TupleType(tuple(element.type for element in items)), at=at)
 
-        return ctx.named(value, "items", take_items)  # items outside the slice are still evaluated
+        return ctx.share(value, "items", take_items)  # items outside the slice are still evaluated
     value = as_sequence(value)
     return Slice(value, low, high, type=value.type, at=at)
 
@@ -295,20 +297,20 @@ def _slice(ctx: Body, value: Expr, node: ast.Slice, scope: Scope, at: Any) -> Ex
 # -- conditionals ---------------------------------------------------------------------------------
 
 
-def choice(ctx: Body, node: ast.IfExp, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_conditional(ctx: Context, node: ast.IfExp, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `a if test else b`."""
-    test = condition(ctx, node.test, scope)
-    inner = scope.inner()
-    if test.value == build.YES:
-        return ctx.expr(node.body, inner.knowing(test.yes), expected)
-    if test.value == build.NO:
-        return ctx.expr(node.orelse, inner.knowing(test.no), expected)
-    then = ctx.expr(node.body, inner.knowing(test.yes), expected)
-    other = ctx.expr(node.orelse, inner.knowing(test.no), then.type if expected is None else expected)
-    return build.condition(test.value, then, other, ctx.at(node))
+    test = compile_condition(ctx, node.test, scope)
+    inner = scope.forbid_walrus()
+    if test.value == build.TRUE:
+        return ctx.expr(node.body, inner.assume(test.if_true), expected)
+    if test.value == build.FALSE:
+        return ctx.expr(node.orelse, inner.assume(test.if_false), expected)
+    then = ctx.expr(node.body, inner.assume(test.if_true), expected)
+    other = ctx.expr(node.orelse, inner.assume(test.if_false), then.type if expected is None else expected)
+    return build.conditional(test.value, then, other, ctx.at(node))
 
 
-def junction(ctx: Body, node: ast.BoolOp, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_bool_op(ctx: Context, node: ast.BoolOp, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `and` or `or` as a value. On non-boolean operands, the result is the last operand evaluated."""
-    test = condition(ctx, node, scope)
+    test = compile_condition(ctx, node, scope)
     return test.value if test.raw is None else test.raw

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from attrs import evolve
 
-from checker.compiler.faults import outside
+from checker.compiler.errors import subset_error
 from checker.compiler.ir.typing import join, options
 from checker.lang.errors import Location, SpecError
 from checker.lang.types import FiniteType, SeqType, SetType, TupleType, UnionType
@@ -27,7 +27,7 @@ VIEW = "view"
 ITEMS = "items"
 """The result of `m.items()`, which is equal to the set of its pairs."""
 
-ONCE = "once"
+ITERATOR = "once"
 """A single-use iterator, such as `reversed(...)`, `zip(...)` or `m.pairs()`."""
 
 DICT = "dict"
@@ -36,9 +36,9 @@ DICT = "dict"
 MIXED = "mixed"
 """A value whose flavour depends on the path taken."""
 
-_ALL = {MUTABLE, RANGE, VIEW, ITEMS, ONCE, DICT, MIXED}
+_ALL = {MUTABLE, RANGE, VIEW, ITEMS, ITERATOR, DICT, MIXED}
 
-SEVERAL_TIMES = (MUTABLE, RANGE, VIEW, ITEMS, MIXED)
+REITERABLE = (MUTABLE, RANGE, VIEW, ITEMS, MIXED)
 """The flavours that can be iterated repeatedly, have a length, and are truthy when not empty."""
 
 
@@ -53,7 +53,7 @@ def flavours(type_: FiniteType) -> frozenset[str]:
     return frozenset(map(flavour, options(type_))) - {PLAIN}
 
 
-def flavoured(type_: FiniteType, new_flavour: str) -> FiniteType:
+def with_flavour(type_: FiniteType, new_flavour: str) -> FiniteType:
     """Return a sequence or set type with its flavour replaced. Other types are returned unchanged."""
     return (
         evolve(type_, text=new_flavour)
@@ -62,20 +62,20 @@ def flavoured(type_: FiniteType, new_flavour: str) -> FiniteType:
     )
 
 
-def met(left: FiniteType, right: FiniteType) -> FiniteType:
+def join_flavoured(left: FiniteType, right: FiniteType) -> FiniteType:
     """Return the least common supertype of two branches' types, with their flavours merged."""
-    return remembered(join(left, right), left, right)
+    return merge_flavours(join(left, right), left, right)
 
 
-def remembered(type_: FiniteType, left: FiniteType, right: FiniteType) -> FiniteType:
+def merge_flavours(type_: FiniteType, left: FiniteType, right: FiniteType) -> FiniteType:
     """Annotate a common supertype of `left` and `right` with their merged flavours."""
     if isinstance(type_, TupleType) and isinstance(left, TupleType) and isinstance(right, TupleType):
         if not len(type_.items) == len(left.items) == len(right.items):
             return type_
-        items = tuple(map(remembered, type_.items, left.items, right.items))
+        items = tuple(map(merge_flavours, type_.items, left.items, right.items))
         return type_ if all(a is b for a, b in zip(items, type_.items, strict=True)) else TupleType(items)
     if isinstance(type_, UnionType):
-        parts = tuple(remembered(option, left, right) for option in type_.options)
+        parts = tuple(merge_flavours(option, left, right) for option in type_.options)
         return type_ if all(a is b for a, b in zip(parts, type_.options, strict=True)) else UnionType(parts)
     if not isinstance(type_, SeqType | SetType):
         return type_
@@ -87,13 +87,15 @@ def remembered(type_: FiniteType, left: FiniteType, right: FiniteType) -> Finite
         if isinstance(candidate, classes)
     }
     if len(seen) <= 1:
-        return flavoured(type_, seen.pop() if seen else PLAIN)
-    return flavoured(type_, next((candidate for candidate in (DICT, ONCE) if candidate in seen), MIXED))
+        return with_flavour(type_, seen.pop() if seen else PLAIN)
+    return with_flavour(
+        type_, next((candidate for candidate in (DICT, ITERATOR) if candidate in seen), MIXED)
+    )
 
 
 # -- diagnostics ----------------------------------------------------------------------------------
 
-_NOUNS = {
+_DESCRIPTIONS = {
     (SeqType, MUTABLE): (
         "list",
         "It can be changed in place, and is not equal to the tuple with the same items.",
@@ -105,7 +107,7 @@ _NOUNS = {
         "view of a map's items",
         "Python compares it as a set, although it iterates in map order.",
     ),
-    (SeqType, ONCE): (
+    (SeqType, ITERATOR): (
         "iterator",
         "It can be consumed only once, is always truthy, and is equal only to itself.",
     ),
@@ -118,12 +120,12 @@ _NOUNS = {
 }
 
 
-def refused(type_: FiniteType, at: Location | None) -> SpecError:
+def flavour_error(type_: FiniteType, at: Location | None) -> SpecError:
     """Return the error for using a list, range or similar object where an immutable value is needed."""
-    noun, why = _NOUNS[type(type_), flavour(type_)]
+    noun, why = _DESCRIPTIONS[type(type_), flavour(type_)]
     needed = "Map" if flavour(type_) == DICT else "tuple" if isinstance(type_, SeqType) else "frozenset"
     article = "an" if noun[0] in "aeiou" else "a"
-    return outside(
+    return subset_error(
         "subset/mutable",
         f"this is {article} {noun}, and a {needed} is needed here",
         why,
@@ -132,8 +134,8 @@ def refused(type_: FiniteType, at: Location | None) -> SpecError:
     )
 
 
-def require(type_: FiniteType, at: Location | None, *allowed: str) -> None:
+def require_flavour(type_: FiniteType, at: Location | None, *allowed: str) -> None:
     """Raise a subset error unless every option of a type is PLAIN or has one of the allowed flavours."""
     for option in options(type_):
         if flavour(option) not in (PLAIN, *allowed):
-            raise refused(option, at)
+            raise flavour_error(option, at)

@@ -14,9 +14,9 @@ from enum import Enum
 from attrs import frozen
 
 from checker.compiler import build
-from checker.compiler.body import Body
-from checker.compiler.conditions import condition
-from checker.compiler.faults import outside
+from checker.compiler.conditions import compile_condition
+from checker.compiler.context import Context
+from checker.compiler.errors import subset_error
 from checker.compiler.ir.nodes import (
     INT,
     Comprehension,
@@ -32,10 +32,10 @@ from checker.compiler.ir.nodes import (
     Where,
     With,
 )
-from checker.compiler.ir.scopes import item_of
+from checker.compiler.ir.scopes import item_type_of
 from checker.compiler.scope import Scope
 from checker.compiler.sources import MISSING
-from checker.compiler.targets import as_sequence, parts
+from checker.compiler.targets import as_sequence, destructure
 from checker.lang.types import (
     BagType,
     EnumType,
@@ -56,27 +56,27 @@ class Domain:
     ordered: bool
 
 
-def domain(
-    ctx: Body, node: ast.expr, scope: Scope, name: str = "item", expected: FiniteType | None = None
+def compile_domain(
+    ctx: Context, node: ast.expr, scope: Scope, name: str = "item", expected: FiniteType | None = None
 ) -> Domain:
     """Compile an iterable. `name` suggests a name for the loop variable, and `expected` hints at the item type."""
     if isinstance(node, ast.GeneratorExp):
-        qualifiers, inner, ordered = comprehended(ctx, node.generators, scope)
-        return Domain(qualifiers, ctx.expr(node.elt, inner.inner(), expected), ordered)
-    members = _enum(ctx, node, scope)
+        qualifiers, inner, ordered = compile_clauses(ctx, node.generators, scope)
+        return Domain(qualifiers, ctx.expr(node.elt, inner.forbid_walrus(), expected), ordered)
+    members = _enum_members(ctx, node, scope)
     if members is not None:
-        return over(ctx, members, scope, node, name)
+        return domain_of(ctx, members, scope, node, name)
     if _is_view(ctx, node, scope):
         assert isinstance(node, ast.Call)
         assert isinstance(node.func, ast.Attribute)
-        owner = scope.view(ctx.expr(node.func.value, scope))
+        owner = scope.narrow(ctx.expr(node.func.value, scope))
         view = _VIEWS[node.func.attr](ctx, owner, name)
         if view is not None:
             return view
-    return over(ctx, ctx.expr(node, scope), scope, node, name)
+    return domain_of(ctx, ctx.expr(node, scope), scope, node, name)
 
 
-def _is_view(ctx: Body, node: ast.expr, scope: Scope) -> bool:
+def _is_view(ctx: Context, node: ast.expr, scope: Scope) -> bool:
     """True if an expression is a view of a map or bag, such as `m.items()`."""
     if not (isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute)) or node.args:
         return False
@@ -85,37 +85,39 @@ def _is_view(ctx: Body, node: ast.expr, scope: Scope) -> bool:
     return ctx.source.static(node.func.value, scope.names) is MISSING
 
 
-def is_lazy(ctx: Body, node: ast.expr, scope: Scope) -> bool:
+def is_lazy(ctx: Context, node: ast.expr, scope: Scope) -> bool:
     """True for an iterable that is not a value: a generator, a view or an Enum class."""
     return (
         isinstance(node, ast.GeneratorExp)
         or _is_view(ctx, node, scope)
-        or _enum(ctx, node, scope) is not None
+        or _enum_members(ctx, node, scope) is not None
     )
 
 
-def _enum(ctx: Body, node: ast.expr, scope: Scope) -> Expr | None:
+def _enum_members(ctx: Context, node: ast.expr, scope: Scope) -> Expr | None:
     """Return the members of the Enum class that an expression names, in definition order, or None."""
     target = ctx.source.static(node, scope.names)
     if not (isinstance(target, type) and issubclass(target, Enum)):
         return None
-    type_ = ctx.unit.kinds.interned(EnumType(target))
+    type_ = ctx.unit.types.intern(EnumType(target))
     return Literal(tuple(target), type=SeqType(type_, None), at=ctx.at(node))
 
 
-def collection(ctx: Body, node: ast.expr, scope: Scope, expected: FiniteType | None = None) -> Expr:
+def compile_collection(
+    ctx: Context, node: ast.expr, scope: Scope, expected: FiniteType | None = None
+) -> Expr:
     """Compile an iterable to a collection value. Lazy iterables and tuples become sequences."""
     if is_lazy(ctx, node, scope):
-        return collected(ctx, domain(ctx, node, scope.inner()), SeqType, node)
-    return as_sequence(scope.view(ctx.expr(node, scope, expected)))
+        return collect(ctx, compile_domain(ctx, node, scope.forbid_walrus()), SeqType, node)
+    return as_sequence(scope.narrow(ctx.expr(node, scope, expected)))
 
 
-def over(ctx: Body, value: Expr, scope: Scope, node: ast.expr, name: str = "item") -> Domain:
+def domain_of(ctx: Context, value: Expr, scope: Scope, node: ast.expr, name: str = "item") -> Domain:
     """Return the domain that iterates over a compiled collection."""
-    value = as_sequence(scope.view(value))
-    item = item_of(value.type)
+    value = as_sequence(scope.narrow(value))
+    item = item_type_of(value.type)
     if item is None:
-        raise outside(
+        raise subset_error(
             "subset/type",
             f"`{value.type}` is not a collection",
             "A `for` ranges over a set, a sequence, the keys of a map, or the distinct members of a bag.",
@@ -129,7 +131,7 @@ def over(ctx: Body, value: Expr, scope: Scope, node: ast.expr, name: str = "item
 # -- views of maps and bags -----------------------------------------------------------------------
 
 
-def items_of(ctx: Body, owner: Expr, name: str) -> Domain | None:
+def items_domain(ctx: Context, owner: Expr, name: str) -> Domain | None:
     """Return the domain of `items()` or `pairs()`: (key, value) for a map, (member, count) for a bag."""
     if isinstance(owner.type, BagType):
         member = Local(ctx.names.fresh("member"), type=owner.type.item, at=owner.at)
@@ -143,14 +145,14 @@ def items_of(ctx: Body, owner: Expr, name: str) -> Domain | None:
     return Domain((For(member.name, owner),), MakeTuple((member, count), type=pair, at=owner.at), False)
 
 
-def _values(ctx: Body, owner: Expr, name: str) -> Domain | None:
+def _values(ctx: Context, owner: Expr, name: str) -> Domain | None:
     if not isinstance(owner.type, MapType):
         return None
     key = Local(ctx.names.fresh("key"), type=owner.type.key, at=owner.at)
     return Domain((For(key.name, owner),), Get(owner, key, type=owner.type.value, at=owner.at), False)
 
 
-def _elements(ctx: Body, owner: Expr, name: str) -> Domain | None:
+def _elements(ctx: Context, owner: Expr, name: str) -> Domain | None:
     """Return the domain of `elements()`, which yields each member of a bag once per copy."""
     if not isinstance(owner.type, BagType):
         return None
@@ -159,9 +161,9 @@ def _elements(ctx: Body, owner: Expr, name: str) -> Domain | None:
     return Domain((For(member.name, owner), For(ctx.names.fresh("copy"), copies)), member, False)
 
 
-_VIEWS: dict[str, Callable[[Body, Expr, str], Domain | None]] = {
-    "items": items_of,
-    "pairs": items_of,
+_VIEWS: dict[str, Callable[[Context, Expr, str], Domain | None]] = {
+    "items": items_domain,
+    "pairs": items_domain,
     "values": _values,
     "elements": _elements,
 }
@@ -170,8 +172,8 @@ _VIEWS: dict[str, Callable[[Body, Expr, str], Domain | None]] = {
 # -- comprehensions -------------------------------------------------------------------------------
 
 
-def comprehended(
-    ctx: Body, generators: list[ast.comprehension], scope: Scope
+def compile_clauses(
+    ctx: Context, generators: list[ast.comprehension], scope: Scope
 ) -> tuple[tuple[Qualifier, ...], Scope, bool]:
     """Compile the `for` and `if` clauses of a comprehension.
 
@@ -181,26 +183,28 @@ def comprehended(
     ordered = True
     for generator in generators:
         name = generator.target.id if isinstance(generator.target, ast.Name) else "item"
-        iteration = domain(ctx, generator.iter, scope.inner(), name)
+        iteration = compile_domain(ctx, generator.iter, scope.forbid_walrus(), name)
         ordered = ordered and iteration.ordered
         qualifiers.extend(iteration.qualifiers)
-        scope = bound(ctx, generator.target, iteration.item, scope, qualifiers)
+        scope = bind_loop_target(ctx, generator.target, iteration.item, scope, qualifiers)
         for test in generator.ifs:
             walrus: list[tuple[str, Local, Expr]] = []
-            compiled = condition(ctx, test, scope.opened(walrus))
-            _new_names(ctx, walrus, scope, test)
+            compiled = compile_condition(ctx, test, scope.allow_walrus(walrus))
+            _check_walrus_targets(ctx, walrus, scope, test)
             qualifiers.extend(With(local.name, value) for _, local, value in walrus)
             qualifiers.append(Where(compiled.value))
-            scope = scope.with_walrus(walrus).knowing(compiled.yes)
-    kept = tuple(q for q in qualifiers if not (isinstance(q, Where) and q.test == build.YES))
+            scope = scope.with_walrus(walrus).assume(compiled.if_true)
+    kept = tuple(q for q in qualifiers if not (isinstance(q, Where) and q.test == build.TRUE))
     return kept, scope, ordered
 
 
-def _new_names(ctx: Body, walrus: list[tuple[str, Local, Expr]], scope: Scope, test: ast.expr) -> None:
+def _check_walrus_targets(
+    ctx: Context, walrus: list[tuple[str, Local, Expr]], scope: Scope, test: ast.expr
+) -> None:
     """Reject `:=` on an existing variable in a comprehension, because Python rebinds it in the enclosing scope."""
     for name, _, _ in walrus:
-        if scope.named(name) is not None:
-            raise outside(
+        if scope.lookup(name) is not None:
+            raise subset_error(
                 "subset/walrus",
                 f"`:=` in a comprehension changes `{name}`, which has a value already",
                 "After the comprehension, its value would depend on the last iteration, if there is one.",
@@ -209,30 +213,32 @@ def _new_names(ctx: Body, walrus: list[tuple[str, Local, Expr]], scope: Scope, t
             )
 
 
-def bound(ctx: Body, target: ast.expr, item: Expr, scope: Scope, qualifiers: list[Qualifier]) -> Scope:
+def bind_loop_target(
+    ctx: Context, target: ast.expr, item: Expr, scope: Scope, qualifiers: list[Qualifier]
+) -> Scope:
     """Bind a loop target to the current item and return the new scope. Append any `With` needed to `qualifiers`."""
-    if not isinstance(target, ast.Name) and not isinstance(item, MakeTuple) and not build.simple(item):
+    if not isinstance(target, ast.Name) and not isinstance(item, MakeTuple) and not build.is_simple(item):
         local = Local(ctx.names.fresh("item"), type=item.type, at=item.at)
         qualifiers.append(With(local.name, item))
         item = local
-    for name, part in parts(ctx, target, item, scope):
+    for name, part in destructure(ctx, target, item, scope):
         value = part
         if not isinstance(part, Local):
             value = Local(ctx.names.fresh(name), type=part.type, at=part.at)
             qualifiers.append(With(value.name, part))
-        scope = scope.binding(name, value)
+        scope = scope.bind(name, value)
     return scope
 
 
-def collected(
-    ctx: Body,
+def collect(
+    ctx: Context,
     iteration: Domain,
     cls: type[SeqType] | type[SetType],
     node: ast.AST,
     item: FiniteType | None = None,
 ) -> Expr:
     """Collect the items of a domain into a sequence or set."""
-    value = iteration.item if item is None else build.coerced(iteration.item, item) or iteration.item
+    value = iteration.item if item is None else build.try_coerce(iteration.item, item) or iteration.item
     if len(iteration.qualifiers) == 1 and isinstance(only := iteration.qualifiers[0], For):
         iterable = only.domain
         if isinstance(iterable.type, cls) and value == Local(only.name, type=value.type):

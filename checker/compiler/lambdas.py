@@ -8,7 +8,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from types import CodeType, FunctionType
 
-from checker.compiler.faults import outside
+from checker.compiler.errors import subset_error
 from checker.lang import source as locations
 from checker.lang.errors import Location
 
@@ -17,8 +17,8 @@ def lambda_definition(function: FunctionType, at: Location | None = None) -> tup
     """Return a lambda's file and an equivalent `def`. `at` is the location of its use, for errors."""
     linecache.checkcache(function.__code__.co_filename)
     located = locations.lambda_node(function)
-    if located is None or not _is_read(function.__code__):
-        raise outside(
+    if located is None or not _matches_source(function.__code__):
+        raise subset_error(
             "subset/no-source",
             "the source of a lambda cannot be read, or is ambiguous because its line has several lambdas",
             "The compiler reads a lambda from its source file, which must not have changed since Python loaded it.",
@@ -35,26 +35,27 @@ def lambda_definition(function: FunctionType, at: Location | None = None) -> tup
     return file, ast.copy_location(definition, node)
 
 
-def _is_read(code: CodeType) -> bool:
+def _matches_source(code: CodeType) -> bool:
     """True if the source file still compiles to the lambda that Python is running."""
     tree = locations.module_tree(code.co_filename)
     if tree is None:
         return False
     positions = [*code.co_positions()]
     return any(
-        other == code and [*other.co_positions()] == positions for other in _lambdas(tree, code.co_filename)
+        other == code and [*other.co_positions()] == positions
+        for other in _lambda_codes(tree, code.co_filename)
     )
 
 
 @lru_cache(maxsize=64)
-def _lambdas(tree: ast.Module, file: str) -> tuple[CodeType, ...]:
+def _lambda_codes(tree: ast.Module, file: str) -> tuple[CodeType, ...]:
     """Compile a module and return the code objects of all its lambdas."""
     compiled = compile(tree, file, "exec", dont_inherit=True)
-    return tuple(code for code in _inside(compiled) if code.co_name == "<lambda>")
+    return tuple(code for code in _nested_codes(compiled) if code.co_name == "<lambda>")
 
 
-def _inside(code: CodeType) -> Iterable[CodeType]:
+def _nested_codes(code: CodeType) -> Iterable[CodeType]:
     for constant in code.co_consts:
         if isinstance(constant, CodeType):
             yield constant
-            yield from _inside(constant)
+            yield from _nested_codes(constant)

@@ -9,12 +9,12 @@ from typing import Any
 from attrs import evolve
 
 from checker.compiler import build
-from checker.compiler.body import Body
-from checker.compiler.builtins import as_set
-from checker.compiler.comparisons import equality
-from checker.compiler.expressions import key_of
-from checker.compiler.faults import outside, unknown_method
-from checker.compiler.flavours import ITEMS, MUTABLE, ONCE, RANGE, VIEW, flavoured, require
+from checker.compiler.builtins import compile_as_set
+from checker.compiler.comparisons import build_equality
+from checker.compiler.context import Context
+from checker.compiler.errors import subset_error, unknown_method
+from checker.compiler.expressions import compile_key
+from checker.compiler.flavours import ITEMS, ITERATOR, MUTABLE, RANGE, VIEW, require_flavour, with_flavour
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -36,11 +36,11 @@ from checker.compiler.ir.nodes import (
     Where,
 )
 from checker.compiler.ir.typing import options
-from checker.compiler.iteration import collected, domain
-from checker.compiler.maps import put, updated
-from checker.compiler.operators import set_operation
+from checker.compiler.iteration import collect, compile_domain
+from checker.compiler.maps import compile_put, compile_update
+from checker.compiler.operators import build_set_operation
 from checker.compiler.scope import Scope
-from checker.compiler.sequences import arguments
+from checker.compiler.sequences import check_arguments
 from checker.compiler.targets import as_sequence
 from checker.lang.types import (
     NOTHING,
@@ -52,17 +52,22 @@ from checker.lang.types import (
     TupleType,
 )
 
-Method = Callable[[Body, Expr, ast.Call, Scope, FiniteType | None], Expr]
+Method = Callable[[Context, Expr, ast.Call, Scope, FiniteType | None], Expr]
 
 
-def method(
-    ctx: Body, owner: Expr, node: ast.Call, function: ast.Attribute, scope: Scope, expected: FiniteType | None
+def compile_method(
+    ctx: Context,
+    owner: Expr,
+    node: ast.Call,
+    function: ast.Attribute,
+    scope: Scope,
+    expected: FiniteType | None,
 ) -> Expr:
     """Compile a method call on a built-in collection."""
     if owner.type == NOTHING:
         return owner
     handler = METHODS.get((type(owner.type), function.attr))
-    require(owner.type, ctx.at(node), MUTABLE, RANGE)
+    require_flavour(owner.type, ctx.at(node), MUTABLE, RANGE)
     if handler is None:
         candidates = [name for type_, name in METHODS if any(type(k) is type_ for k in options(owner.type))]
         raise unknown_method(function.attr, owner.type, candidates, ctx.at(function))
@@ -72,49 +77,49 @@ def method(
 # -- maps -----------------------------------------------------------------------------------------
 
 
-def _get(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+def _get(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `m.get(key, default)`."""
-    arguments(ctx, node, 2, 2)
+    check_arguments(ctx, node, 2, 2)
     assert isinstance(owner.type, MapType)
     type_ = owner.type
-    key = scope.view(ctx.expr(node.args[0], scope, type_.key))
-    default = scope.view(ctx.expr(node.args[1], scope, type_.value))
+    key = scope.narrow(ctx.expr(node.args[0], scope, type_.key))
+    default = scope.narrow(ctx.expr(node.args[1], scope, type_.value))
     at = ctx.at(node)
 
     def lookup_in(map_: Expr) -> Callable[[Expr], Expr]:
         def lookup(option: Expr) -> Expr:
-            coerced = build.coerced(option, type_.key)
+            coerced = build.try_coerce(option, type_.key)
             if coerced is None:
                 return default
             is_present = Member(coerced, map_, type=BOOL, at=at)
-            return build.condition(is_present, Get(map_, coerced, type=type_.value, at=at), default, at)
+            return build.conditional(is_present, Get(map_, coerced, type=type_.value, at=at), default, at)
 
         return lookup
 
-    return ctx.named(
+    return ctx.share(
         owner,
         "map",
-        lambda map_: ctx.named(key, "key", lambda k: ctx.each_option(k, scope, lookup_in(map_))),
+        lambda map_: ctx.share(key, "key", lambda k: ctx.each_option(k, scope, lookup_in(map_))),
     )
 
 
-def _set(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    arguments(ctx, node, 2, 2)
+def _set(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    check_arguments(ctx, node, 2, 2)
     assert isinstance(owner.type, MapType)
-    return put(ctx, owner, key_of(ctx, node.args[0], owner.type.key, scope), node.args[1], scope)
+    return compile_put(ctx, owner, compile_key(ctx, node.args[0], owner.type.key, scope), node.args[1], scope)
 
 
-def _update(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    arguments(ctx, node, 1, 1)
-    return updated(ctx, owner, node.args[0], scope)
+def _update(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    check_arguments(ctx, node, 1, 1)
+    return compile_update(ctx, owner, node.args[0], scope)
 
 
-def _map(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+def _map(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `m.map(lambda value: ...)`."""
-    arguments(ctx, node, 1, 1)
+    check_arguments(ctx, node, 1, 1)
     change = node.args[0]
     if not isinstance(change, ast.Lambda) or len(change.args.args) != 1:
-        raise outside("subset/call", "map takes a lambda of one parameter", "The compiler inlines the body of the lambda.",
+        raise subset_error("subset/call", "map takes a lambda of one parameter", "The compiler inlines the body of the lambda.",
                       "Write m.map(lambda value: ...).", ctx.at(change))  # fmt: skip
     assert isinstance(owner.type, MapType)
     at = ctx.at(node)
@@ -127,69 +132,69 @@ def _map(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteT
         hint = (
             next((k.value for k in options(expected) if isinstance(k, MapType)), None) if expected else None
         )
-        inner = scope.inner()
+        inner = scope.forbid_walrus()
 
         def apply_lambda(local: Expr) -> Expr:
-            lambda_scope = inner.binding(name, local)
-            result = lambda_scope.view(ctx.expr(change.body, lambda_scope, hint))
-            return result if hint is None else build.coerced(result, hint) or result
+            lambda_scope = inner.bind(name, local)
+            result = lambda_scope.narrow(ctx.expr(change.body, lambda_scope, hint))
+            return result if hint is None else build.try_coerce(result, hint) or result
 
-        element = ctx.named(value, name, apply_lambda)
+        element = ctx.share(value, name, apply_lambda)
         type_ = MapType(owner.type.key, element.type)
         return MapComprehension((For(key.name, map_),), key, element, type=type_, at=at)
 
-    return ctx.named(owner, "map", map_values)
+    return ctx.share(owner, "map", map_values)
 
 
-def _keys(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    arguments(ctx, node, 0, 0)
+def _keys(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    check_arguments(ctx, node, 0, 0)
     assert isinstance(owner.type, MapType)
     return Keys(owner, type=SetType(owner.type.key), at=ctx.at(node))
 
 
-def _view(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+def _view(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `items()`, `values()`, `pairs()` or `elements()`, used as a value, to a sequence."""
-    arguments(ctx, node, 0, 0)
+    check_arguments(ctx, node, 0, 0)
     assert isinstance(node.func, ast.Attribute)
     name = node.func.attr
-    items = collected(ctx, domain(ctx, node, scope), SeqType, node)
-    return evolve(items, type=flavoured(items.type, {"items": ITEMS, "values": VIEW}.get(name, ONCE)))
+    items = collect(ctx, compile_domain(ctx, node, scope), SeqType, node)
+    return evolve(items, type=with_flavour(items.type, {"items": ITEMS, "values": VIEW}.get(name, ITERATOR)))
 
 
-def _same_keys(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    arguments(ctx, node, 1, 1)
+def _same_keys(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    check_arguments(ctx, node, 1, 1)
     other = ctx.expr(node.args[0], scope)
     assert isinstance(owner.type, MapType)
-    return build.YES if isinstance(other.type, MapType) and other.type.key == owner.type.key else build.NO
+    return build.TRUE if isinstance(other.type, MapType) and other.type.key == owner.type.key else build.FALSE
 
 
 # -- bags -----------------------------------------------------------------------------------------
 
 
-def _copies(node_class: type[BagAdd] | type[BagRemove]) -> Method:
-    def handler(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-        keywords = arguments(ctx, node, 1, 2, "copies")
+def _bag_change(node_class: type[BagAdd] | type[BagRemove]) -> Method:
+    def handler(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+        keywords = check_arguments(ctx, node, 1, 2, "copies")
         assert isinstance(owner.type, BagType)
         copies_node = node.args[1] if len(node.args) > 1 else keywords.get("copies")
         copies = ctx.integer(copies_node, scope) if copies_node is not None else build.number(1)
         item = ctx.expr(node.args[0], scope, owner.type.item)
         bag = owner
         if owner.type.item == NOTHING:
-            bag = build.sure(owner, BagType(item.type, None, None))
+            bag = build.coerce(owner, BagType(item.type, None, None))
         assert isinstance(bag.type, BagType)
-        member = ctx.fitted(item, scope, bag.type.item, ctx.at(node.args[0]))
+        member = ctx.coerce(item, scope, bag.type.item, ctx.at(node.args[0]))
         return node_class(bag, member, copies, type=bag.type, at=ctx.at(node))
 
     return handler
 
 
-def _total(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    arguments(ctx, node, 0, 0)
+def _total(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    check_arguments(ctx, node, 0, 0)
     return Total(owner, type=INT, at=ctx.at(node))
 
 
-def _support(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    arguments(ctx, node, 0, 0)
+def _support(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    check_arguments(ctx, node, 0, 0)
     assert isinstance(owner.type, BagType)
     return Support(owner, type=SetType(owner.type.item), at=ctx.at(node))
 
@@ -197,25 +202,25 @@ def _support(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: Fin
 # -- sets -----------------------------------------------------------------------------------------
 
 
-def _combined(symbol: Any) -> Method:
-    def handler(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+def _set_operation(symbol: Any) -> Method:
+    def handler(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
         assert isinstance(owner.type, SetType)
-        arguments(ctx, node, 0, 99)
+        check_arguments(ctx, node, 0, 99)
         result = owner
         for argument in node.args:
-            other = as_set(ctx, argument, scope, None, argument)
-            result = set_operation(ctx, symbol, result, other, node)
+            other = compile_as_set(ctx, argument, scope, None, argument)
+            result = build_set_operation(ctx, symbol, result, other, node)
         return result
 
     return handler
 
 
-def _related(*, reverse: bool) -> Method:
-    def handler(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-        arguments(ctx, node, 1, 1)
-        other = as_set(ctx, node.args[0], scope, None, node.args[0])
+def _subset_test(*, reverse: bool) -> Method:
+    def handler(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+        check_arguments(ctx, node, 1, 1)
+        other = compile_as_set(ctx, node.args[0], scope, None, node.args[0])
         type_ = ctx.join([owner.type, other.type], ctx.at(node))
-        left, right = build.sure(owner, type_), build.sure(other, type_)
+        left, right = build.coerce(owner, type_), build.coerce(other, type_)
         if reverse:
             left, right = right, left
         return Subset(left, right, False, type=BOOL, at=ctx.at(node))
@@ -223,35 +228,35 @@ def _related(*, reverse: bool) -> Method:
     return handler
 
 
-def _disjoint(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    arguments(ctx, node, 1, 1)
-    other = as_set(ctx, node.args[0], scope, None, node.args[0])
-    intersection = set_operation(ctx, "&", owner, other, node)
+def _disjoint(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    check_arguments(ctx, node, 1, 1)
+    other = compile_as_set(ctx, node.args[0], scope, None, node.args[0])
+    intersection = build_set_operation(ctx, "&", owner, other, node)
     return Equal(Length(intersection, type=INT), build.number(0), type=BOOL, at=ctx.at(node))
 
 
-def _itself(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    arguments(ctx, node, 0, 0)
+def _copy(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    check_arguments(ctx, node, 0, 0)
     return owner
 
 
 # -- sequences ------------------------------------------------------------------------------------
 
 
-def _count(ctx: Body, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+def _count(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `s.count(x)`."""
-    arguments(ctx, node, 1, 1)
+    check_arguments(ctx, node, 1, 1)
     sequence = as_sequence(owner)
     assert isinstance(sequence.type, SeqType)
     type_ = sequence.type.item
 
     def count_matches(value: Expr) -> Expr:
         item = Local(ctx.names.fresh("item"), type=type_, at=ctx.at(node))
-        test = equality(ctx, item, value, scope, node)
+        test = build_equality(ctx, item, value, scope, node)
         qualifiers = (For(item.name, sequence), Where(test))
         return Aggregate("count", qualifiers, None, type=INT, at=ctx.at(node))
 
-    return ctx.named(ctx.expr(node.args[0], scope, type_), "value", count_matches)
+    return ctx.share(ctx.expr(node.args[0], scope, type_), "value", count_matches)
 
 
 METHODS: dict[tuple[type[Any], str], Method] = {
@@ -264,20 +269,20 @@ METHODS: dict[tuple[type[Any], str], Method] = {
     (MapType, "items"): _view,
     (MapType, "pairs"): _view,
     (MapType, "has_keys_of"): _same_keys,
-    (BagType, "add"): _copies(BagAdd),
-    (BagType, "remove"): _copies(BagRemove),
+    (BagType, "add"): _bag_change(BagAdd),
+    (BagType, "remove"): _bag_change(BagRemove),
     (BagType, "total"): _total,
     (BagType, "support"): _support,
     (BagType, "items"): _view,
     (BagType, "elements"): _view,
-    (SetType, "union"): _combined("|"),
-    (SetType, "intersection"): _combined("&"),
-    (SetType, "difference"): _combined("-"),
-    (SetType, "symmetric_difference"): _combined("^"),
-    (SetType, "issubset"): _related(reverse=False),
-    (SetType, "issuperset"): _related(reverse=True),
+    (SetType, "union"): _set_operation("|"),
+    (SetType, "intersection"): _set_operation("&"),
+    (SetType, "difference"): _set_operation("-"),
+    (SetType, "symmetric_difference"): _set_operation("^"),
+    (SetType, "issubset"): _subset_test(reverse=False),
+    (SetType, "issuperset"): _subset_test(reverse=True),
     (SetType, "isdisjoint"): _disjoint,
-    (SetType, "copy"): _itself,
+    (SetType, "copy"): _copy,
     (SeqType, "count"): _count,
     (TupleType, "count"): _count,
 }

@@ -9,11 +9,11 @@ from typing import Any
 from attrs import evolve
 
 from checker.compiler import build
-from checker.compiler.body import Body
-from checker.compiler.comparisons import alike, member
-from checker.compiler.conditions import condition
-from checker.compiler.faults import outside
-from checker.compiler.flavours import MUTABLE, PLAIN, flavour, flavoured, require
+from checker.compiler.comparisons import build_membership, unify_operands
+from checker.compiler.conditions import compile_condition
+from checker.compiler.context import Context
+from checker.compiler.errors import subset_error
+from checker.compiler.flavours import MUTABLE, PLAIN, flavour, require_flavour, with_flavour
 from checker.compiler.ir.nodes import (
     INT,
     Arithmetic,
@@ -29,9 +29,9 @@ from checker.compiler.ir.nodes import (
     SetOperation,
     Where,
 )
-from checker.compiler.ir.typing import fits
+from checker.compiler.ir.typing import is_subtype
 from checker.compiler.scope import Scope
-from checker.compiler.targets import as_sequence, item
+from checker.compiler.targets import as_sequence, tuple_item
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -44,19 +44,35 @@ from checker.lang.types import (
     UnionType,
 )
 
-_NUMBER = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.FloorDiv: "//", ast.Mod: "%", ast.Pow: "**"}
-_SET: dict[type[ast.operator], str] = {ast.BitOr: "|", ast.BitAnd: "&", ast.Sub: "-", ast.BitXor: "^"}
+_INTEGER_OPERATORS = {
+    ast.Add: "+",
+    ast.Sub: "-",
+    ast.Mult: "*",
+    ast.FloorDiv: "//",
+    ast.Mod: "%",
+    ast.Pow: "**",
+}
+_SET_OPERATORS: dict[type[ast.operator], str] = {
+    ast.BitOr: "|",
+    ast.BitAnd: "&",
+    ast.Sub: "-",
+    ast.BitXor: "^",
+}
 
 
-def binary(ctx: Body, node: ast.BinOp, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_binary(ctx: Context, node: ast.BinOp, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile a binary operation, dispatching on the operand types."""
-    left = scope.view(ctx.expr(node.left, scope, expected))
-    hint = left.type if not isinstance(left.type, TupleType | IntType) and not _bare(left) else expected
-    right = scope.view(ctx.expr(node.right, scope, hint))
+    left = scope.narrow(ctx.expr(node.left, scope, expected))
+    hint = (
+        left.type
+        if not isinstance(left.type, TupleType | IntType) and not _is_empty_literal(left)
+        else expected
+    )
+    right = scope.narrow(ctx.expr(node.right, scope, hint))
     if isinstance(node.op, ast.Mult):
         for sequence, times in ((left, right), (right, left)):
             if isinstance(sequence.type, SeqType | TupleType) and isinstance(times.type, IntType):
-                return _repeated(ctx, node, sequence, times)
+                return _repeat(ctx, node, sequence, times)
     for classes, operation in _OPERATIONS:
         if isinstance(left.type, classes) and isinstance(right.type, classes):
             result = operation(ctx, node, left, right, scope)
@@ -64,16 +80,16 @@ def binary(ctx: Body, node: ast.BinOp, scope: Scope, expected: FiniteType | None
                 return result
     if NOTHING in (left.type, right.type):
         return left if left.type == NOTHING else right
-    raise outside(
+    raise subset_error(
         "subset/operator",
         f"`{_symbol(node.op)}` between `{left.type}` and `{right.type}` is outside the subset",
         "The supported operators are `+ - * // % **` for integers, `| & - ^` for sets, `+ *` for sequences, `+ -` for bags.",
-        _instead(node.op, left.type),
+        _advice(node.op, left.type),
         ctx.at(node),
     )
 
 
-def _bare(value: Expr) -> bool:
+def _is_empty_literal(value: Expr) -> bool:
     """True for an empty literal, whose type gives no hint about the item type."""
     return isinstance(value, Literal) and value.value in (frozenset(), ())
 
@@ -82,7 +98,7 @@ def _symbol(op: ast.operator) -> str:
     return ast.unparse(ast.BinOp(ast.Name("x"), op, ast.Name("x"))).split()[1]
 
 
-def _instead(op: ast.operator, left: FiniteType) -> str:
+def _advice(op: ast.operator, left: FiniteType) -> str:
     if isinstance(op, ast.Div):
         return "Write `//`, which rounds down: the language has no fractions."
     if isinstance(left, BoolType):
@@ -92,8 +108,8 @@ def _instead(op: ast.operator, left: FiniteType) -> str:
     return "See docs/python-subset.md for the supported operations."
 
 
-def _arithmetic(ctx: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
-    symbol: Any = _NUMBER.get(type(node.op))
+def _arithmetic(ctx: Context, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
+    symbol: Any = _INTEGER_OPERATORS.get(type(node.op))
     logical = isinstance(left.type, BoolType) and isinstance(right.type, BoolType)
     if symbol is None or (logical and symbol not in ("+", "-", "*")):
         return None
@@ -101,36 +117,36 @@ def _arithmetic(ctx: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scop
     return Arithmetic(symbol, first, second, type=INT, at=ctx.at(node))
 
 
-def _sets(ctx: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
-    symbol: Any = _SET.get(type(node.op))
-    return None if symbol is None else set_operation(ctx, symbol, left, right, node)
+def _sets(ctx: Context, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
+    symbol: Any = _SET_OPERATORS.get(type(node.op))
+    return None if symbol is None else build_set_operation(ctx, symbol, left, right, node)
 
 
-def set_operation(ctx: Body, symbol: Any, left: Expr, right: Expr, node: Any) -> Expr:
+def build_set_operation(ctx: Context, symbol: Any, left: Expr, right: Expr, node: Any) -> Expr:
     """Build a set operation. An intersection or difference keeps the type of the left operand."""
     if symbol in ("-", "&"):
-        if fits(right.type, left.type):
-            return SetOperation(symbol, left, build.sure(right, left.type), type=left.type, at=ctx.at(node))
-        return ctx.named(right, "others", lambda reference: _filtered(ctx, symbol, left, reference, node))
-    first, second = alike(ctx, left, right, node)
-    type_ = flavoured(first.type, flavour(left.type))
+        if is_subtype(right.type, left.type):
+            return SetOperation(symbol, left, build.coerce(right, left.type), type=left.type, at=ctx.at(node))
+        return ctx.share(right, "others", lambda reference: _filter_set(ctx, symbol, left, reference, node))
+    first, second = unify_operands(ctx, left, right, node)
+    type_ = with_flavour(first.type, flavour(left.type))
     return SetOperation(symbol, first, second, type=type_, at=ctx.at(node))
 
 
-def _filtered(ctx: Body, symbol: str, left: Expr, right: Expr, node: Any) -> Expr:
+def _filter_set(ctx: Context, symbol: str, left: Expr, right: Expr, node: Any) -> Expr:
     """Build an intersection or difference of differently typed sets by filtering the left one."""
     assert isinstance(left.type, SetType)
     element = Local(ctx.names.fresh("member"), type=left.type.item, at=ctx.at(node))
-    test = member(ctx, element, right, Scope({}), node)
+    test = build_membership(ctx, element, right, Scope({}), node)
     test = test if symbol == "&" else build.negation(test, ctx.at(node))
     return Comprehension((For(element.name, left), Where(test)), element, type=left.type, at=ctx.at(node))
 
 
-def _sequences(ctx: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
-    return concatenated(ctx, [left, right], node) if isinstance(node.op, ast.Add) else None
+def _sequences(ctx: Context, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
+    return concatenate(ctx, [left, right], node) if isinstance(node.op, ast.Add) else None
 
 
-def concatenated(ctx: Body, parts: list[Expr], node: Any) -> Expr:
+def concatenate(ctx: Context, parts: list[Expr], node: Any) -> Expr:
     """Concatenate tuples or sequences. The result is a fixed-length tuple if all the parts are."""
     at = ctx.at(node)
     if all(isinstance(part, MakeTuple) or isinstance(part.type, TupleType) for part in parts):
@@ -143,37 +159,41 @@ def concatenated(ctx: Body, parts: list[Expr], node: Any) -> Expr:
 
             def append_items(value: Expr) -> Expr:
                 assert isinstance(value.type, TupleType)
-                values = [item(value, index) for index in range(len(value.type.items))]
+                values = [tuple_item(value, index) for index in range(len(value.type.items))]
                 return build_tuple([*done, *values], others)
 
             return (
-                append_items(part) if isinstance(part, MakeTuple) else ctx.named(part, "part", append_items)
+                append_items(part) if isinstance(part, MakeTuple) else ctx.share(part, "part", append_items)
             )
 
         return build_tuple([], parts)
     sequences = [as_sequence(part) for part in parts]
     if isinstance(node, ast.BinOp) and {flavour(part.type) for part in sequences} != {MUTABLE}:
         for part in sequences:
-            ctx.immutable(part, at)
+            ctx.require_immutable(part, at)
     items = [part.type.item for part in sequences if isinstance(part.type, SeqType)]
     limits = {part.type.limit for part in sequences if isinstance(part.type, SeqType)}
     type_ = SeqType(ctx.join(items, at), limits.pop() if len(limits) == 1 else None)
     result_type = next((p.type for p in sequences if p.type == type_ and flavour(p.type) == PLAIN), type_)
     if isinstance(node, ast.BinOp) and any(flavour(part.type) == MUTABLE for part in sequences):
         result_type = evolve(type_, text=MUTABLE)
-    return Concat(tuple(build.sure(part, result_type) for part in sequences), type=result_type, at=at)
+    return Concat(tuple(build.coerce(part, result_type) for part in sequences), type=result_type, at=at)
 
 
-_WRITTEN_OUT = 16
+_MAX_UNROLLED = 16
 """The maximum repeat count for which `tuple * n` is unrolled to a fixed-length tuple."""
 
 
-def _repeated(ctx: Body, node: ast.BinOp, operand: Expr, times: Expr) -> Expr:
+def _repeat(ctx: Context, node: ast.BinOp, operand: Expr, times: Expr) -> Expr:
     """Compile `(x,) * n`. The result is a fixed-length tuple if `n` is a small literal."""
     at = ctx.at(node)
-    require(operand.type, at, MUTABLE)
-    if isinstance(times, Literal) and isinstance(operand.type, TupleType) and 0 < times.value <= _WRITTEN_OUT:
-        return ctx.named(operand, "part", lambda part: concatenated(ctx, [part] * times.value, node))
+    require_flavour(operand.type, at, MUTABLE)
+    if (
+        isinstance(times, Literal)
+        and isinstance(operand.type, TupleType)
+        and 0 < times.value <= _MAX_UNROLLED
+    ):
+        return ctx.share(operand, "part", lambda part: concatenate(ctx, [part] * times.value, node))
     repetitions = Range(build.number(0), times, type=SeqType(INT, None), at=at)
 
     def repeat(sequence: Expr) -> Expr:
@@ -183,18 +203,18 @@ def _repeated(ctx: Body, node: ast.BinOp, operand: Expr, times: Expr) -> Expr:
         type_ = SeqType(element.type, None, flavour(sequence.type))
         return Comprehension(qualifiers, element, type=type_, at=at)
 
-    return ctx.named(as_sequence(operand), "part", repeat)
+    return ctx.share(as_sequence(operand), "part", repeat)
 
 
-def _bags(ctx: Body, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
+def _bags(ctx: Context, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
     symbol: Any = {ast.Add: "+", ast.Sub: "-"}.get(type(node.op))
     if symbol is None:
         return None
-    first, second = alike(ctx, left, right, node)
+    first, second = unify_operands(ctx, left, right, node)
     return BagOperation(symbol, first, second, type=first.type, at=ctx.at(node))
 
 
-Operation = Callable[[Body, ast.BinOp, Expr, Expr, Scope], Expr | None]
+Operation = Callable[[Context, ast.BinOp, Expr, Expr, Scope], Expr | None]
 
 _OPERATIONS: list[tuple[Any, Operation]] = [
     (IntType | BoolType, _arithmetic),
@@ -204,12 +224,12 @@ _OPERATIONS: list[tuple[Any, Operation]] = [
 ]
 
 
-def unary(ctx: Body, node: ast.UnaryOp, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_unary(ctx: Context, node: ast.UnaryOp, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `not`, unary `+` or unary `-`."""
     if isinstance(node.op, ast.Not):
-        return condition(ctx, node, scope).value
+        return compile_condition(ctx, node, scope).value
     if isinstance(node.op, ast.Invert):
-        raise outside("subset/operator", "`~` is outside the subset", "The spec language has no bitwise operations on integers.",
+        raise subset_error("subset/operator", "`~` is outside the subset", "The spec language has no bitwise operations on integers.",
                       "Write `not` for bools, `-` for numbers.", ctx.at(node))  # fmt: skip
     value = ctx.integer(node.operand, scope)
     if isinstance(node.op, ast.UAdd):

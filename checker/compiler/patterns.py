@@ -9,12 +9,12 @@ from typing import Any
 from attrs import field, frozen
 
 from checker.compiler import build
-from checker.compiler.body import Body
-from checker.compiler.comparisons import equality
-from checker.compiler.conditions import Condition, among, condition, is_of
-from checker.compiler.faults import outside
-from checker.compiler.flavours import MIXED, MUTABLE, RANGE, flavoured, require
-from checker.compiler.flow import Flow
+from checker.compiler.blocks import Flow
+from checker.compiler.comparisons import build_equality
+from checker.compiler.conditions import Condition, compile_condition, is_instance_type, narrow_options
+from checker.compiler.context import Context
+from checker.compiler.errors import subset_error
+from checker.compiler.flavours import MIXED, MUTABLE, RANGE, require_flavour, with_flavour
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -30,34 +30,41 @@ from checker.compiler.ir.nodes import (
     Stuck,
 )
 from checker.compiler.ir.typing import options
-from checker.compiler.joins import Branch, branches
-from checker.compiler.records import field_of
-from checker.compiler.scope import Facts, Scope, both, either, impossible, path
+from checker.compiler.join_points import Branch, compile_branches
+from checker.compiler.records import build_field_access
+from checker.compiler.scope import (
+    Facts,
+    Scope,
+    access_path_of,
+    conjoin_facts,
+    disjoin_facts,
+    is_contradictory,
+)
 from checker.compiler.sources import MISSING
-from checker.compiler.statements import way_of
-from checker.compiler.targets import as_sequence, item
+from checker.compiler.statements import build_branch
+from checker.compiler.targets import as_sequence, tuple_item
 from checker.lang.types import NOTHING, EnumType, NoneType, SeqType, TupleType, UnionType
 
 
 @frozen
-class Matched:
+class CompiledPattern:
     """A compiled pattern: its test, the narrowing facts on success and on failure, and the names it binds."""
 
     test: Expr
-    yes: Facts = field(factory=dict)
-    no: Facts = field(factory=dict)
+    if_true: Facts = field(factory=dict)
+    if_false: Facts = field(factory=dict)
     names: tuple[tuple[str, Expr], ...] = ()
 
 
-def match(ctx: Body, node: ast.Match, scope: Scope, flow: Flow) -> Expr:
+def compile_match(ctx: Context, node: ast.Match, scope: Scope, flow: Flow) -> Expr:
     """Compile a `match` statement and its continuation."""
     subject = ctx.expr(node.subject, scope)
-    scope = scope.settled()
+    scope = scope.commit_walrus()
     items = list(subject.items) if isinstance(subject, MakeTuple) else [subject]
     temporaries: list[tuple[str, Expr]] = []
 
     def store(value: Expr) -> Expr:
-        if build.simple(value):
+        if build.is_simple(value):
             return value
         local = ctx.names.fresh("subject")
         temporaries.append((local, value))
@@ -74,36 +81,36 @@ def match(ctx: Body, node: ast.Match, scope: Scope, flow: Flow) -> Expr:
     return result
 
 
-def _cases(ctx: Body, node: ast.Match, subject: Expr, scope: Scope, flow: Flow) -> Expr:
+def _cases(ctx: Context, node: ast.Match, subject: Expr, scope: Scope, flow: Flow) -> Expr:
     tests: list[Condition] = []
     arms: list[Branch] = []
     remaining = scope
     for case in node.cases:
-        pattern = matched(ctx, case.pattern, subject, remaining)
-        test = Condition(pattern.test, pattern.yes, pattern.no)
-        if case.guard is not None and pattern.test != build.NO:
-            test = _guarded(ctx, case.guard, pattern, remaining)
+        pattern = compile_pattern(ctx, case.pattern, subject, remaining)
+        test = Condition(pattern.test, pattern.if_true, pattern.if_false)
+        if case.guard is not None and pattern.test != build.FALSE:
+            test = _add_guard(ctx, case.guard, pattern, remaining)
         tests.append(test)
-        arms.append(Branch(case.body, remaining.knowing(test.yes), pattern.names))
-        remaining = remaining.knowing(test.no)
-        if test.value == build.YES or impossible(test.no):
+        arms.append(Branch(case.body, remaining.assume(test.if_true), pattern.names))
+        remaining = remaining.assume(test.if_false)
+        if test.value == build.TRUE or is_contradictory(test.if_false):
             break
     else:
-        if _all_members(subject, remaining, tests):
-            tests[-1] = Condition(build.YES, tests[-1].yes)
+        if _covers_enum(subject, remaining, tests):
+            tests[-1] = Condition(build.TRUE, tests[-1].if_true)
         else:
-            tests.append(Condition(build.YES))
+            tests.append(Condition(build.TRUE))
             arms.append(Branch([], remaining))
 
     def choose(thunks: list[Callable[[], Expr]]) -> Expr:
         return _chain(list(zip(tests, thunks, strict=True)), ctx.at(node))
 
-    return branches(ctx, arms, scope, flow, choose)
+    return compile_branches(ctx, arms, scope, flow, choose)
 
 
-def _all_members(subject: Expr, scope: Scope, tests: list[Condition]) -> bool:
+def _covers_enum(subject: Expr, scope: Scope, tests: list[Condition]) -> bool:
     """True if the cases cover every member of the subject's Enum, individually or through `|` patterns."""
-    types = scope.possible(subject)
+    types = scope.possible_options(subject)
     if len(types) != 1 or not isinstance(types[0], EnumType):
         return False
     seen = set()
@@ -112,43 +119,48 @@ def _all_members(subject: Expr, scope: Scope, tests: list[Condition]) -> bool:
             if (
                 isinstance(part, Equal)
                 and isinstance(part.right, Literal)
-                and path(part.left) == path(subject)
+                and access_path_of(part.left) == access_path_of(subject)
             ):
                 seen.add(part.right.value)
-    return path(subject) is not None and set(types[0].cls) <= seen
+    return access_path_of(subject) is not None and set(types[0].cls) <= seen
 
 
 def _chain(cases: list[tuple[Condition, Callable[[], Expr]]], at: Any) -> Expr:
     (test, compile_case), *others = cases
     if not others:
-        return compile_case() if not impossible(test.yes) else Stuck("no case matches", type=NOTHING, at=at)
-    return way_of(test, compile_case, lambda: _chain(others, at), at)
+        return (
+            compile_case()
+            if not is_contradictory(test.if_true)
+            else Stuck("no case matches", type=NOTHING, at=at)
+        )
+    return build_branch(test, compile_case, lambda: _chain(others, at), at)
 
 
-def _guarded(ctx: Body, guard: ast.expr, pattern: Matched, scope: Scope) -> Condition:
+def _add_guard(ctx: Context, guard: ast.expr, pattern: CompiledPattern, scope: Scope) -> Condition:
     """Combine a pattern's test with its guard. If the combination fails, nothing is narrowed."""
-    inner = scope.knowing(pattern.yes).inner()
+    inner = scope.assume(pattern.if_true).forbid_walrus()
     for name, value in pattern.names:
-        inner = inner.binding(name, value)
-    test = condition(ctx, guard, inner)
+        inner = inner.bind(name, value)
+    test = compile_condition(ctx, guard, inner)
     return Condition(
-        build.conjunction([pattern.test, test.value], ctx.at(guard)), both(pattern.yes, test.yes)
+        build.conjunction([pattern.test, test.value], ctx.at(guard)),
+        conjoin_facts(pattern.if_true, test.if_true),
     )
 
 
 # -- patterns -------------------------------------------------------------------------------------
 
 
-def matched(ctx: Body, node: ast.pattern, value: Expr, scope: Scope) -> Matched:
+def compile_pattern(ctx: Context, node: ast.pattern, value: Expr, scope: Scope) -> CompiledPattern:
     """Compile a pattern against a value."""
     handler = _PATTERNS.get(type(node))
     if handler is None:
-        raise _unknown(ctx, node)
-    return handler(ctx, node, scope.view(value) if isinstance(node, ast.MatchAs) else value, scope)
+        raise _unsupported_pattern(ctx, node)
+    return handler(ctx, node, scope.narrow(value) if isinstance(node, ast.MatchAs) else value, scope)
 
 
-def _unknown(ctx: Body, node: ast.pattern) -> Exception:
-    return outside(
+def _unsupported_pattern(ctx: Context, node: ast.pattern) -> Exception:
+    return subset_error(
         "subset/pattern",
         f"this pattern ({type(node).__name__}) is outside the subset",
         "Only class, value and sequence patterns are supported.",
@@ -157,71 +169,71 @@ def _unknown(ctx: Body, node: ast.pattern) -> Exception:
     )
 
 
-def _as(ctx: Body, node: ast.MatchAs, value: Expr, scope: Scope) -> Matched:
+def _as(ctx: Context, node: ast.MatchAs, value: Expr, scope: Scope) -> CompiledPattern:
     if node.pattern is None:
-        return Matched(build.YES, names=((node.name, value),) if node.name is not None else ())
-    inner = matched(ctx, node.pattern, value, scope)
+        return CompiledPattern(build.TRUE, names=((node.name, value),) if node.name is not None else ())
+    inner = compile_pattern(ctx, node.pattern, value, scope)
     if node.name is None:
         return inner
-    narrowed = scope.knowing(inner.yes).view(value)
-    return Matched(inner.test, inner.yes, inner.no, ((node.name, narrowed), *inner.names))
+    narrowed = scope.assume(inner.if_true).narrow(value)
+    return CompiledPattern(inner.test, inner.if_true, inner.if_false, ((node.name, narrowed), *inner.names))
 
 
-def _or(ctx: Body, node: ast.MatchOr, value: Expr, scope: Scope) -> Matched:
-    alternatives: list[Matched] = []
+def _or(ctx: Context, node: ast.MatchOr, value: Expr, scope: Scope) -> CompiledPattern:
+    alternatives: list[CompiledPattern] = []
     remaining = scope
     for part in node.patterns:
-        alternative = matched(ctx, part, value, remaining)
+        alternative = compile_pattern(ctx, part, value, remaining)
         alternatives.append(alternative)
-        remaining = remaining.knowing(alternative.no)
+        remaining = remaining.assume(alternative.if_false)
     no: Facts = {}
     for alternative in alternatives:
-        no = both(no, alternative.no)
-    yes, names = alternatives[-1].yes, dict(alternatives[-1].names)
+        no = conjoin_facts(no, alternative.if_false)
+    yes, names = alternatives[-1].if_true, dict(alternatives[-1].names)
     for alternative in reversed(alternatives[:-1]):
-        yes = either(alternative.yes, yes)
+        yes = disjoin_facts(alternative.if_true, yes)
         own = dict(alternative.names)
-        names = {name: build.condition(alternative.test, own[name], other) for name, other in names.items()}
+        names = {name: build.conditional(alternative.test, own[name], other) for name, other in names.items()}
     test = build.disjunction([alternative.test for alternative in alternatives], ctx.at(node))
-    return Matched(test, yes, no, tuple(names.items()))
+    return CompiledPattern(test, yes, no, tuple(names.items()))
 
 
-def _value(ctx: Body, node: ast.MatchValue, value: Expr, scope: Scope) -> Matched:
+def _value(ctx: Context, node: ast.MatchValue, value: Expr, scope: Scope) -> CompiledPattern:
     constant = ctx.expr(node.value, scope)
-    narrowed = scope.view(value)
-    test = equality(ctx, narrowed, constant, scope, node)
-    type_test = among(ctx, value, scope, lambda type_: type(type_) is type(constant.type), node)
-    return Matched(test, type_test.yes)
+    narrowed = scope.narrow(value)
+    test = build_equality(ctx, narrowed, constant, scope, node)
+    type_test = narrow_options(ctx, value, scope, lambda type_: type(type_) is type(constant.type), node)
+    return CompiledPattern(test, type_test.if_true)
 
 
-def _singleton(ctx: Body, node: ast.MatchSingleton, value: Expr, scope: Scope) -> Matched:
+def _singleton(ctx: Context, node: ast.MatchSingleton, value: Expr, scope: Scope) -> CompiledPattern:
     if node.value is None:
-        type_test = among(ctx, value, scope, lambda type_: isinstance(type_, NoneType), node)
-        return Matched(type_test.value, type_test.yes, type_test.no)
+        type_test = narrow_options(ctx, value, scope, lambda type_: isinstance(type_, NoneType), node)
+        return CompiledPattern(type_test.value, type_test.if_true, type_test.if_false)
     literal = Literal(node.value, type=BOOL, at=ctx.at(node))
-    return Matched(equality(ctx, scope.view(value), literal, scope, node))
+    return CompiledPattern(build_equality(ctx, scope.narrow(value), literal, scope, node))
 
 
-def _class(ctx: Body, node: ast.MatchClass, value: Expr, scope: Scope) -> Matched:
+def _class(ctx: Context, node: ast.MatchClass, value: Expr, scope: Scope) -> CompiledPattern:
     cls = ctx.source.static(node.cls, scope.names)
     if cls is MISSING or not isinstance(cls, type):
-        raise outside(
+        raise subset_error(
             "subset/pattern",
             "this pattern names something that is not a class",
             "The class must be known before the model runs.",
             "Name a class that is defined at the top level of a module.",
             ctx.at(node.cls),
         )
-    type_test = among(ctx, value, scope, lambda type_: is_of(type_, cls), node)
-    if type_test.value == build.NO:
-        return Matched(build.NO, type_test.yes, type_test.no)
-    inner = scope.knowing(type_test.yes)
-    narrowed = inner.view(value)
+    type_test = narrow_options(ctx, value, scope, lambda type_: is_instance_type(type_, cls), node)
+    if type_test.value == build.FALSE:
+        return CompiledPattern(build.FALSE, type_test.if_true, type_test.if_false)
+    inner = scope.assume(type_test.if_true)
+    narrowed = inner.narrow(value)
     if node.patterns and cls in (bool, int, tuple, frozenset):
-        return _joined(ctx, [(node.patterns[0], narrowed)], type_test, inner)
+        return _with_subpatterns(ctx, [(node.patterns[0], narrowed)], type_test, inner)
     names = list(getattr(cls, "__match_args__", ()))[: len(node.patterns)] + list(node.kwd_attrs)
     if len(names) != len(node.patterns) + len(node.kwd_attrs):
-        raise outside(
+        raise subset_error(
             "subset/pattern",
             f"`{cls.__name__}` has fewer fields than this pattern",
             "Patterns inside the parentheses are for the fields of the record, in their order.",
@@ -230,52 +242,54 @@ def _class(ctx: Body, node: ast.MatchClass, value: Expr, scope: Scope) -> Matche
         )
     subpatterns = [*node.patterns, *node.kwd_patterns]
     parts = [
-        (part, field_of(ctx, narrowed, name, inner, part))
+        (part, build_field_access(ctx, narrowed, name, inner, part))
         for name, part in zip(names, subpatterns, strict=True)
     ]
-    return _joined(ctx, parts, type_test, inner)
+    return _with_subpatterns(ctx, parts, type_test, inner)
 
 
-def _joined(ctx: Body, parts: Iterable[tuple[ast.pattern, Expr]], outer: Condition, scope: Scope) -> Matched:
+def _with_subpatterns(
+    ctx: Context, parts: Iterable[tuple[ast.pattern, Expr]], outer: Condition, scope: Scope
+) -> CompiledPattern:
     """Combine a test on the whole value with its subpatterns, which are only tried if that test holds."""
-    tests, yes = [outer.value], outer.yes
+    tests, yes = [outer.value], outer.if_true
     names: list[tuple[str, Expr]] = []
     irrefutable = True
     for pattern, value in parts:
-        compiled = matched(ctx, pattern, value, scope)
+        compiled = compile_pattern(ctx, pattern, value, scope)
         tests.append(compiled.test)
-        yes = both(yes, compiled.yes)
+        yes = conjoin_facts(yes, compiled.if_true)
         names.extend(compiled.names)
-        scope = scope.knowing(compiled.yes)
-        irrefutable = irrefutable and compiled.test == build.YES
-    no = outer.no if irrefutable else {}
-    return Matched(build.conjunction(tests), yes, no, tuple(names))
+        scope = scope.assume(compiled.if_true)
+        irrefutable = irrefutable and compiled.test == build.TRUE
+    no = outer.if_false if irrefutable else {}
+    return CompiledPattern(build.conjunction(tests), yes, no, tuple(names))
 
 
-def _sequence(ctx: Body, node: ast.MatchSequence, value: Expr, scope: Scope) -> Matched:
+def _sequence(ctx: Context, node: ast.MatchSequence, value: Expr, scope: Scope) -> CompiledPattern:
     for type_ in options(value.type):
-        require(type_, ctx.at(node), MUTABLE, RANGE, MIXED)
-    type_test = among(ctx, value, scope, lambda type_: isinstance(type_, TupleType | SeqType), node)
-    if type_test.value == build.NO:
-        return Matched(build.NO, type_test.yes, type_test.no)
-    inner = scope.knowing(type_test.yes)
-    narrowed = inner.view(value)
+        require_flavour(type_, ctx.at(node), MUTABLE, RANGE, MIXED)
+    type_test = narrow_options(ctx, value, scope, lambda type_: isinstance(type_, TupleType | SeqType), node)
+    if type_test.value == build.FALSE:
+        return CompiledPattern(build.FALSE, type_test.if_true, type_test.if_false)
+    inner = scope.assume(type_test.if_true)
+    narrowed = inner.narrow(value)
     if isinstance(narrowed.type, UnionType):
-        raise _unknown(ctx, node)
+        raise _unsupported_pattern(ctx, node)
     count = len(node.patterns)
     star = next((i for i, part in enumerate(node.patterns) if isinstance(part, ast.MatchStar)), None)
     if isinstance(narrowed.type, TupleType) and star is None:
         if len(narrowed.type.items) != count:
-            return Matched(build.NO)
-        parts = [(part, item(narrowed, index)) for index, part in enumerate(node.patterns)]
-        return _joined(ctx, parts, type_test, inner)
-    parts, length = _from_sequence(ctx, node, narrowed, star)
+            return CompiledPattern(build.FALSE)
+        parts = [(part, tuple_item(narrowed, index)) for index, part in enumerate(node.patterns)]
+        return _with_subpatterns(ctx, parts, type_test, inner)
+    parts, length = _destructure_sequence(ctx, node, narrowed, star)
     test = build.conjunction([type_test.value, length], ctx.at(node))
-    return _joined(ctx, parts, Condition(test, type_test.yes), inner)
+    return _with_subpatterns(ctx, parts, Condition(test, type_test.if_true), inner)
 
 
-def _from_sequence(
-    ctx: Body, node: ast.MatchSequence, value: Expr, star: int | None
+def _destructure_sequence(
+    ctx: Context, node: ast.MatchSequence, value: Expr, star: int | None
 ) -> tuple[list[tuple[ast.pattern, Expr]], Expr]:
     """Pair each subpattern with its item or slice of a sequence, and build the length test."""
 
@@ -288,7 +302,7 @@ def _from_sequence(
         if isinstance(part, ast.MatchStar):
             high = position + 1 - count
             end = build.number(high) if high else None
-            rest = Slice(value, build.number(position), end, type=flavoured(type_, MUTABLE), at=at)
+            rest = Slice(value, build.number(position), end, type=with_flavour(type_, MUTABLE), at=at)
             parts.append((ast.copy_location(ast.MatchAs(None, part.name), part), rest))
         else:
             index = position if star is None or position < star else position - count
@@ -298,7 +312,7 @@ def _from_sequence(
     return parts, Less(build.number(count - 1), length, False, type=BOOL, at=at)
 
 
-_PATTERNS: dict[type[ast.pattern], Callable[[Body, Any, Expr, Scope], Matched]] = {
+_PATTERNS: dict[type[ast.pattern], Callable[[Context, Any, Expr, Scope], CompiledPattern]] = {
     ast.MatchAs: _as,
     ast.MatchOr: _or,
     ast.MatchValue: _value,

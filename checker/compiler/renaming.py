@@ -8,17 +8,17 @@ from typing import Any
 import attrs
 
 from checker.compiler.ir.nodes import Expr, Fold, For, Let, Local, Qualifier, With
-from checker.compiler.ir.walk import binders, everything, rebuilt
+from checker.compiler.ir.traversal import binders, iter_subexpressions, map_operands
 
 
-def unique(body: Expr, taken: Iterable[str]) -> Expr:
+def make_names_unique(body: Expr, taken: Iterable[str]) -> Expr:
     """Rename the binders of an expression so that they differ from each other and from the names in `taken`."""
     seen = list(taken)
-    for node in everything(body):
+    for node in iter_subexpressions(body):
         seen.extend(binders(node))
     if len(seen) == len(set(seen)):
         return body
-    return _Renamer(taken, set(seen)).renamed(body, {})
+    return _Renamer(taken, set(seen)).rename(body, {})
 
 
 class _Renamer:
@@ -28,20 +28,20 @@ class _Renamer:
         self.bound = set(taken)
         self.all_names = all_names
 
-    def renamed(self, node: Expr, names: Mapping[str, str]) -> Expr:
+    def rename(self, node: Expr, names: Mapping[str, str]) -> Expr:
         """Rename the binders of an expression, and apply the substitution `names` to its free variables."""
         match node:
             case Local(name=name):
                 return attrs.evolve(node, name=names[name]) if name in names else node
             case Let():
-                value = self.renamed(node.value, names)
+                value = self.rename(node.value, names)
                 name, inner = self.bind(node.name, names)
-                return attrs.evolve(node, name=name, value=value, body=self.renamed(node.body, inner))
+                return attrs.evolve(node, name=name, value=value, body=self.rename(node.body, inner))
             case Fold():
-                return self.fold(node, names)
+                return self.rename_fold(node, names)
             case _ if hasattr(node, "qualifiers"):
-                return self.qualified(node, names)
-        return rebuilt(node, lambda operand: self.renamed(operand, names))
+                return self.rename_qualified(node, names)
+        return map_operands(node, lambda operand: self.rename(operand, names))
 
     def bind(self, name: str, names: Mapping[str, str]) -> tuple[str, Mapping[str, str]]:
         """Choose the name for a binder, and return it with the substitution that applies in its scope."""
@@ -54,39 +54,39 @@ class _Renamer:
         self.all_names.add(new_name)
         return new_name, {**names, name: new_name}
 
-    def fold(self, node: Fold, names: Mapping[str, str]) -> Expr:
-        initial = tuple(self.renamed(value, names) for value in node.initial)
-        domain = self.renamed(node.domain, names)
+    def rename_fold(self, node: Fold, names: Mapping[str, str]) -> Expr:
+        initial = tuple(self.rename(value, names) for value in node.initial)
+        domain = self.rename(node.domain, names)
         accumulators = []
         for accumulator in node.accumulators:
             new_name, names = self.bind(accumulator, names)
             accumulators.append(new_name)
-        until = None if node.until is None else self.renamed(node.until, names)
+        until = None if node.until is None else self.rename(node.until, names)
         name, names = self.bind(node.name, names)
         return attrs.evolve(
             node, accumulators=tuple(accumulators), initial=initial, name=name, domain=domain, until=until,
-            body=self.renamed(node.body, names),
+            body=self.rename(node.body, names),
         )  # fmt: skip
 
-    def qualified(self, node: Any, names: Mapping[str, str]) -> Expr:
+    def rename_qualified(self, node: Any, names: Mapping[str, str]) -> Expr:
         outer_names = names
         qualifiers: list[Qualifier] = []
         for qualifier in node.qualifiers:
             if isinstance(qualifier, For):
-                domain = self.renamed(qualifier.domain, names)
+                domain = self.rename(qualifier.domain, names)
                 name, names = self.bind(qualifier.name, names)
                 qualifiers.append(For(name, domain))
             elif isinstance(qualifier, With):
-                value = self.renamed(qualifier.value, names)
+                value = self.rename(qualifier.value, names)
                 name, names = self.bind(qualifier.name, names)
                 qualifiers.append(With(name, value))
             else:
-                qualifiers.append(attrs.evolve(qualifier, test=self.renamed(qualifier.test, names)))
+                qualifiers.append(attrs.evolve(qualifier, test=self.rename(qualifier.test, names)))
         changes: dict[str, Any] = {"qualifiers": tuple(qualifiers)}
         for slot in ("body", "element", "key", "value"):
             if getattr(node, slot, None) is not None:
-                changes[slot] = self.renamed(getattr(node, slot), names)
+                changes[slot] = self.rename(getattr(node, slot), names)
         if getattr(node, "default", None) is not None:
-            changes["default"] = self.renamed(node.default, outer_names)
+            changes["default"] = self.rename(node.default, outer_names)
         result: Expr = attrs.evolve(node, **changes)
         return result

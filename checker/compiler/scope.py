@@ -24,7 +24,7 @@ from checker.compiler.ir.nodes import (
     Local,
     Stuck,
 )
-from checker.compiler.ir.typing import options, same
+from checker.compiler.ir.typing import options, same_type
 from checker.lang.types import NOTHING, FiniteType, UnionType
 
 Path = tuple[object, ...]
@@ -37,40 +37,40 @@ class Self:
 
 
 SELF = Self()
-Bound = Expr | Self
+Binding = Expr | Self
 
 
 @frozen
 class Scope:
     """The source variables in `names`, the narrowing `facts`, and the variables that may be `unassigned` here."""
 
-    names: Mapping[str, Bound]
+    names: Mapping[str, Binding]
     facts: Facts = field(factory=dict)
-    gone: frozenset[str] = frozenset()
+    unassigned: frozenset[str] = frozenset()
     walrus: list[tuple[str, Local, Expr]] | None = None
     """The bindings made by `:=` in the current statement."""
     may_bind: bool = False
     """True if `:=` is allowed here, which requires that the expression is evaluated unconditionally."""
 
-    def binding(self, name: str, value: Bound) -> Scope:
+    def bind(self, name: str, value: Binding) -> Scope:
         """Return the scope with a variable bound to a new value."""
-        return evolve(self, names={**self.names, name: value}, gone=self.gone - {name})
+        return evolve(self, names={**self.names, name: value}, unassigned=self.unassigned - {name})
 
     def without(self, names: Iterable[str]) -> Scope:
         """Return the scope with some variables marked as unassigned."""
         lost = frozenset(names)
         kept = {name: value for name, value in self.names.items() if name not in lost}
-        return evolve(self, names=kept, gone=self.gone | lost)
+        return evolve(self, names=kept, unassigned=self.unassigned | lost)
 
-    def knowing(self, facts: Facts) -> Scope:
+    def assume(self, facts: Facts) -> Scope:
         """Return the scope with additional narrowing facts."""
-        return evolve(self, facts=both(self.facts, facts)) if facts else self
+        return evolve(self, facts=conjoin_facts(self.facts, facts)) if facts else self
 
-    def opened(self, walrus: list[tuple[str, Local, Expr]]) -> Scope:
+    def allow_walrus(self, walrus: list[tuple[str, Local, Expr]]) -> Scope:
         """Return a scope in which `:=` is allowed, and appends its bindings to `walrus`."""
         return evolve(self, walrus=walrus, may_bind=True)
 
-    def inner(self) -> Scope:
+    def forbid_walrus(self) -> Scope:
         """Return the scope for a conditionally evaluated subexpression, in which `:=` is not allowed."""
         return evolve(self, may_bind=False) if self.may_bind else self
 
@@ -78,37 +78,37 @@ class Scope:
         """Return the scope with the given `:=` bindings as ordinary variables."""
         scope = evolve(self, walrus=None, may_bind=False)
         for name, value, _ in walrus:
-            scope = scope.binding(name, value)
+            scope = scope.bind(name, value)
         return scope
 
-    def settled(self) -> Scope:
+    def commit_walrus(self) -> Scope:
         """Return the scope after a statement's expression, with its `:=` bindings as ordinary variables."""
         return self.with_walrus(self.walrus or [])
 
-    def named(self, name: str) -> Bound | None:
+    def lookup(self, name: str) -> Binding | None:
         """Return the value of a local variable, or None if it is unassigned."""
         for bound_name, value, _ in reversed(self.walrus or []):
             if bound_name == name:
                 return value
         return self.names.get(name)
 
-    def possible(self, value: Expr) -> tuple[FiniteType, ...]:
+    def possible_options(self, value: Expr) -> tuple[FiniteType, ...]:
         """Return the union options that a value may belong to, given its type and the narrowing facts."""
         all_options = options(value.type)
-        access_path = path(value) if isinstance(value.type, UnionType) else None
+        access_path = access_path_of(value) if isinstance(value.type, UnionType) else None
         return all_options if access_path is None else self.facts.get(access_path, all_options)
 
-    def view(self, value: Expr) -> Expr:
+    def narrow(self, value: Expr) -> Expr:
         """Downcast a union value if the facts leave a single option. If they leave none, return `Stuck`."""
         if not isinstance(value.type, UnionType):
             return value
-        remaining = self.possible(value)
+        remaining = self.possible_options(value)
         if not remaining:
             return Stuck("no value gets here", type=NOTHING, at=value.at)
         return As(value, type=remaining[0], at=value.at) if len(remaining) == 1 else value
 
 
-def path(value: Expr) -> Path | None:
+def access_path_of(value: Expr) -> Path | None:
     """Return the access path of a variable, field, item or key access, or None for a computed value."""
     match value:
         case Local(name):
@@ -116,24 +116,24 @@ def path(value: Expr) -> Path | None:
         case Constant(name):
             return (f"self.{name}",)
         case As(inner) | Coerce(inner):
-            return path(inner)
+            return access_path_of(inner)
         case Field(record, name):
-            return _under(record, f".{name}")
+            return _extend_path(record, f".{name}")
         case Item(inner, index):
-            return _under(inner, index)
+            return _extend_path(inner, index)
         case Get(inner, key) | Index(inner, key):
-            key_path = (f"[{key.value!r}",) if isinstance(key, Literal) else path(key)
-            return None if key_path is None else _under(inner, "[", *key_path, "]")
+            key_path = (f"[{key.value!r}",) if isinstance(key, Literal) else access_path_of(key)
+            return None if key_path is None else _extend_path(inner, "[", *key_path, "]")
         case _:
             return None
 
 
-def _under(value: Expr, *steps: object) -> Path | None:
-    base = path(value)
+def _extend_path(value: Expr, *steps: object) -> Path | None:
+    base = access_path_of(value)
     return None if base is None else (*base, *steps)
 
 
-def renamed_path(access_path: Path, names: Mapping[str, str]) -> Path | None:
+def rename_path(access_path: Path, names: Mapping[str, str]) -> Path | None:
     """Rename the variables in an access path. Return None if one is missing from `names`."""
     steps: list[object] = []
     for step in access_path:
@@ -145,31 +145,31 @@ def renamed_path(access_path: Path, names: Mapping[str, str]) -> Path | None:
     return tuple(steps)
 
 
-def both(left: Facts, right: Facts) -> Facts:
+def conjoin_facts(left: Facts, right: Facts) -> Facts:
     """Return the facts that hold if both sets of facts hold."""
     merged = dict(left)
     for access_path, types in right.items():
         existing = merged.get(access_path)
         merged[access_path] = (
-            types if existing is None else tuple(type_ for type_ in existing if _among(type_, types))
+            types if existing is None else tuple(type_ for type_ in existing if _has_type(type_, types))
         )
     return merged
 
 
-def either(left: Facts, right: Facts) -> Facts:
+def disjoin_facts(left: Facts, right: Facts) -> Facts:
     """Return the facts that hold if at least one of two sets of facts holds."""
     merged = {}
     for access_path, types in left.items():
         if access_path in right:
             more = right[access_path]
-            merged[access_path] = (*types, *(type_ for type_ in more if not _among(type_, types)))
+            merged[access_path] = (*types, *(type_ for type_ in more if not _has_type(type_, types)))
     return merged
 
 
-def impossible(facts: Facts) -> bool:
+def is_contradictory(facts: Facts) -> bool:
     """True if the facts are contradictory, so that the code they apply to is unreachable."""
     return any(not types for types in facts.values())
 
 
-def _among(type_: FiniteType, types: Iterable[FiniteType]) -> bool:
-    return any(same(type_, other) for other in types)
+def _has_type(type_: FiniteType, types: Iterable[FiniteType]) -> bool:
+    return any(same_type(type_, other) for other in types)

@@ -7,10 +7,20 @@ import ast
 import attrs
 
 from checker.compiler import build
-from checker.compiler.body import Body
-from checker.compiler.displays import item_hint, listed
-from checker.compiler.faults import outside
-from checker.compiler.flavours import MIXED, MUTABLE, ONCE, PLAIN, RANGE, flavour, flavoured, refused, require
+from checker.compiler.context import Context
+from checker.compiler.displays import as_mutable, item_hint
+from checker.compiler.errors import subset_error
+from checker.compiler.flavours import (
+    ITERATOR,
+    MIXED,
+    MUTABLE,
+    PLAIN,
+    RANGE,
+    flavour,
+    flavour_error,
+    require_flavour,
+    with_flavour,
+)
 from checker.compiler.ir.nodes import (
     INT,
     Arithmetic,
@@ -25,7 +35,7 @@ from checker.compiler.ir.nodes import (
     Range,
     Zip,
 )
-from checker.compiler.iteration import collected, domain, is_lazy, over
+from checker.compiler.iteration import collect, compile_domain, domain_of, is_lazy
 from checker.compiler.scope import Scope
 from checker.compiler.targets import as_sequence
 from checker.lang.types import (
@@ -35,7 +45,9 @@ from checker.lang.types import (
 )
 
 
-def arguments(ctx: Body, node: ast.Call, minimum: int, maximum: int, *names: str) -> dict[str, ast.expr]:
+def check_arguments(
+    ctx: Context, node: ast.Call, minimum: int, maximum: int, *names: str
+) -> dict[str, ast.expr]:
     """Validate a built-in call and return its keyword arguments.
 
     The call must have between `minimum` and `maximum` positional arguments, and only the keywords in `names`.
@@ -44,7 +56,7 @@ def arguments(ctx: Body, node: ast.Call, minimum: int, maximum: int, *names: str
     unknown = next((k for k in node.keywords if k.arg not in names), None)
     if starred is not None or unknown is not None or not minimum <= len(node.args) <= maximum:
         what = f"`{unknown.arg}=`" if unknown is not None and unknown.arg else "these arguments"
-        raise outside(
+        raise subset_error(
             "subset/arguments",
             f"`{ast.unparse(node.func)}` does not take {what} in the subset",
             "The compiler supports only the basic form of each built-in function.",
@@ -54,9 +66,9 @@ def arguments(ctx: Body, node: ast.Call, minimum: int, maximum: int, *names: str
     return {keyword.arg: keyword.value for keyword in node.keywords if keyword.arg is not None}
 
 
-def range_of(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_range(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `range(low, high, step)`."""
-    arguments(ctx, node, 1, 3)
+    check_arguments(ctx, node, 1, 3)
     bounds = [ctx.integer(argument, scope) for argument in node.args]
     low = bounds[0] if len(bounds) > 1 else build.number(0)
     high = bounds[1] if len(bounds) > 1 else bounds[0]
@@ -64,24 +76,24 @@ def range_of(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | Non
     if len(bounds) == 3:
         last = bounds[2]
         if not isinstance(last, Literal) or last.value == 0:
-            raise outside("subset/arguments", "the step of this range is not a non-zero literal",
+            raise subset_error("subset/arguments", "the step of this range is not a non-zero literal",
                           "The direction of a range must be known at compile time.",
                           "Write a number, as in range(10, 0, -1).", ctx.at(node.args[2]))  # fmt: skip
         step = last.value
     return Range(low, high, step, type=SeqType(INT, None, RANGE), at=ctx.at(node))
 
 
-def _sequence(ctx: Body, node: ast.expr, scope: Scope) -> Expr:
+def _ordered_sequence(ctx: Context, node: ast.expr, scope: Scope) -> Expr:
     """Compile an iterable to a sequence. Reject it if its order is undefined."""
     if is_lazy(ctx, node, scope):
-        iteration = domain(ctx, node, scope)
+        iteration = compile_domain(ctx, node, scope)
         if iteration.ordered:
-            return collected(ctx, iteration, SeqType, node)
+            return collect(ctx, iteration, SeqType, node)
     else:
-        value = as_sequence(scope.view(ctx.expr(node, scope)))
+        value = as_sequence(scope.narrow(ctx.expr(node, scope)))
         if isinstance(value.type, SeqType):
             return value
-    raise outside(
+    raise subset_error(
         "subset/order",
         "the items of this collection have no order",
         "Sets and map keys are unordered, so a spec must not depend on their positions.",
@@ -90,36 +102,36 @@ def _sequence(ctx: Body, node: ast.expr, scope: Scope) -> Expr:
     )
 
 
-def enumerated(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_enumerate(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `enumerate(xs, start)`."""
-    keywords = arguments(ctx, node, 1, 2, "start")
-    sequence = _sequence(ctx, node.args[0], scope)
+    keywords = check_arguments(ctx, node, 1, 2, "start")
+    sequence = _ordered_sequence(ctx, node.args[0], scope)
     assert isinstance(sequence.type, SeqType)
     start_node = node.args[1] if len(node.args) > 1 else keywords.get("start")
     start = ctx.integer(start_node, scope) if start_node is not None else build.number(0)
     if not isinstance(start, Literal):
-        raise outside("subset/arguments", "`start` is not an integer literal", "The start index must be known at compile time.",
+        raise subset_error("subset/arguments", "`start` is not an integer literal", "The start index must be known at compile time.",
                       "Write a number, or add an offset to the index.", ctx.at(node))  # fmt: skip
     pair = TupleType((INT, sequence.type.item))
-    return Enumerate(sequence, start.value, type=SeqType(pair, None, ONCE), at=ctx.at(node))
+    return Enumerate(sequence, start.value, type=SeqType(pair, None, ITERATOR), at=ctx.at(node))
 
 
-def zipped(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_zip(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `zip(xs, ys, strict=...)`."""
-    keywords = arguments(ctx, node, 1, 99, "strict")
-    sequences = [_sequence(ctx, argument, scope) for argument in node.args]
-    strict = ctx.expr(keywords["strict"], scope) if "strict" in keywords else build.NO
+    keywords = check_arguments(ctx, node, 1, 99, "strict")
+    sequences = [_ordered_sequence(ctx, argument, scope) for argument in node.args]
+    strict = ctx.expr(keywords["strict"], scope) if "strict" in keywords else build.FALSE
     if not isinstance(strict, Literal):
-        raise outside("subset/arguments", "`strict` is not a bool literal", "Its value must be known at compile time.",
+        raise subset_error("subset/arguments", "`strict` is not a bool literal", "Its value must be known at compile time.",
                       "Write strict=True or strict=False.", ctx.at(node))  # fmt: skip
     items = tuple(sequence.type.item for sequence in sequences if isinstance(sequence.type, SeqType))
-    type_ = SeqType(TupleType(items), None, ONCE)
+    type_ = SeqType(TupleType(items), None, ITERATOR)
     return Zip(tuple(sequences), bool(strict.value), type=type_, at=ctx.at(node))
 
 
-def backwards(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_reversed(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `reversed(xs)`."""
-    arguments(ctx, node, 1, 1)
+    check_arguments(ctx, node, 1, 1)
     at = ctx.at(node)
 
     def reverse(sequence: Expr) -> Expr:
@@ -128,38 +140,40 @@ def backwards(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | No
         indices = Range(last, build.number(-1), -1, type=SeqType(INT, None), at=at)
         index = Local(ctx.names.fresh("place"), type=INT, at=at)
         item = Index(sequence, index, type=sequence.type.item, at=at)
-        return Comprehension((For(index.name, indices),), item, type=SeqType(item.type, None, ONCE), at=at)
+        return Comprehension(
+            (For(index.name, indices),), item, type=SeqType(item.type, None, ITERATOR), at=at
+        )
 
     if isinstance(node.args[0], ast.GeneratorExp):
-        raise refused(SeqType(INT, None, ONCE), at)
-    sequence = _sequence(ctx, node.args[0], scope)
-    require(sequence.type, at, MUTABLE, RANGE, MIXED)
-    return ctx.named(sequence, "sequence", reverse)
+        raise flavour_error(SeqType(INT, None, ITERATOR), at)
+    sequence = _ordered_sequence(ctx, node.args[0], scope)
+    require_flavour(sequence.type, at, MUTABLE, RANGE, MIXED)
+    return ctx.share(sequence, "sequence", reverse)
 
 
-def tuple_of(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_tuple(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `tuple(xs)`."""
-    arguments(ctx, node, 0, 1)
+    check_arguments(ctx, node, 0, 1)
     if not node.args:
         return Literal((), type=TupleType(()), at=ctx.at(node))
     argument = node.args[0]
     if not is_lazy(ctx, argument, scope):
-        value = scope.view(ctx.expr(argument, scope, expected))
+        value = scope.narrow(ctx.expr(argument, scope, expected))
         if isinstance(value.type, TupleType | SeqType):
-            return settled(as_sequence(value) if isinstance(value.type, SeqType) else value)
-        return collected(ctx, over(ctx, value, scope, argument), SeqType, node)
+            return as_immutable(as_sequence(value) if isinstance(value.type, SeqType) else value)
+        return collect(ctx, domain_of(ctx, value, scope, argument), SeqType, node)
     hint = item_hint(expected, SeqType)
-    iteration = domain(ctx, argument, scope, expected=hint)
-    ctx.immutable(iteration.item, ctx.at(argument))
-    return collected(ctx, iteration, SeqType, node, hint)
+    iteration = compile_domain(ctx, argument, scope, expected=hint)
+    ctx.require_immutable(iteration.item, ctx.at(argument))
+    return collect(ctx, iteration, SeqType, node, hint)
 
 
-def settled(value: Expr) -> Expr:
+def as_immutable(value: Expr) -> Expr:
     """Mark a sequence or set as immutable, that is, as a Python tuple or frozenset."""
     type_ = value.type
-    return value if flavour(type_) == PLAIN else attrs.evolve(value, type=flavoured(type_, PLAIN))
+    return value if flavour(type_) == PLAIN else attrs.evolve(value, type=with_flavour(type_, PLAIN))
 
 
-def list_of(ctx: Body, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+def compile_list(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `list(xs)`."""
-    return listed(as_sequence(tuple_of(ctx, node, scope, expected)))
+    return as_mutable(as_sequence(compile_tuple(ctx, node, scope, expected)))

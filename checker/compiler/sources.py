@@ -14,9 +14,9 @@ from typing import Any
 
 from attrs import field, frozen
 
-from checker.compiler.faults import outside, unknown_name
-from checker.compiler.kinds import Given
+from checker.compiler.errors import subset_error, unknown_name
 from checker.compiler.lambdas import lambda_definition
+from checker.compiler.type_table import TypeArguments
 from checker.frontend.definitions import definition, matches_file
 from checker.frontend.references import MISSING as MISSING
 from checker.frontend.references import lookup, static_value
@@ -34,7 +34,7 @@ class Source:
     file: str
     node: ast.FunctionDef
     owner: type[Any] | None
-    given: Given
+    given: TypeArguments
     places: dict[tuple[int, int, int], Location] = field(factory=dict)
 
     @property
@@ -85,12 +85,14 @@ def plain(function: Any) -> FunctionType | None:
     return None
 
 
-def read(function: Callable[..., Any], owner: type[Any] | None, given: Given, at: Location | None) -> Source:
+def read(
+    function: Callable[..., Any], owner: type[Any] | None, given: TypeArguments, at: Location | None
+) -> Source:
     """Return the source of a function. If it cannot be compiled, raise an error at `at`, where it is used."""
     target = plain(function)
     name = getattr(function, "__name__", repr(function))
     if target is None:
-        raise outside(
+        raise subset_error(
             "subset/decorated",
             f"`{name}` is not a plain function",
             "A decorator has replaced it, so its source does not show what runs.",
@@ -98,7 +100,7 @@ def read(function: Callable[..., Any], owner: type[Any] | None, given: Given, at
             at,
         )
     if inspect.isgeneratorfunction(target):
-        raise outside(
+        raise subset_error(
             "subset/call",
             f"`{name}` is a generator",
             "A generator yields items lazily, but a compiled function must return a single value.",
@@ -111,7 +113,7 @@ def read(function: Callable[..., Any], owner: type[Any] | None, given: Given, at
     else:
         node = definition(target) if matches_file(target.__code__) else None
     if not isinstance(node, ast.FunctionDef):
-        raise outside(
+        raise subset_error(
             "subset/no-source",
             f"the source of `{name}` cannot be read",
             "The compiler reads functions from the files that they are defined in with `def`, as they were "

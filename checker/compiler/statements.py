@@ -10,26 +10,26 @@ import ast
 from collections.abc import Callable
 
 from checker.compiler import build
-from checker.compiler.body import Body
-from checker.compiler.conditions import Condition, condition
-from checker.compiler.faults import outside
+from checker.compiler.blocks import Flow, StatementHandler, compile_return_value
+from checker.compiler.conditions import Condition, compile_condition
+from checker.compiler.context import Context
+from checker.compiler.errors import subset_error
 from checker.compiler.flavours import PLAIN, flavour
-from checker.compiler.flow import Flow, Statement, returned
 from checker.compiler.ir.nodes import Expr, Stuck
-from checker.compiler.joins import Branch, branches
-from checker.compiler.scope import Scope, impossible
-from checker.compiler.targets import assign
+from checker.compiler.join_points import Branch, compile_branches
+from checker.compiler.scope import Scope, is_contradictory
+from checker.compiler.targets import compile_assignment
 from checker.lang.errors import Location
 from checker.lang.types import NOTHING
 
 # -- simple statements ----------------------------------------------------------------------------
 
 
-def _pass(ctx: Body, node: ast.Pass, scope: Scope, flow: Flow) -> Expr:
+def _pass(ctx: Context, node: ast.Pass, scope: Scope, flow: Flow) -> Expr:
     return flow.rest(scope)
 
 
-def _expression(ctx: Body, node: ast.Expr, scope: Scope, flow: Flow) -> Expr:
+def _expression(ctx: Context, node: ast.Expr, scope: Scope, flow: Flow) -> Expr:
     """Compile an expression statement. Skip a docstring; evaluate anything else, since it may be stuck."""
     if isinstance(node.value, ast.Constant):
         return flow.rest(scope)
@@ -39,15 +39,15 @@ def _expression(ctx: Body, node: ast.Expr, scope: Scope, flow: Flow) -> Expr:
     return build.let(ctx.names.fresh("unused"), value, flow.rest(scope))
 
 
-def _assignment(ctx: Body, node: ast.Assign, scope: Scope, flow: Flow) -> Expr:
+def _assignment(ctx: Context, node: ast.Assign, scope: Scope, flow: Flow) -> Expr:
     if len(node.targets) == 1:
-        return assign(ctx, node.targets[0], node.value, None, scope, flow.rest)
+        return compile_assignment(ctx, node.targets[0], node.value, None, scope, flow.rest)
     name = ctx.names.fresh("value")
 
     def assign_targets(targets: list[ast.expr], scope: Scope) -> Expr:
         if not targets:
             return flow.rest(scope.without([name]))
-        return assign(
+        return compile_assignment(
             ctx, targets[0], ast.copy_location(ast.Name(name, ast.Load()), node.value), None, scope,
             lambda scope: assign_targets(targets[1:], scope),
         )  # fmt: skip
@@ -57,28 +57,28 @@ def _assignment(ctx: Body, node: ast.Assign, scope: Scope, flow: Flow) -> Expr:
     )
 
 
-def _annotated(ctx: Body, node: ast.AnnAssign, scope: Scope, flow: Flow) -> Expr:
+def _annotated(ctx: Context, node: ast.AnnAssign, scope: Scope, flow: Flow) -> Expr:
     if node.value is None:
         return flow.rest(scope)
-    type_ = ctx.hint(node.annotation, f"`{ast.unparse(node.target)}`")
-    return assign(ctx, node.target, node.value, type_, scope, flow.rest)
+    type_ = ctx.resolve_annotation(node.annotation, f"`{ast.unparse(node.target)}`")
+    return compile_assignment(ctx, node.target, node.value, type_, scope, flow.rest)
 
 
-def _augmented(ctx: Body, node: ast.AugAssign, scope: Scope, flow: Flow) -> Expr:
+def _augmented(ctx: Context, node: ast.AugAssign, scope: Scope, flow: Flow) -> Expr:
     target = node.target
     if not isinstance(target, ast.Name):
-        return assign(ctx, target, node.value, None, scope, flow.rest)  # raises for this target
-    current = scope.named(target.id)
-    if isinstance(current, Expr) and flavour(scope.view(current).type) != PLAIN:
-        raise _changed_in_place(ctx, node, target.id)
+        return compile_assignment(ctx, target, node.value, None, scope, flow.rest)  # raises for this target
+    current = scope.lookup(target.id)
+    if isinstance(current, Expr) and flavour(scope.narrow(current).type) != PLAIN:
+        raise _mutation_error(ctx, node, target.id)
     reference = ast.copy_location(ast.Name(target.id, ast.Load()), target)
     value = ast.copy_location(ast.BinOp(reference, node.op, node.value), node)
-    return assign(ctx, target, value, None, scope, flow.rest)
+    return compile_assignment(ctx, target, value, None, scope, flow.rest)
 
 
-def _changed_in_place(ctx: Body, node: ast.AugAssign, name: str) -> Exception:
+def _mutation_error(ctx: Context, node: ast.AugAssign, name: str) -> Exception:
     replacement = ast.unparse(ast.BinOp(ast.Name(name), node.op, node.value))
-    return outside(
+    return subset_error(
         "subset/mutable",
         f"`{ast.unparse(node)}` changes a list or a set in place",
         "Every other reference to the list or set would see the change; values of a spec never change.",
@@ -87,66 +87,66 @@ def _changed_in_place(ctx: Body, node: ast.AugAssign, name: str) -> Exception:
     )
 
 
-def _return(ctx: Body, node: ast.Return, scope: Scope, flow: Flow) -> Expr:
-    return flow.leave(scope, returned(ctx, scope, node))
+def _return(ctx: Context, node: ast.Return, scope: Scope, flow: Flow) -> Expr:
+    return flow.on_return(scope, compile_return_value(ctx, scope, node))
 
 
-def _assert(ctx: Body, node: ast.Assert, scope: Scope, flow: Flow) -> Expr:
-    test = condition(ctx, node.test, scope)
-    return way_of(
+def _assert(ctx: Context, node: ast.Assert, scope: Scope, flow: Flow) -> Expr:
+    test = compile_condition(ctx, node.test, scope)
+    return build_branch(
         test,
-        lambda: flow.rest(scope.knowing(test.yes)),
+        lambda: flow.rest(scope.assume(test.if_true)),
         lambda: Stuck("the assertion fails", type=NOTHING, at=ctx.at(node)),
         ctx.at(node),
     )
 
 
-def _raise(ctx: Body, node: ast.Raise, scope: Scope, flow: Flow) -> Expr:
+def _raise(ctx: Context, node: ast.Raise, scope: Scope, flow: Flow) -> Expr:
     return Stuck("the spec raises an exception", type=NOTHING, at=ctx.at(node))
 
 
-def _again(ctx: Body, node: ast.Continue, scope: Scope, flow: Flow) -> Expr:
-    assert flow.again is not None
-    return flow.again(scope)
+def _continue(ctx: Context, node: ast.Continue, scope: Scope, flow: Flow) -> Expr:
+    assert flow.on_continue is not None
+    return flow.on_continue(scope)
 
 
-def _stop(ctx: Body, node: ast.Break, scope: Scope, flow: Flow) -> Expr:
-    assert flow.stop is not None
-    return flow.stop(scope)
+def _break(ctx: Context, node: ast.Break, scope: Scope, flow: Flow) -> Expr:
+    assert flow.on_break is not None
+    return flow.on_break(scope)
 
 
 # -- branches -------------------------------------------------------------------------------------
 
 
-def _if(ctx: Body, node: ast.If, scope: Scope, flow: Flow) -> Expr:
-    test = condition(ctx, node.test, scope)
-    scope = scope.settled()
+def _if(ctx: Context, node: ast.If, scope: Scope, flow: Flow) -> Expr:
+    test = compile_condition(ctx, node.test, scope)
+    scope = scope.commit_walrus()
     arms = [
-        Branch(node.body, scope.knowing(test.yes)),
-        Branch(node.orelse, scope.knowing(test.no)),
+        Branch(node.body, scope.assume(test.if_true)),
+        Branch(node.orelse, scope.assume(test.if_false)),
     ]
     at = ctx.at(node.test)
 
     def choose(thunks: list[Callable[[], Expr]]) -> Expr:
-        return way_of(test, thunks[0], thunks[1], at)
+        return build_branch(test, thunks[0], thunks[1], at)
 
-    return branches(ctx, arms, scope, flow, choose)
+    return compile_branches(ctx, arms, scope, flow, choose)
 
 
-def way_of(test: Condition, then: Callable[[], Expr], other: Callable[[], Expr], at: Location) -> Expr:
+def build_branch(test: Condition, then: Callable[[], Expr], other: Callable[[], Expr], at: Location) -> Expr:
     """Build a conditional from two thunks, without compiling a branch that is unreachable."""
-    if test.value == build.YES or impossible(test.no):
-        if test.value == build.YES:
+    if test.value == build.TRUE or is_contradictory(test.if_false):
+        if test.value == build.TRUE:
             return then()
-        return build.condition(test.value, then(), Stuck("no value gets here", type=NOTHING, at=at), at)
-    if test.value == build.NO:
+        return build.conditional(test.value, then(), Stuck("no value gets here", type=NOTHING, at=at), at)
+    if test.value == build.FALSE:
         return other()
-    if impossible(test.yes):
-        return build.condition(test.value, Stuck("no value gets here", type=NOTHING, at=at), other(), at)
-    return build.condition(test.value, then(), other(), at)
+    if is_contradictory(test.if_true):
+        return build.conditional(test.value, Stuck("no value gets here", type=NOTHING, at=at), other(), at)
+    return build.conditional(test.value, then(), other(), at)
 
 
-SIMPLE: dict[type[ast.stmt], Statement] = {
+BASIC_STATEMENTS: dict[type[ast.stmt], StatementHandler] = {
     ast.Pass: _pass,
     ast.Expr: _expression,
     ast.Assign: _assignment,
@@ -155,7 +155,7 @@ SIMPLE: dict[type[ast.stmt], Statement] = {
     ast.Return: _return,
     ast.Assert: _assert,
     ast.Raise: _raise,
-    ast.Continue: _again,
-    ast.Break: _stop,
+    ast.Continue: _continue,
+    ast.Break: _break,
     ast.If: _if,
 }

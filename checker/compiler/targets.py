@@ -5,10 +5,10 @@ from __future__ import annotations
 import ast
 
 from checker.compiler import build
-from checker.compiler.body import Body
-from checker.compiler.faults import outside
-from checker.compiler.flavours import MUTABLE, ONCE, SEVERAL_TIMES, flavoured, require
-from checker.compiler.flow import Rest
+from checker.compiler.blocks import Continuation
+from checker.compiler.context import Context
+from checker.compiler.errors import subset_error
+from checker.compiler.flavours import ITERATOR, MUTABLE, REITERABLE, require_flavour, with_flavour
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -25,95 +25,95 @@ from checker.compiler.ir.nodes import (
     Slice,
     Stuck,
 )
-from checker.compiler.ir.typing import joined, options
+from checker.compiler.ir.typing import join_all, options
 from checker.compiler.scope import Scope
 from checker.lang.types import NOTHING, FiniteType, IntType, SeqType, TupleType, UnionType
 
 
-def assign(
-    ctx: Body, target: ast.expr, node: ast.expr, type_: FiniteType | None, scope: Scope, rest: Rest
+def compile_assignment(
+    ctx: Context, target: ast.expr, node: ast.expr, type_: FiniteType | None, scope: Scope, rest: Continuation
 ) -> Expr:
     """Compile the assignment of an expression to a target, then the continuation `rest`."""
     if isinstance(target, ast.Name):
         if isinstance(type_, IntType):
             value = ctx.integer(node, scope)
         else:
-            value = ctx.expr(node, scope) if type_ is None else ctx.fit(node, scope, type_)
-        return _follow(ctx, [(target.id, value)], scope.settled(), rest)
+            value = ctx.expr(node, scope) if type_ is None else ctx.compile_as(node, scope, type_)
+        return _bind_all(ctx, [(target.id, value)], scope.commit_walrus(), rest)
     value = ctx.expr(node, scope)
-    return unpack(ctx, target, value, scope.settled(), rest)
+    return unpack(ctx, target, value, scope.commit_walrus(), rest)
 
 
-def unpack(ctx: Body, target: ast.expr, value: Expr, scope: Scope, rest: Rest) -> Expr:
+def unpack(ctx: Context, target: ast.expr, value: Expr, scope: Scope, rest: Continuation) -> Expr:
     """Bind a target to a compiled value, then compile the continuation `rest`."""
     if isinstance(target, ast.Name):
-        return _follow(ctx, [(target.id, value)], scope, rest)
-    if isinstance(value, MakeTuple) or build.simple(value):
-        return _follow(ctx, parts(ctx, target, value, scope), scope, rest)
+        return _bind_all(ctx, [(target.id, value)], scope, rest)
+    if isinstance(value, MakeTuple) or build.is_simple(value):
+        return _bind_all(ctx, destructure(ctx, target, value, scope), scope, rest)
     temporary = ctx.names.fresh("parts")
     local = Local(temporary, type=value.type, at=value.at)
-    inner = _follow(ctx, parts(ctx, target, local, scope), scope, rest)
+    inner = _bind_all(ctx, destructure(ctx, target, local, scope), scope, rest)
     return build.let(temporary, value, inner)
 
 
-def _follow(ctx: Body, pairs: list[tuple[str, Expr]], scope: Scope, rest: Rest) -> Expr:
+def _bind_all(ctx: Context, pairs: list[tuple[str, Expr]], scope: Scope, rest: Continuation) -> Expr:
     """Bind names simultaneously to already compiled values, then compile the continuation `rest`."""
     if not pairs:
         return rest(scope)
     (name, value), *others = pairs
-    if ctx.unit.kinds.empty(value.type):
-        return build.coerced(value, NOTHING) or value
-    return ctx.bind(name, value, scope, lambda scope: _follow(ctx, others, scope, rest))
+    if ctx.unit.types.is_empty(value.type):
+        return build.try_coerce(value, NOTHING) or value
+    return ctx.bind(name, value, scope, lambda scope: _bind_all(ctx, others, scope, rest))
 
 
-def parts(ctx: Body, target: ast.expr, value: Expr, scope: Scope) -> list[tuple[str, Expr]]:
+def destructure(ctx: Context, target: ast.expr, value: Expr, scope: Scope) -> list[tuple[str, Expr]]:
     """Pair each name in a target with its component of a value, which must be simple or a `MakeTuple`."""
     match target:
         case ast.Name(id=name):
             return [(name, value)]
         case ast.Tuple(elts=targets) | ast.List(elts=targets):
-            return _parts(ctx, target, targets, scope.view(value), scope)
+            return _destructure_tuple(ctx, target, targets, scope.narrow(value), scope)
         case ast.Attribute(attr=name):
             instead = f"Write evolve(..., {name}=...), which returns a new record."
         case ast.Subscript():
             instead = "Write m.set(key, value), which returns a new map."
         case _:
             instead = "Assign to a name, or to a tuple of names."
-    raise outside("subset/statement", "a value cannot be changed in place", "Values are immutable.", instead,
+    raise subset_error("subset/statement", "a value cannot be changed in place", "Values are immutable.", instead,
                   ctx.at(target))  # fmt: skip
 
 
-def _parts(
-    ctx: Body, target: ast.expr, targets: list[ast.expr], value: Expr, scope: Scope
+def _destructure_tuple(
+    ctx: Context, target: ast.expr, targets: list[ast.expr], value: Expr, scope: Scope
 ) -> list[tuple[str, Expr]]:
     if isinstance(value.type, UnionType):
         value = _tuple_option(ctx, target, value, scope)
     star = next((index for index, part in enumerate(targets) if isinstance(part, ast.Starred)), None)
     if isinstance(value.type, TupleType) and star is None:
         if len(value.type.items) != len(targets):
-            raise _wrong_length(ctx, target, value, len(targets))
-        items = [item(value, index) for index in range(len(targets))]
+            raise _unpacking_error(ctx, target, value, len(targets))
+        items = [tuple_item(value, index) for index in range(len(targets))]
     elif isinstance(value.type, TupleType | SeqType):
-        items = _from_sequence(value, len(targets), star)
+        items = _sequence_items(value, len(targets), star)
     elif value.type == NOTHING:
         items = [value] * len(targets)
     else:
-        raise _wrong_length(ctx, target, value, len(targets))
+        raise _unpacking_error(ctx, target, value, len(targets))
     bindings = []
     for part, inner in zip(targets, items, strict=True):
-        bindings.extend(parts(ctx, part.value if isinstance(part, ast.Starred) else part, inner, scope))
+        bindings.extend(destructure(ctx, part.value if isinstance(part, ast.Starred) else part, inner, scope))
     return bindings
 
 
-def _tuple_option(ctx: Body, target: ast.expr, value: Expr, scope: Scope) -> Expr:
+def _tuple_option(ctx: Context, target: ast.expr, value: Expr, scope: Scope) -> Expr:
     """Downcast a union value to its tuple or sequence option, so that it can be unpacked."""
-    types = [type_ for type_ in scope.possible(value) if isinstance(type_, TupleType | SeqType)]
+    types = [type_ for type_ in scope.possible_options(value) if isinstance(type_, TupleType | SeqType)]
     if not types:
-        raise _wrong_length(ctx, target, value, 2)
+        raise _unpacking_error(ctx, target, value, 2)
     return As(value, type=types[0], at=value.at)
 
 
-def item(value: Expr, index: int) -> Expr:
+def tuple_item(value: Expr, index: int) -> Expr:
     """Build the item of a fixed-length tuple at a constant index."""
     if isinstance(value, MakeTuple):
         return value.items[index]
@@ -125,13 +125,13 @@ def item(value: Expr, index: int) -> Expr:
 
 def as_sequence(value: Expr) -> Expr:
     """Convert a fixed-length tuple to a sequence. Return other values unchanged, but reject a dict."""
-    require(value.type, value.at, *SEVERAL_TIMES, ONCE)
+    require_flavour(value.type, value.at, *REITERABLE, ITERATOR)
     if isinstance(value.type, TupleType):
-        return build.sure(value, SeqType(joined(value.type.items), None))
+        return build.coerce(value, SeqType(join_all(value.type.items), None))
     return value
 
 
-def _from_sequence(value: Expr, count: int, star: int | None) -> list[Expr]:
+def _sequence_items(value: Expr, count: int, star: int | None) -> list[Expr]:
     """Build the items of a sequence for `count` targets. They are stuck if the length does not match."""
     sequence = as_sequence(value)
     type_ = sequence.type
@@ -148,18 +148,18 @@ def _from_sequence(value: Expr, count: int, star: int | None) -> list[Expr]:
             high = position + 1 - count
             end = build.number(high) if high else None
             part: Expr = Slice(
-                sequence, build.number(position), end, type=flavoured(type_, MUTABLE), at=value.at
+                sequence, build.number(position), end, type=with_flavour(type_, MUTABLE), at=value.at
             )
         else:
             index = position if star is None or position < star else position - count
             part = Index(sequence, build.number(index), type=type_.item, at=value.at)
-        items.append(build.condition(length_matches, part, stuck, value.at))
+        items.append(build.conditional(length_matches, part, stuck, value.at))
     return items
 
 
-def _wrong_length(ctx: Body, target: ast.expr, value: Expr, count: int) -> Exception:
+def _unpacking_error(ctx: Context, target: ast.expr, value: Expr, count: int) -> Exception:
     types = " | ".join(str(type_) for type_ in options(value.type))
-    return outside(
+    return subset_error(
         "subset/type",
         f"`{types}` cannot be unpacked into {count} parts",
         "A tuple is unpacked into as many names as it has items.",

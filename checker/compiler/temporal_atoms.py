@@ -16,24 +16,24 @@ from typing import Any, Protocol
 import attrs
 
 from checker.compiler import build
-from checker.compiler.body import Body
-from checker.compiler.faults import outside
-from checker.compiler.instances import whole
+from checker.compiler.context import Context
+from checker.compiler.errors import subset_error
+from checker.compiler.functions import compile_function_body
 from checker.compiler.ir.nodes import BOOL, Equal, Literal, Local, Stuck
 from checker.compiler.ir.program import Marking, Predicate, Program, Transition, Variable
 from checker.compiler.lambdas import lambda_definition
-from checker.compiler.scope import SELF, Bound, Scope
+from checker.compiler.scope import SELF, Binding, Scope
 from checker.compiler.sources import Source, plain
-from checker.compiler.temporal_labels import Atom, Chosen, Mark
+from checker.compiler.temporal_labels import Atom, Mark, StepSelector
 from checker.compiler.unit import Unit
 from checker.lang import source as locations
 from checker.lang.errors import SpecError
-from checker.lang.extensions import meaning
+from checker.lang.extensions import substitutions_for
 from checker.lang.introspection import signature
 from checker.lang.types import RecordType
 
 
-class Letters(Protocol):
+class Labels(Protocol):
     """The atoms and marks of a model, each numbered by its index."""
 
     @property
@@ -45,7 +45,7 @@ class Letters(Protocol):
         """The sets of steps that label transitions."""
 
 
-class LetterCompiler:
+class LabelCompiler:
     """Compiles the atoms and marks of one program."""
 
     def __init__(self, unit: Unit, program: Program, state: RecordType) -> None:
@@ -54,23 +54,23 @@ class LetterCompiler:
         self.state = state
         self._lambdas: dict[CodeType, tuple[str, ast.FunctionDef]] = {}
 
-    def with_letters(self, letters: Letters) -> Program:
+    def add_labels(self, letters: Labels) -> Program:
         """Return the program with its atoms and markings added. Raise SpecError for unsupported Python."""
         try:
-            return self._with_letters(letters)
+            return self._add_labels(letters)
         except SpecError as error:
             if not error.problem.code.startswith("type/"):
                 raise
-            raise _no_value(error) from error
+            raise _not_a_value_error(error) from error
 
-    def _with_letters(self, letters: Letters) -> Program:
+    def _add_labels(self, letters: Labels) -> Program:
         return attrs.evolve(
             self.program,
             atoms=tuple(self._atom(number, atom) for number, atom in enumerate(letters.atoms)),
             markings=tuple(
                 self._marking(number, selector)
                 for number, mark in enumerate(letters.marks)
-                for selector in mark.chosen
+                for selector in mark.selectors
             ),
             marks=len(letters.marks) + 1,  # one for steps that leave the bounds
         )
@@ -78,18 +78,20 @@ class LetterCompiler:
     # -- atoms and markings --
 
     def _atom(self, number: int, atom: Atom) -> Predicate:
-        if stands_in(atom.predicate):
+        if is_placeholder(atom.predicate):
             state = "s"
-            return Predicate(f"atom_{number}", "atom", (state,), _left_open(atom.title), atom.title)
+            return Predicate(f"atom_{number}", "atom", (state,), _placeholder(atom.title), atom.title)
         function = _Function.of(self, atom.predicate)
-        ctx = Body(self.unit, function.source, BOOL)
+        ctx = Context(self.unit, function.source, BOOL)
         name = ctx.names.fresh(function.names[0])
         scope = function.scope({function.names[0]: Local(name, type=self.state)})
-        value = self.unit.finished(whole(ctx, scope, function.source.at(function.source.node)), [name])
+        value = self.unit.finish_body(
+            compile_function_body(ctx, scope, function.source.at(function.source.node)), [name]
+        )
         at = function.source.at(function.source.node)
         return Predicate(f"atom_{number}", "atom", (name,), value, atom.title, at)
 
-    def _marking(self, number: int, selector: Chosen) -> Marking:
+    def _marking(self, number: int, selector: StepSelector) -> Marking:
         action = self.program.actions[selector.action]
         assert action.state is not None
         tests = [
@@ -106,19 +108,19 @@ class LetterCompiler:
         )
         return marking if selector.where is None else self._where(marking, action, selector)
 
-    def _where(self, marking: Marking, action: Transition, selector: Chosen) -> Marking:
+    def _where(self, marking: Marking, action: Transition, selector: StepSelector) -> Marking:
         """Compile the `where` condition of a step selector, and add it to the marking."""
         assert selector.where is not None
-        if stands_in(selector.where):
-            return attrs.evolve(marking, where=_left_open(selector.where.__name__), after="after")
+        if is_placeholder(selector.where):
+            return attrs.evolve(marking, where=_placeholder(selector.where.__name__), after="after")
         function = _Function.of(self, selector.where)
-        ctx = Body(self.unit, function.source, BOOL)
+        ctx = Context(self.unit, function.source, BOOL)
         names = [marking.state, *(choice.name for choice in marking.choices)]
         for name in names:
             ctx.names.reserve(name)
-        bindings: dict[str, Bound] = {function.names[0]: Local(marking.state, type=self.state)}
+        bindings: dict[str, Binding] = {function.names[0]: Local(marking.state, type=self.state)}
         after = None
-        for name, index in selector.wanted:
+        for name, index in selector.where_parameters:
             if index < 0:
                 after = ctx.names.fresh("after")
                 bindings[name] = Local(after, type=self.state)
@@ -126,7 +128,7 @@ class LetterCompiler:
                 bindings[name] = _local(action, index)
         at = function.source.at(function.source.node)
         taken = names if after is None else [*names, after]
-        where = self.unit.finished(whole(ctx, function.scope(bindings), at), taken)
+        where = self.unit.finish_body(compile_function_body(ctx, function.scope(bindings), at), taken)
         return attrs.evolve(marking, where=where, after=after, at=at)
 
     # -- functions --
@@ -141,11 +143,11 @@ class LetterCompiler:
             self._lambdas[code] = lambda_definition(function)
         file, node = self._lambdas[code]
         self.unit.files[file] = None
-        type_arguments = {} if owner is None else meaning(type(self.unit.model), owner)
+        type_arguments = {} if owner is None else substitutions_for(type(self.unit.model), owner)
         return Source(function, file, node, owner, type_arguments)
 
 
-def stands_in(predicate: Callable[..., Any]) -> bool:
+def is_placeholder(predicate: Callable[..., Any]) -> bool:
     """True if a predicate is a placeholder without source, whose expression a refinement supplies later.
 
     If no refinement replaces it, the placeholder stays stuck and CPython evaluates the predicate.
@@ -153,9 +155,9 @@ def stands_in(predicate: Callable[..., Any]) -> bool:
     return bool(getattr(getattr(predicate, "__self__", None), "__quorate_stands_in__", False))
 
 
-def _no_value(error: SpecError) -> SpecError:
+def _not_a_value_error(error: SpecError) -> SpecError:
     """Return the error for a nested function that uses something, usually the model, that is not a value."""
-    return outside(
+    return subset_error(
         "subset/value",
         f"a predicate in a temporal formula uses something that is not a value: {error.problem.what}",
         "The compiler reads constants and methods through `self` in methods and lambdas, and not in functions that "
@@ -165,7 +167,7 @@ def _no_value(error: SpecError) -> SpecError:
     )
 
 
-def _left_open(title: str) -> Stuck:
+def _placeholder(title: str) -> Stuck:
     return Stuck(f"{title} is left to CPython", type=BOOL)
 
 
@@ -175,14 +177,14 @@ class _Function:
 
     source: Source
     names: list[str]
-    around: dict[str, Bound]
+    captured: dict[str, Binding]
 
     @classmethod
-    def of(cls, compiler: LetterCompiler, predicate: Callable[..., Any]) -> _Function:
+    def of(cls, compiler: LabelCompiler, predicate: Callable[..., Any]) -> _Function:
         """Analyse a predicate. Reject a wrapped function, or a method of any object but the model."""
         inner = getattr(predicate, "__func__", predicate)
         if plain(inner) is None:
-            raise outside(
+            raise subset_error(
                 "subset/decorated",
                 f"a predicate is made with `{type(inner).__name__}`, and is not a plain function",
                 "The compiler reads the source of a predicate.",
@@ -190,11 +192,11 @@ class _Function:
                 None,
             )
         source = compiler.source(inner)
-        captured = _around(compiler.unit, source)
+        captured = _captured_values(compiler.unit, source)
         names = [*signature(inner).parameters]
         if inner is not predicate:
             if getattr(predicate, "__self__", None) is not compiler.unit.model:
-                raise outside(
+                raise subset_error(
                     "subset/call",
                     f"`{source.title}` is a method of an object other than the model",
                     "The compiler only knows the constants of this model.",
@@ -204,9 +206,9 @@ class _Function:
             captured[names.pop(0)] = SELF
         return cls(source, names, captured)
 
-    def scope(self, parameters: dict[str, Bound]) -> Scope:
+    def scope(self, parameters: dict[str, Binding]) -> Scope:
         """Return the predicate's initial scope, given the values of its parameters."""
-        return Scope({**self.around, **parameters})
+        return Scope({**self.captured, **parameters})
 
 
 def _local(action: Transition, index: int) -> Local:
@@ -220,32 +222,32 @@ def _owner(function: Callable[..., Any], model: type[Any]) -> type[Any] | None:
     return next((cls for cls in model.__mro__ if name.startswith(f"{cls.__qualname__}.")), None)
 
 
-def _around(unit: Unit, source: Source) -> dict[str, Bound]:
+def _captured_values(unit: Unit, source: Source) -> dict[str, Binding]:
     """Return a function's closure variables and parameter defaults as literals.
 
     Objects that are not spec values are skipped here, and reported only if the function uses them.
     """
     code, cells = source.function.__code__, source.function.__closure__ or ()
-    captured: dict[str, Bound] = {}
+    captured: dict[str, Binding] = {}
     for name, cell in zip(code.co_freevars, cells, strict=True):
         try:
             value = cell.cell_contents
         except ValueError:
             continue  # not assigned yet
-        _note(unit, source, captured, name, value)
+        _capture(unit, source, captured, name, value)
     for parameter in signature(source.function).parameters.values():
         if parameter.default is not parameter.empty:
-            _note(unit, source, captured, parameter.name, parameter.default)
+            _capture(unit, source, captured, parameter.name, parameter.default)
     return captured
 
 
-def _note(unit: Unit, source: Source, captured: dict[str, Bound], name: str, value: Any) -> None:
+def _capture(unit: Unit, source: Source, captured: dict[str, Binding], name: str, value: Any) -> None:
     if value is unit.model:
         captured[name] = SELF
         return
     at = source.at(source.node)
     try:
-        type_ = unit.kinds.of_value(value, at, identities=True)
+        type_ = unit.types.of_value(value, at, identities=True)
     except SpecError:
         return
     if type_.fault(value) is None:

@@ -14,11 +14,11 @@ class Atom:
 
     predicate: Callable[..., bool]
     title: str
-    asker: str = ""
+    used_by: str = ""
 
 
 @frozen(eq=False)
-class Chosen:
+class StepSelector:
     """Selects the steps of one action that have the given arguments and satisfy `where`.
 
     `arguments` pairs parameter indices with required values. `where_parameters` pairs each parameter of
@@ -28,18 +28,18 @@ class Chosen:
     action: int
     arguments: tuple[tuple[int, Any], ...]
     where: Callable[..., bool] | None
-    wanted: tuple[tuple[str, int], ...]
+    where_parameters: tuple[tuple[str, int], ...]
 
     @property
-    def looks_ahead(self) -> bool:
+    def uses_post_state(self) -> bool:
         """True if `where` depends on the post-state."""
-        return any(index < 0 for _, index in self.wanted)
+        return any(index < 0 for _, index in self.where_parameters)
 
 
 @frozen(eq=False)
 class Mark:
     """A set of steps, as a union of per-action selectors, with a title and first user as in `Atom`."""
 
-    chosen: tuple[Chosen, ...]
+    selectors: tuple[StepSelector, ...]
     title: str
-    asker: str = ""
+    used_by: str = ""

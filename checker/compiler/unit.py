@@ -9,18 +9,18 @@ import ast
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from checker.compiler.control_flow import assigned
-from checker.compiler.faults import outside
+from checker.compiler.control_flow import assigned_names
+from checker.compiler.errors import subset_error
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.program import Function
-from checker.compiler.ir.walk import everything
-from checker.compiler.kinds import Kinds
-from checker.compiler.renaming import unique
+from checker.compiler.ir.traversal import iter_subexpressions
+from checker.compiler.renaming import make_names_unique
 from checker.compiler.sources import MISSING, Source, read
+from checker.compiler.type_table import TypeTable
+from checker.frontend.declarations import Declaration
 from checker.lang import source as locations
-from checker.lang.declarations import Declaration
 from checker.lang.errors import Location
-from checker.lang.extensions import meaning
+from checker.lang.extensions import substitutions_for
 from checker.lang.hints import Place, field_hints, readable_hints
 from checker.lang.model import resolver
 from checker.lang.types import FiniteType
@@ -36,7 +36,7 @@ class Unit:
         statements: Mapping[type[ast.stmt], Callable[..., Expr]],
     ):
         self.model = declaration.model
-        self.kinds = Kinds(resolver(declaration.model))
+        self.types = TypeTable(resolver(declaration.model))
         self.constants = {c.name: c.type for c in declaration.constants}
         self.expressions = expressions
         self.statements = statements
@@ -55,7 +55,9 @@ class Unit:
         """Return the cached source of a function. `owner` is its class, or None for a plain function."""
         key = (function, owner)
         if key not in self._sources:
-            type_arguments = meaning(type(self.model), owner) if owner in type(self.model).__mro__ else {}
+            type_arguments = (
+                substitutions_for(type(self.model), owner) if owner in type(self.model).__mro__ else {}
+            )
             self._sources[key] = read(function, owner, type_arguments, at)
             self.files[self._sources[key].file] = None
         return self._sources[key]
@@ -76,7 +78,7 @@ class Unit:
                 for name in ast.walk(inner.target)
                 if isinstance(name, ast.Name)
             }
-            self._locals[node] = frozenset(assigned(node.body)) - comprehension_variables
+            self._locals[node] = frozenset(assigned_names(node.body)) - comprehension_variables
         return self._locals[node]
 
     def attribute(self, name: str) -> Any:
@@ -89,7 +91,7 @@ class Unit:
     def field_type(self, cls: type[Any], name: str) -> FiniteType | None:
         """Return the type of a field of a generic record, or None if it depends on a type parameter."""
         place = Place(f"field `{name}` of `{cls.__name__}`", lambda: locations.at_field(cls, name))
-        return self.kinds.of_hint(field_hints(cls)[name], {}, place)
+        return self.types.of_hint(field_hints(cls)[name], {}, place)
 
     # -- functions --
 
@@ -105,18 +107,18 @@ class Unit:
         self._names.add(name)
         return name
 
-    def finished(self, body: Expr, parameters: list[str]) -> Expr:
+    def finish_body(self, body: Expr, parameters: list[str]) -> Expr:
         """Make the bound names of a compiled body unique, and reject unions of bool and int.
 
         Python treats True and 1 as equal, so the options of such a union could not be distinguished.
         """
-        for node in everything(body):
-            if self.kinds.mixed(node.type):
-                raise outside(
+        for node in iter_subexpressions(body):
+            if self.types.has_bool_int_union(node.type):
+                raise subset_error(
                     "subset/type",
                     "this is a bool on some paths and an int on others",
                     "Python treats True as equal to 1, so these values could not be distinguished.",
                     "Wrap the bool values in int(...).",
                     node.at,
                 )
-        return unique(body, parameters)
+        return make_names_unique(body, parameters)

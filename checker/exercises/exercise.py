@@ -28,7 +28,7 @@ from attrs import field, fields, frozen
 from checker.files.text import read_text
 from checker.files.toml import MAX_BYTES, parse_toml
 from checker.lang.errors import CallError, Location, suggestion
-from checker.library.finding import SPECS
+from checker.library.discovery import SPECS
 
 COURSE = SPECS / "exercises"
 """The folder with the course's exercises."""
@@ -38,7 +38,7 @@ Kind = Literal["predict", "reach", "too late", "mend", "rests on"]
 assumptions that a property needs.
 """
 
-NEEDED: Mapping[str, tuple[str, ...]] = {
+REQUIRED_KEYS: Mapping[str, tuple[str, ...]] = {
     "predict": ("next", "asks"),
     "reach": ("goal",),
     "too late": ("goal",),
@@ -108,22 +108,22 @@ def read_exercise(file: Path) -> Exercise:
     try:
         data = parse_toml(text)
     except ValueError as error:
-        raise malformed(file, f"it is not TOML: {error}") from error
+        raise malformed_error(file, f"it is not TOML: {error}") from error
     kind = data.get("kind")
     if kind not in get_args(Kind):
-        raise malformed(file, f"`kind` is {kind!r}", suggestion(str(kind), get_args(Kind)))
-    for name in ("lecture", "title", "question", "spec", "solution", *NEEDED[str(kind)]):
+        raise malformed_error(file, f"`kind` is {kind!r}", suggestion(str(kind), get_args(Kind)))
+    for name in ("lecture", "title", "question", "spec", "solution", *REQUIRED_KEYS[str(kind)]):
         if name not in data:
-            raise malformed(file, f"it has no `{name}`", f"An exercise of the kind “{kind}” needs one.")
+            raise malformed_error(file, f"it has no `{name}`", f"An exercise of the kind “{kind}” needs one.")
     for name, value in data.items():
         expected = TYPES.get(name, str)
         if name not in KEYS:
-            raise malformed(file, f"`{name}` is not a known key", suggestion(name, KEYS))
+            raise malformed_error(file, f"`{name}` is not a known key", suggestion(name, KEYS))
         if not isinstance(value, expected):
-            raise malformed(file, f"`{name}` is {value!r}", f"A {expected.__name__} is expected.")
+            raise malformed_error(file, f"`{name}` is {value!r}", f"A {expected.__name__} is expected.")
     values = {
         **data,
-        "wrong": tuple(_pair(file, each) for each in data.get("wrong", ())),
+        "wrong": tuple(_parse_wrong_answer(file, each) for each in data.get("wrong", ())),
         "constants": {name: str(value) for name, value in data.get("constants", {}).items()},
         **{name: tuple(map(str, data.get(name, ()))) for name in ("steps", "hints", "methods", "allows")},
     }
@@ -132,11 +132,11 @@ def read_exercise(file: Path) -> Exercise:
     return Exercise(id=file.stem, file=file, **cast(Any, values))
 
 
-def _pair(file: Path, data: Any) -> tuple[str, str]:
+def _parse_wrong_answer(file: Path, data: Any) -> tuple[str, str]:
     match data:
         case [str(answer), str(feedback)]:
             return answer, feedback
-    raise malformed(
+    raise malformed_error(
         file, f"`wrong` has {data!r}", 'Write pairs: ["an answer", "a fragment of the expected feedback"].'
     )
 
@@ -159,7 +159,7 @@ def find_exercise(name: str) -> Exercise:
     return read_exercise(files[name])
 
 
-def malformed(file: Path, what: str, instead: str = "") -> CallError:
+def malformed_error(file: Path, what: str, instead: str = "") -> CallError:
     """Build the error for a malformed exercise file."""
     return CallError(
         "exercise/malformed",

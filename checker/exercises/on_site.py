@@ -10,32 +10,34 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from checker.browser.in_browser import as_json
-from checker.browser.links import Run, written
-from checker.browser.recorded_runs import steps_of_trace
+from checker.browser.links import LinkedTrace, encode_link
+from checker.browser.trace_conversion import steps_of_trace
 from checker.exercises.exercise import Exercise, find_exercise
-from checker.exercises.judge import Judgement, judge
-from checker.exercises.runs import game_of
+from checker.exercises.grading import Grade, grade_answer
+from checker.exercises.traces import build_simulator
 
 
 def answer(name: str, text: str) -> str:
     """Grade an answer, and return the grade or an error as JSON text. For a "mend" exercise, `text` is the
     source code.
     """
-    return as_json(lambda: _judged(find_exercise(name), text))
+    return as_json(lambda: _grade(find_exercise(name), text))
 
 
-def _judged(exercise: Exercise, text: str) -> dict[str, Any]:
+def _grade(exercise: Exercise, text: str) -> dict[str, Any]:
     if exercise.kind != "mend":
-        return _told(exercise, judge(exercise, text))
+        return _encode_grade(exercise, grade_answer(exercise, text))
     with TemporaryDirectory() as folder:
         file = Path(folder) / "answer.py"
         file.write_text(text, encoding="utf-8")
-        return _told(exercise, judge(exercise, str(file)))
+        return _encode_grade(exercise, grade_answer(exercise, str(file)))
 
 
-def _told(exercise: Exercise, grade: Judgement) -> dict[str, Any]:
+def _encode_grade(exercise: Exercise, grade: Grade) -> dict[str, Any]:
     """Convert a grade to JSON for the page. A counterexample to a student's fix becomes a link."""
     run = ""
     if exercise.kind == "mend" and grade.run is not None:
-        run = written(Run(steps_of_trace(game_of(exercise), grade.run), exercise.constants))
-    return {"right": grade.right, "said": grade.said, "run": run}
+        run = encode_link(
+            LinkedTrace(steps_of_trace(build_simulator(exercise), grade.run), exercise.constants)
+        )
+    return {"right": grade.right, "said": grade.feedback, "run": run}

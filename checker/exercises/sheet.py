@@ -6,14 +6,14 @@ from collections.abc import Iterable, Mapping
 from itertools import groupby
 
 from checker.exercises.exercise import Exercise, Kind
-from checker.exercises.judge import Judgement
-from checker.exercises.runs import shown_run
+from checker.exercises.grading import Grade
+from checker.exercises.traces import build_shown_trace
 from checker.report.behaviour import trace_lines
 from checker.report.text import WIDTH, render_lines
 from checker.report.trace import Line, line, wrapped
 from checker.result.trace import Trace
 
-ANSWERS: Mapping[Kind, str] = {
+ANSWER_FORMS: Mapping[Kind, str] = {
     "predict": "a value, written as in the trace",
     "reach": "a link of `quorate explore {spec}`, or a file with a step on each line",
     "too late": "the number of a step",
@@ -23,7 +23,7 @@ ANSWERS: Mapping[Kind, str] = {
 """The expected form of an answer, by type of exercise."""
 
 
-def list_text(exercises: Iterable[Exercise], width: int = WIDTH, colour: bool = False) -> str:
+def format_exercise_list(exercises: Iterable[Exercise], width: int = WIDTH, colour: bool = False) -> str:
     """Format the list of exercises, grouped by lecture."""
     lines: list[Line] = []
     for lecture, group in groupby(exercises, key=lambda exercise: exercise.lecture):
@@ -34,17 +34,17 @@ def list_text(exercises: Iterable[Exercise], width: int = WIDTH, colour: bool = 
     return render_lines([*lines[1:], line(), *wrapped(end, width)], width=width, colour=colour)
 
 
-def exercise_text(
+def format_exercise(
     exercise: Exercise, *, hint: bool, solution: bool, width: int = WIDTH, colour: bool = False
 ) -> str:
     """Format a question with its trace and the instructions for answering."""
     lines = [line(exercise.title, "bold"), line(), *wrapped(exercise.question, width)]
-    run = shown_run(exercise)
+    run = build_shown_trace(exercise)
     above = render_lines(lines, width=width, colour=colour)
     if run is not None:
-        above += "\n" + run_text(run, width, colour)
+        above += "\n" + _format_trace(run, width, colour)
     rows = [("next", exercise.next)] if exercise.next else []
-    answer = ANSWERS[exercise.kind].format(spec=exercise.spec, id=exercise.name)
+    answer = ANSWER_FORMS[exercise.kind].format(spec=exercise.spec, id=exercise.name)
     rows.append(("an answer is", f"{answer}: quorate exercise {exercise.name} ANSWER"))
     rows += [("hint", text) for text in exercise.hints if hint]
     below = [line(), *(part for name, text in rows for part in wrapped(f"{name}: {text}", width))]
@@ -53,16 +53,16 @@ def exercise_text(
     return above + render_lines(below, width=width, colour=colour)
 
 
-def judgement_text(grade: Judgement, width: int = WIDTH, colour: bool = False) -> str:
+def format_grade(grade: Grade, width: int = WIDTH, colour: bool = False) -> str:
     """Format a grade with its feedback and trace."""
     style = "green" if grade.right else "red"
-    lines = wrapped(f"{grade.said}.", width, 0, style)
+    lines = wrapped(f"{grade.feedback}.", width, 0, style)
     text = render_lines(lines, width=width, colour=colour)
     if grade.run is None:
         return text
-    return text + "\n" + run_text(grade.run, width, colour)
+    return text + "\n" + _format_trace(grade.run, width, colour)
 
 
-def run_text(run: Trace, width: int, colour: bool) -> str:
+def _format_trace(run: Trace, width: int, colour: bool) -> str:
     """Format the steps of a trace, with the state of the nodes after each."""
     return render_lines(trace_lines(run, width, brief=True), width=width, colour=colour)

@@ -10,25 +10,25 @@ from html import escape
 from itertools import groupby
 from typing import Any
 
-from checker.browser.links import Run, written
+from checker.browser.links import LinkedTrace, encode_link
 from checker.browser.site import html_page
 from checker.exercises.exercise import Exercise, course
-from checker.exercises.runs import game_of, given_run
+from checker.exercises.traces import build_given_trace, build_simulator
 
 TITLES = {"consensus": "Consensus", "commitment": "Commitment"}
 
 
-def files_of_course() -> dict[str, str]:
+def build_course_files() -> dict[str, str]:
     """Return the site's files for the exercises, by name."""
     exercises = list(course())
-    data = {exercise.id: asked_of(exercise) for exercise in exercises}
+    data = {exercise.id: encode_exercise(exercise) for exercise in exercises}
     return {
-        "exercises.html": _list(exercises, data),
+        "exercises.html": _render_list(exercises, data),
         "exercises.json": json.dumps(data, ensure_ascii=False, indent=1, sort_keys=True) + "\n",
     }
 
 
-def asked_of(exercise: Exercise) -> dict[str, Any]:
+def encode_exercise(exercise: Exercise) -> dict[str, Any]:
     """Convert an exercise to JSON for the page, without its solution."""
     run = "" if exercise.kind in ("reach", "mend", "rests on") else _link(exercise)
     return {
@@ -46,15 +46,15 @@ def asked_of(exercise: Exercise) -> dict[str, Any]:
 
 def _link(exercise: Exercise) -> str:
     """Encode the exercise's trace as a link."""
-    moments = given_run(exercise, game_of(exercise))
-    return written(Run(tuple(moment.taken for moment in moments), exercise.constants))
+    moments = build_given_trace(exercise, build_simulator(exercise))
+    return encode_link(LinkedTrace(tuple(moment.taken for moment in moments), exercise.constants))
 
 
-def _list(exercises: list[Exercise], data: dict[str, Any]) -> str:
+def _render_list(exercises: list[Exercise], data: dict[str, Any]) -> str:
     parts = []
     for lecture, group in groupby(exercises, key=lambda exercise: exercise.lecture):
         items = "".join(
-            f'<li class="spec"><h3><a href="{escape(_address(exercise_item, data[exercise_item.id]))}">{escape(exercise_item.title)}</a></h3>\n'
+            f'<li class="spec"><h3><a href="{escape(_build_url(exercise_item, data[exercise_item.id]))}">{escape(exercise_item.title)}</a></h3>\n'
             f"<p>{escape(data[exercise_item.id]['question'])}</p></li>\n"
             for exercise_item in group
         )
@@ -65,7 +65,7 @@ def _list(exercises: list[Exercise], data: dict[str, Any]) -> str:
     return html_page("Quorate: exercises", f"{body}<main>\n{''.join(parts)}</main>\n")
 
 
-def _address(exercise: Exercise, data: dict[str, Any]) -> str:
+def _build_url(exercise: Exercise, data: dict[str, Any]) -> str:
     at = "at=0&" if exercise.kind == "too late" else ""
     run = f"#{at}run={data['run']}" if data["run"] else ""
     return f"explore.html?spec={exercise.spec}&exercise={exercise.id}{run}"

@@ -16,12 +16,12 @@ from checker.explore.exploration import Move
 from checker.explore.system import Arguments, Predicate, State, Symmetry, System
 from checker.lang.errors import SpecError
 
-Shows = Callable[[State, State], bool]
+TraceGoal = Callable[[State, State], bool]
 """A test on the last step (before, after) of a trace: true if it exhibits the violation or witness."""
 
 
 @contextmanager
-def uncollected() -> Iterator[None]:
+def gc_paused() -> Iterator[None]:
     """Disable the cyclic garbage collector, which would otherwise traverse a long trace repeatedly."""
     enabled = gc.isenabled()
     gc.disable()
@@ -32,7 +32,7 @@ def uncollected() -> Iterator[None]:
             gc.enable()
 
 
-class Behaviours:
+class TraceBuilder:
     """Reconstructs the traces that lead to stored states. Initial states have a negative entry in `parents`."""
 
     def __init__(
@@ -51,16 +51,16 @@ class Behaviours:
         return tuple(moves)
 
     def beyond(
-        self, index: int, action: int, arguments: Arguments, state: State, shows: Shows
+        self, index: int, action: int, arguments: Arguments, state: State, shows: TraceGoal
     ) -> tuple[Move, ...]:
         """Return a trace to a stored state, extended by one step."""
         moves = self._follow(index)
         before = moves[-1].state
         if self._symmetry is None or before == self._states[index]:
             return (*moves, Move(state, action, arguments))
-        form = self._form(state)
+        form = self._canonical_form(state)
         for step in self._system.successors(before):
-            if self._form(step[2]) == form and shows(before, step[2]):
+            if self._canonical_form(step[2]) == form and shows(before, step[2]):
                 return (*moves, Move(step[2], step[0], step[1]))
         raise self._symmetry.lost(self._states[index], before)
 
@@ -72,9 +72,11 @@ class Behaviours:
         moves = [Move(self._initial(forms[0]))]
         for position, form in enumerate(forms[1:]):
             before = moves[-1].state
-            step = next((t for t in self._system.successors(before) if self._form(t[2]) == form), None)
+            step = next(
+                (t for t in self._system.successors(before) if self._canonical_form(t[2]) == form), None
+            )
             if step is None:
-                raise self._lost(forms[position], before)
+                raise self._missing_step_error(forms[position], before)
             moves.append(Move(step[2], step[0], step[1]))
         return moves
 
@@ -82,9 +84,9 @@ class Behaviours:
         """Return a real initial state in the orbit of a canonical form."""
         if self._symmetry is None:
             return form
-        return next((s for s in self._system.initial() if self._form(s) == form), form)
+        return next((s for s in self._system.initial() if self._canonical_form(s) == form), form)
 
-    def _form(self, state: State) -> State | None:
+    def _canonical_form(self, state: State) -> State | None:
         """Return the canonical form of a state; None if the state exceeds the bounds of its types."""
         if self._symmetry is None:
             return state
@@ -92,13 +94,13 @@ class Behaviours:
             return None
         return self._symmetry.orbit(state).form
 
-    def _lost(self, form: State, state: State) -> Exception:
+    def _missing_step_error(self, form: State, state: State) -> Exception:
         if self._symmetry is not None:
             return self._symmetry.lost(form, state)
-        return not_repeated(state)
+        return irreproducible_step_error(state)
 
 
-def not_repeated(state: State) -> SpecError:
+def irreproducible_step_error(state: State) -> SpecError:
     """Return the error for a step that the search took but that cannot be reproduced when the trace is rebuilt."""
     return SpecError(
         "action/nondeterministic",
@@ -110,16 +112,16 @@ def not_repeated(state: State) -> SpecError:
     )
 
 
-def refutes(predicate: Predicate) -> Shows:
+def refutes(predicate: Predicate) -> TraceGoal:
     """Return a test that a state predicate is false after the last step."""
     return lambda _, state: not predicate.holds(state)
 
 
-def satisfies(predicate: Predicate) -> Shows:
+def satisfies(predicate: Predicate) -> TraceGoal:
     """Return a test that a state predicate is true after the last step."""
     return lambda _, state: predicate.holds(state)
 
 
-def refutes_step(predicate: Predicate) -> Shows:
+def refutes_step(predicate: Predicate) -> TraceGoal:
     """Return a test that the last step changes the state and violates a step predicate."""
     return lambda before, after: before != after and not predicate.holds(before, after)

@@ -25,7 +25,7 @@ def holds_out_of_bounds(predicate: Predicate, fault: Fault, *states: State) -> b
         raise
 
 
-class BoundsMet:
+class BoundRecorder:
     """Records every bound that prunes the search, so that no pruning goes unreported."""
 
     def __init__(self, system: System) -> None:
@@ -34,13 +34,13 @@ class BoundsMet:
 
     def beyond_type(self, fault: Fault, action: int, arguments: Arguments, depth: int) -> None:
         """Record a step that exceeds a type bound. Its successor is not explored."""
-        self._meet("type", bound_text(fault), action, arguments, depth, general_path(fault.path))
+        self._record("type", bound_text(fault), action, arguments, depth, general_path(fault.path))
 
     def beyond_boundary(self, action: int, arguments: Arguments, depth: int) -> None:
         """Record a state outside the declared boundary."""
-        self._meet("boundary", BOUNDARY, action, arguments, depth)
+        self._record("boundary", BOUNDARY, action, arguments, depth)
 
-    def _meet(
+    def _record(
         self, kind: str, bound: str, action: int, arguments: Arguments, depth: int, path: str = ""
     ) -> None:
         previous = self._met.get(bound)

@@ -135,7 +135,7 @@ class Meter:
         return None if left == inf else left
 
     @contextmanager
-    def patient(self, seconds: float = inf) -> Iterator[None]:
+    def grace_period(self, seconds: float = inf) -> Iterator[None]:
         """Suspend budget enforcement inside the block, for at most `seconds`."""
         before = self._patient_until
         self._patient_until = time.monotonic() + seconds
@@ -159,7 +159,7 @@ class Meter:
             watchdog.rest_s = before
 
     @contextmanager
-    def keeping_half(self) -> Iterator[None]:
+    def reserving_half(self) -> Iterator[None]:
         """Limit the block to half of the remaining time, reserving the rest for the next phase."""
         timeout = self.budget.timeout_s
         self._kept_s = 0.0 if timeout is None else max(0.0, timeout - self.seconds) / 2

@@ -45,7 +45,7 @@ class KeptAssumption:
 
 
 @frozen
-class Finding:
+class TemporalOutcome:
     """The outcome of checking one temporal property on the fair behaviours of the stored graph.
 
     `holds` is None if undecided, and `ground` describes the evidence. For a violation, `behaviour` is a lasso
@@ -154,7 +154,7 @@ class Exploration:
     compaction: Compaction | None = None
     abandoned: int = 0
     left_to_python: tuple[tuple[str, int], ...] = ()
-    findings: tuple[Finding, ...] = ()
+    findings: tuple[TemporalOutcome, ...] = ()
     levels: tuple[int, ...] = ()
     complete_depth: int = 0
     stuttering: Stuttering | None = None

@@ -20,7 +20,7 @@ from checker.lang.errors import CallError
 LOCAL = "local"
 """A pseudo-address that starts a single-machine Ray cluster for the duration of the command."""
 
-PATIENCE_S = 5.0
+CONNECT_TIMEOUT_S = 5.0
 """Timeout for connecting to the head node."""
 
 
@@ -43,7 +43,7 @@ def connect(address: str) -> None:
         with environment(**{CLUSTER_MODE: "0"}):
             _start_local()
     elif not _import_ray().is_initialized():
-        _must_listen(address)
+        _require_listener(address)
         _init(address)
 
 
@@ -58,7 +58,7 @@ def _import_ray() -> Any:
 def _start_local() -> None:
     ray = _import_ray()
     if not _is_loopback(ray.util.get_node_ip_address()):
-        raise _exposed(
+        raise _exposed_error(
             "This process has already imported or started Ray with the machine's external address.",
             f"Set {CLUSTER_MODE}=0 before Ray is imported. To use a cluster that is running, give its address.",
         )
@@ -69,7 +69,7 @@ def _start_local() -> None:
     # Ray does not document which interfaces it binds, so another version may differ.
     if opened := _find_external_listeners() - existing:
         disconnect()
-        raise _exposed(
+        raise _exposed_error(
             f"Ray {ray.__version__} listened on {', '.join(sorted(opened))}, and was stopped.",
             "Install another version of Ray, or leave --ray out.",
         )
@@ -87,8 +87,8 @@ def _init(address: str, **options: Any) -> None:
     except (ConnectionError, RuntimeError, ValueError, TimeoutError) as error:
         # Versions of Ray without tokens lack this class.
         if isinstance(error, getattr(ray.exceptions, "AuthenticationError", ())):
-            raise _unauthenticated(address) from error
-        raise _unreachable(address, str(error).partition("\n")[0]) from error
+            raise _authentication_error(address) from error
+        raise _unreachable_error(address, str(error).partition("\n")[0]) from error
 
 
 def _is_loopback(host: str) -> bool:
@@ -114,7 +114,7 @@ def _find_external_listeners() -> set[str]:
     return addresses
 
 
-def _exposed(why: str, instead: str) -> CallError:
+def _exposed_error(why: str, instead: str) -> CallError:
     return CallError(
         "ray/not-loopback",
         "a local Ray cluster would be reachable from other machines",
@@ -123,7 +123,7 @@ def _exposed(why: str, instead: str) -> CallError:
     )
 
 
-def _unauthenticated(address: str) -> CallError:
+def _authentication_error(address: str) -> CallError:
     return CallError(
         "ray/token",
         f"authentication with the Ray cluster at {address} failed",
@@ -133,18 +133,18 @@ def _unauthenticated(address: str) -> CallError:
     )
 
 
-def _must_listen(address: str) -> None:
+def _require_listener(address: str) -> None:
     """Raise CallError if nothing listens at HOST:PORT. Ray itself would keep retrying for many minutes."""
     host, colon, port = address.rpartition(":")
     if not colon or "/" in address or not port.isdecimal():
         return
     try:
-        socket.create_connection((host.strip("[]"), int(port)), PATIENCE_S).close()
+        socket.create_connection((host.strip("[]"), int(port)), CONNECT_TIMEOUT_S).close()
     except (OSError, OverflowError) as error:
-        raise _unreachable(address, str(error)) from error
+        raise _unreachable_error(address, str(error)) from error
 
 
-def _unreachable(address: str, why: str) -> CallError:
+def _unreachable_error(address: str, why: str) -> CallError:
     return CallError(
         "ray/unreachable",
         f"there is no Ray at {address}",

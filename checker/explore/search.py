@@ -20,9 +20,10 @@ from functools import partial
 from attrs import frozen
 
 from checker.diagnostics import Diagnostic
-from checker.explore.behaviour import Behaviours, Shows, refutes, refutes_step, satisfies
-from checker.explore.bounds import BoundsMet, holds_out_of_bounds
+from checker.explore.behaviour import TraceBuilder, TraceGoal, refutes, refutes_step, satisfies
+from checker.explore.bounds import BoundRecorder, holds_out_of_bounds
 from checker.explore.budget import Meter, out_of_depth, out_of_states
+from checker.explore.deadlocks import Place, is_deadlock, only_stutters
 from checker.explore.exploration import (
     ActionCount,
     Exploration,
@@ -30,7 +31,7 @@ from checker.explore.exploration import (
     Violation,
 )
 from checker.explore.options import Order
-from checker.explore.stuttering import StatesThatStutter
+from checker.explore.stuttering import StutteringRecorder
 from checker.explore.system import (
     NO_MEMORY,
     Arguments,
@@ -41,12 +42,11 @@ from checker.explore.system import (
     System,
     faults_of,
 )
-from checker.explore.ways_out import Place, is_deadlock, only_stutters
 from checker.lang.types import Fault
 
 DEADLOCK = "deadlock_freedom"
 
-ALIASES = 200_000
+MAX_ALIASES = 200_000
 """Maximum number of cached non-canonical states whose orbit is already stored. A full cache is cleared."""
 
 
@@ -90,14 +90,14 @@ class Search:
         self._waiting: list[int] = []
         self._violations: dict[str, Violation] = {}
         self._reached: dict[str, Violation] = {}
-        self._behaviours = Behaviours(system, symmetry, self.states, self._parents)
-        self._bounds = BoundsMet(system)
+        self._behaviours = TraceBuilder(system, symmetry, self.states, self._parents)
+        self._bounds = BoundRecorder(system)
         self._always = list(checks.always)
         self._steps = list(checks.steps)
         self._sometimes = list(checks.sometimes)
         self._deadlock = checks.deadlock
         self._faults = faults_of(system)
-        self._stuttering = StatesThatStutter()
+        self._stuttering = StutteringRecorder()
         self._levels: list[int] = []
         self._begun = False
         self._expanded = 0
@@ -122,7 +122,7 @@ class Search:
     def _begin(self) -> None:
         """Check and store the initial states."""
         for state in self.system.initial():
-            if self._spent(len(self.states)):
+            if self._is_out_of_budget(len(self.states)):
                 return
             self.generated += 1
             try:
@@ -130,7 +130,7 @@ class Search:
             except TypeError:
                 raise self.system.unhashable(state, None, -1, ()) from None
             if not is_seen:
-                self._arrive(state, -1, -1, ())
+                self._visit(state, -1, -1, ())
             if self._done:
                 return
         self._begun = True
@@ -143,7 +143,7 @@ class Search:
         max_depth = self.meter.budget.max_depth
         while not self._done and not self._stop:
             queue = len(self._waiting) if depth_first else len(self.states) - self._expanded
-            if queue == 0 or self._spent(queue):
+            if queue == 0 or self._is_out_of_budget(queue):
                 return
             index = self._waiting.pop() if depth_first else self._expanded
             is_new_level, self._level = self._depths[index] > self._level, self._depths[index]
@@ -152,7 +152,7 @@ class Search:
                 return
             if is_new_level or depth_first:
                 self._drop_violated()
-            if is_new_level and self._full(between_levels=True):
+            if is_new_level and self._is_at_state_limit(between_levels=True):
                 return
             if max_depth is not None and self._level >= max_depth:
                 self._cut = out_of_depth(max_depth)
@@ -162,13 +162,13 @@ class Search:
             self._expand(index)
             self._expanded += not self._stop
 
-    def _spent(self, queue: int) -> bool:
+    def _is_out_of_budget(self, queue: int) -> bool:
         """True if a budget has run out and the search must stop now."""
         if self.meter.due():
             self._stop = self.meter.look(len(self.states), self.generated, self._deepest, queue)
-        return self._stop is not None or self._full()
+        return self._stop is not None or self._is_at_state_limit()
 
-    def _full(self, *, between_levels: bool = False) -> bool:
+    def _is_at_state_limit(self, *, between_levels: bool = False) -> bool:
         """True if the state limit has been reached."""
         budget = self.meter.budget
         limit = budget.max_states
@@ -189,7 +189,7 @@ class Search:
                 is_seen = successor in seen or successor in aliases
             except TypeError:
                 raise self.system.unhashable(successor, state, action, arguments) from None
-            place = Place.INSIDE if is_seen else self._arrive(successor, index, action, arguments)
+            place = Place.INSIDE if is_seen else self._visit(successor, index, action, arguments)
             if self._stop:
                 return
             if place is not Place.OUTSIDE_TYPES and steps and successor != state:
@@ -200,11 +200,11 @@ class Search:
                 has_exit = successor != state
                 loops.add(action)
         if not has_exit:
-            self._rest(index, loops)
+            self._check_deadlock(index, loops)
         if self.symmetry is not None:
             self.symmetry.expanded(state)
 
-    def _rest(self, index: int, loops: set[int]) -> None:
+    def _check_deadlock(self, index: int, loops: set[int]) -> None:
         """Handle a state with no step to another state: a deadlock, or a hidden deadlock if it has self-loops."""
         state = self.states[index]
         matters = self.checks.deadlock if loops else self._deadlock
@@ -215,11 +215,11 @@ class Search:
             self._stuttering.add(index, self._depths[index], size, loops)
             return
         self._deadlock = False
-        with self._known(DEADLOCK, self._depths[index]):
+        with self._recording_violation(DEADLOCK, self._depths[index]):
             path = self._behaviours.to(index, partial(is_deadlock, self.system))
-        self._violate(DEADLOCK, path)
+        self._record_violation(DEADLOCK, path)
 
-    def _arrive(self, state: State, parent: int, action: int, arguments: Arguments) -> Place:
+    def _visit(self, state: State, parent: int, action: int, arguments: Arguments) -> Place:
         """Check the types, the boundary and the properties of a new state, and store it.
 
         If the state exceeds a type bound, only invariants and step properties are evaluated.
@@ -233,7 +233,7 @@ class Search:
             self._check_state(state, parent, action, arguments)
             return Place.BEYOND_BOUNDARY
         form, size = self._orbit(state)
-        if size and not (parent >= 0 and self._full()):
+        if size and not (parent >= 0 and self._is_at_state_limit()):
             self._store(form, size, parent, action)
             self._check_state(state, parent, action, arguments)
         return Place.INSIDE
@@ -247,7 +247,7 @@ class Search:
         orbit = self.symmetry.orbit(state)
         if orbit.form not in self._seen:
             return orbit.form, orbit.size
-        if len(self._aliases) >= ALIASES:
+        if len(self._aliases) >= MAX_ALIASES:
             self._aliases.clear()
         self._aliases.add(state)
         return orbit.form, 0
@@ -280,9 +280,9 @@ class Search:
         steps = [(step, (before, state), refutes_step) for step in self._steps if not step.is_refinement]
         for predicate, states, shows in (*checks, *steps):
             if predicate.name not in self._violations and not holds_out_of_bounds(predicate, fault, *states):
-                with self._known(predicate.name, depth):
+                with self._recording_violation(predicate.name, depth):
                     path = self._path_to(state, parent, action, arguments, shows(predicate))
-                self._violate(predicate.name, path)
+                self._record_violation(predicate.name, path)
 
     def _drop_violated(self) -> None:
         """Stop evaluating the properties that an out-of-bounds state has violated.
@@ -303,23 +303,23 @@ class Search:
         for predicate in list(self._always):
             if not predicate.holds(state):
                 self._always.remove(predicate)
-                with self._known(predicate.name, self._depth_after(parent)):
+                with self._recording_violation(predicate.name, self._depth_after(parent)):
                     path = self._path_to(state, parent, action, arguments, refutes(predicate))
-                self._violate(predicate.name, path)
+                self._record_violation(predicate.name, path)
         for predicate in list(self._sometimes):
             if predicate.holds(state):
                 self._sometimes.remove(predicate)
-                self._reach(predicate, state, parent, action, arguments)
+                self._record_witness(predicate, state, parent, action, arguments)
 
     def _check_step(self, index: int, action: int, arguments: Arguments, successor: State) -> None:
         for predicate in list(self._steps):
             if not predicate.holds(self.states[index], successor):
                 self._steps.remove(predicate)
-                with self._known(predicate.name, self._depth_after(index)):
+                with self._recording_violation(predicate.name, self._depth_after(index)):
                     path = self._path_to(successor, index, action, arguments, refutes_step(predicate))
-                self._violate(predicate.name, path)
+                self._record_violation(predicate.name, path)
 
-    def _reach(
+    def _record_witness(
         self, predicate: Predicate, state: State, parent: int, action: int, arguments: Arguments
     ) -> None:
         """Record that a `sometimes` property was reached, even if there is no time left to rebuild the witness."""
@@ -332,16 +332,16 @@ class Search:
         self._reached[name] = Violation(name, path)
 
     @contextmanager
-    def _known(self, name: str, depth: int) -> Iterator[None]:
+    def _recording_violation(self, name: str, depth: int) -> Iterator[None]:
         """Rebuild a counterexample inside the block. If the budget runs out, record the violation without a trace."""
         try:
-            with self.meter.patient():
+            with self.meter.grace_period():
                 yield
         except OutOfBudget as error:
             self._violations[name] = Violation(name, (), error.reason, depth)
             raise
 
-    def _violate(self, name: str, behaviour: tuple[Move, ...]) -> None:
+    def _record_violation(self, name: str, behaviour: tuple[Move, ...]) -> None:
         self._violations[name] = Violation(name, behaviour)
         if self.keep_going:
             return
@@ -353,7 +353,7 @@ class Search:
     # -- traces --
 
     def _path_to(
-        self, state: State, parent: int, action: int, arguments: Arguments, shows: Shows
+        self, state: State, parent: int, action: int, arguments: Arguments, shows: TraceGoal
     ) -> tuple[Move, ...]:
         if parent < 0:
             return (Move(state),)
@@ -381,7 +381,7 @@ class Search:
             samples=0 if self.symmetry is None else self.symmetry.samples,
             levels=tuple(self._levels),
             complete_depth=self._complete_depth(),
-            stuttering=self._stuttering.found(self.system, self.meter, self._to_stuttering),
+            stuttering=self._stuttering.summarise(self.system, self.meter, self._to_stuttering),
         )
 
     def _to_stuttering(self) -> tuple[Move, ...]:

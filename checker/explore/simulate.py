@@ -8,8 +8,9 @@ from __future__ import annotations
 from random import Random
 
 from checker.diagnostics import Diagnostic
-from checker.explore.bounds import BoundsMet, holds_out_of_bounds
+from checker.explore.bounds import BoundRecorder, holds_out_of_bounds
 from checker.explore.budget import Meter
+from checker.explore.deadlocks import is_excluded_fault
 from checker.explore.exploration import (
     ActionCount,
     Exploration,
@@ -18,7 +19,6 @@ from checker.explore.exploration import (
 )
 from checker.explore.search import DEADLOCK, Checks
 from checker.explore.system import NO_MEMORY, OutOfBudget, State, System, Transition, faults_of
-from checker.explore.ways_out import ruled_out
 from checker.lang.types import Fault
 
 
@@ -45,7 +45,7 @@ class Simulation:
         self.walked = 0
         self.deepest = 0
         self.counts = [ActionCount() for _ in system.action_names]
-        self._bounds = BoundsMet(system)
+        self._bounds = BoundRecorder(system)
         self.violation: Violation | None = None
         self.reached: dict[str, Violation] = {}
         self.last: tuple[Move, ...] = ()
@@ -112,7 +112,7 @@ class Simulation:
         in_bounds = {id(step) for step in transitions if self._admit(path, step)}
         if self.violation is not None:
             return False
-        if all(ruled_out(self.system, self._faults, state, step) for step in transitions):
+        if all(is_excluded_fault(self.system, self._faults, state, step) for step in transitions):
             if self.checks.deadlock and not self.system.final(state):
                 self.violation = Violation(DEADLOCK, tuple(path))
             return False

@@ -17,10 +17,10 @@ from checker.explore.budget import Meter
 from checker.explore.exploration import Move, Stuttering
 from checker.explore.system import OutOfBudget, System
 
-MOST = 2**64 - 1
+MAX_COUNT = 2**64 - 1
 """The state count saturates at this value."""
 
-FEW_STEPS = 6
+MAX_STEPS_SHOWN = 6
 """Maximum length of a trace shown in the warning. For a longer one, only the depth is given."""
 
 GRACE_S = 1.0
@@ -28,7 +28,7 @@ GRACE_S = 1.0
 
 
 @define
-class StatesThatStutter:
+class StutteringRecorder:
     """Collects the hidden deadlocks of a search: their number, their actions, and the shallowest one."""
 
     states: int = 0
@@ -43,19 +43,19 @@ class StatesThatStutter:
         if not self.depth or depth < self.depth:
             self.first, self.depth = index, depth
 
-    def found(
+    def summarise(
         self, system: System, meter: Meter, behaviour: Callable[[], Sequence[Move]]
     ) -> Stuttering | None:
         """Summarise the hidden deadlocks; None if there are none. `behaviour` rebuilds the trace to the first one."""
         if not self.states:
             return None
         moves: Sequence[Move] = ()
-        if self.depth - 1 <= FEW_STEPS:
-            with suppress(OutOfBudget), meter.patient(GRACE_S):
+        if self.depth - 1 <= MAX_STEPS_SHOWN:
+            with suppress(OutOfBudget), meter.grace_period(GRACE_S):
                 moves = behaviour()
         way = tuple(system.describe(move.action, move.arguments) for move in moves if move.action is not None)
         names = tuple(system.action_names[action] for action in sorted(self.actions))
-        return Stuttering(min(self.states, MOST), names, self.depth, way)
+        return Stuttering(min(self.states, MAX_COUNT), names, self.depth, way)
 
 
 def hidden_deadlocks(stuttering: Stuttering | None) -> tuple[Diagnostic, ...]:
@@ -68,13 +68,13 @@ def hidden_deadlocks(stuttering: Stuttering | None) -> tuple[Diagnostic, ...]:
     where = "in 1 state" if stuttering.states == 1 else f"in {stuttering.states:,} states"
     text = (
         f"{where} only {names} can be taken, and {effect}: a process that waits there waits forever, but this does not "
-        f"count as a deadlock. {_reached(stuttering)} If nothing is to happen there, return None instead of the same "
+        f"count as a deadlock. {_describe_path(stuttering)} If nothing is to happen there, return None instead of the same "
         "state, and the deadlock is shown; if the protocol may end there, say so with @final."
     )
     return (Diagnostic(WarningCode.HIDDEN_DEADLOCK, text),)
 
 
-def _reached(stuttering: Stuttering) -> str:
+def _describe_path(stuttering: Stuttering) -> str:
     """Describe how the first hidden deadlock is reached."""
     subject = "It" if stuttering.states == 1 else "The first"
     if stuttering.depth == 1:

@@ -17,7 +17,7 @@ PAIRS = "lines of `name=value`"
 JEPSEN_LOG = "a log of Jepsen"
 """Formats for which a caller may give specific advice."""
 
-_TEXTS: Sequence[tuple[str, str]] = (
+_TEXT_FORMATS: Sequence[tuple[str, str]] = (
     (r"\s*\Z", "an empty file"),
     (r"\s*(<\?xml[^>]*>\s*)?(<!--.*?-->\s*)?<testsuites?\b", "a JUnit report"),
     (r"\s*(<\?xml[^>]*>\s*)?<(!doctype\s+)?html\b", WEB_PAGE),
@@ -40,17 +40,17 @@ _TEXTS: Sequence[tuple[str, str]] = (
     (r"[^\n]*?\w=\S++[^\n=]* \w++=", PAIRS),
     (r"(sep=.\n)?[^\n,;\t|]{0,40}([,;\t|])[^\n.!?(){}]*\n[^\n]*\2", TABLE),
 )
-_SHOWN = 40
+_MAX_EXCERPT = 40
 
 
-def kind_of_text(text: str) -> str:
+def describe_text(text: str) -> str:
     """Describe the apparent format of a text that is not JSON."""
     start = text[:5000]
-    for pattern, kind in _TEXTS:
+    for pattern, kind in _TEXT_FORMATS:
         if re.match(pattern, start, re.IGNORECASE | re.MULTILINE | re.DOTALL):
             return kind
     first = " ".join(start.split())
-    return f"text that begins with `{first if len(first) <= _SHOWN else first[:_SHOWN] + '…'}`"
+    return f"text that begins with `{first if len(first) <= _MAX_EXCERPT else first[:_MAX_EXCERPT] + '…'}`"
 
 
 _SCHEMAS = {
@@ -66,7 +66,7 @@ _SCHEMAS = {
 }
 
 
-def kind_of_data(data: Any) -> str:
+def describe_json(data: Any) -> str:
     """Describe the apparent format of decoded JSON."""
     if isinstance(data, list):
         return "a JSON array"

@@ -11,7 +11,7 @@ from typing import Any
 from checker.files.strict_json import DECODER
 
 
-def unwrapped(name: str, data: Any, file: str) -> tuple[Any, str]:
+def unwrap_field(name: str, data: Any, file: str) -> tuple[Any, str]:
     """Return `data`, decoded if it is a string that contains an object, and the `jq` command that extracts
     field `name` from `file`.
 

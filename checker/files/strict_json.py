@@ -14,11 +14,11 @@ from checker.files.decimals import parse_decimal
 from checker.files.limits import MAX_DEPTH, MAX_DIGITS, TOO_DEEP, TOO_MANY_DIGITS, OverLimit, check_value
 
 
-class Unclear(ValueError):
+class AmbiguousJson(ValueError):
     """JSON that is ambiguous or non-standard: a duplicate key, NaN or Infinity."""
 
 
-class NonFinite(Unclear):
+class NonFinite(AmbiguousJson):
     """NaN or Infinity, which standard JSON does not allow."""
 
     def __init__(self, text: str) -> None:
@@ -35,7 +35,7 @@ class LimitedDecoder(json.JSONDecoder):
         """Return the value that starts at `idx`, and the index after it."""
         try:
             value, end = super().raw_decode(s, idx)
-        except (json.JSONDecodeError, Unclear, OverLimit):
+        except (json.JSONDecodeError, AmbiguousJson, OverLimit):
             raise
         except ValueError:  # from `int`
             raise OverLimit(TOO_MANY_DIGITS) from None
@@ -46,19 +46,19 @@ class LimitedDecoder(json.JSONDecoder):
         return value, end
 
 
-def _once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+def _reject_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     result = dict(pairs)
     if len(result) != len(pairs):
         duplicate = next(name for name, count in Counter(name for name, _ in pairs).items() if count > 1)
-        raise Unclear(f"it gives {json.dumps(duplicate)} twice")
+        raise AmbiguousJson(f"it gives {json.dumps(duplicate)} twice")
     return result
 
 
-def _no_number(text: str) -> Any:
+def _reject_non_finite(text: str) -> Any:
     raise NonFinite(text)
 
 
-DECODER = LimitedDecoder(object_pairs_hook=_once, parse_constant=_no_number)
+DECODER = LimitedDecoder(object_pairs_hook=_reject_duplicates, parse_constant=_reject_non_finite)
 """The strict decoder. It raises ValueError for text that is not JSON or exceeds a limit."""
 
 
@@ -80,38 +80,42 @@ def decode_needed(text: str, offset: int, needed: Callable[[str], bool]) -> tupl
     """
     try:
         return DECODER.raw_decode(text, offset)
-    except Unclear:
+    except AmbiguousJson:
         value, end = _TOLERANT.raw_decode(text, offset)
         if not isinstance(value, dict):
             raise
     for name, field in value.items():
-        if (placeholder := _mark(field)) is not None:
+        if (placeholder := _find_placeholder(field)) is not None:
             if needed(name):
                 raise placeholder.error
             value[name] = None
     return value, end
 
 
-class _Mark:
+class _Placeholder:
     """A placeholder for an ambiguous value."""
 
-    def __init__(self, error: Unclear) -> None:
+    def __init__(self, error: AmbiguousJson) -> None:
         self.error = error
 
 
-def _marked_once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+def _mark_duplicates(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     result: dict[str, Any] = {}
     for name, value in pairs:
-        result[name] = _Mark(Unclear(f"it gives {json.dumps(name)} twice")) if name in result else value
+        result[name] = (
+            _Placeholder(AmbiguousJson(f"it gives {json.dumps(name)} twice")) if name in result else value
+        )
     return result
 
 
-def _mark(value: Any) -> _Mark | None:
+def _find_placeholder(value: Any) -> _Placeholder | None:
     """Return the first placeholder nested in a value, if any."""
-    if isinstance(value, _Mark):
+    if isinstance(value, _Placeholder):
         return value
     parts = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
-    return next((placeholder for part in parts if (placeholder := _mark(part)) is not None), None)
+    return next((placeholder for part in parts if (placeholder := _find_placeholder(part)) is not None), None)
 
 
-_TOLERANT = LimitedDecoder(object_pairs_hook=_marked_once, parse_constant=lambda text: _Mark(NonFinite(text)))
+_TOLERANT = LimitedDecoder(
+    object_pairs_hook=_mark_duplicates, parse_constant=lambda text: _Placeholder(NonFinite(text))
+)

@@ -21,14 +21,14 @@ from contextlib import suppress
 from os import PathLike
 from typing import Any
 
+from checker.files.archives import describe_binary, unpack
 from checker.files.limits import MAX_LINE
-from checker.files.packed import kind_of, unpacked
 from checker.lang.errors import CallError, Location
 
 LIMIT = 1 << 30
 """Maximum size of a text in bytes, after unpacking. A history of a million operations is about a tenth of this."""
 
-_MARKS = (
+_BYTE_ORDER_MARKS = (
     (codecs.BOM_UTF8, "utf-8"),
     (codecs.BOM_UTF32_LE, "utf-32-le"),  # starts with the UTF-16 byte order mark, so it is tested first
     (codecs.BOM_UTF32_BE, "utf-32-be"),
@@ -48,7 +48,7 @@ def read_text(
     """
     name = str(path)
     try:
-        return decode(unpacked(read_bytes(name, limit), limit), limit=limit, long_lines=long_lines)
+        return decode(unpack(read_bytes(name, limit), limit), limit=limit, long_lines=long_lines)
     except Undecodable as error:
         at = None if error.line is None else Location(name, error.line, error.column)
         raise CallError(
@@ -80,7 +80,7 @@ def read_bytes(name: str, limit: int = LIMIT) -> bytes:
     no_wait = getattr(os, "O_NONBLOCK", 0)
     with open(name, "rb", opener=lambda path, flags: os.open(path, flags | no_wait)) as file:
         if os.fstat(file.fileno()).st_size > limit:
-            raise _too_long(limit)
+            raise _size_error(limit)
         if no_wait:
             os.set_blocking(file.fileno(), True)
         return _read_stream(file, limit)
@@ -98,7 +98,7 @@ def _read_stream(stream: Any, limit: int) -> bytes:
             return b"".join(chunks)
         chunks.append(chunk)
         size += len(chunk)
-    raise _too_long(limit)
+    raise _size_error(limit)
 
 
 class Undecodable(ValueError):
@@ -111,7 +111,7 @@ class Undecodable(ValueError):
         self.column = column
 
 
-def _too_long(limit: int) -> Undecodable:
+def _size_error(limit: int) -> Undecodable:
     return Undecodable(
         f"it has more than {limit >> 20:,} MiB, which is the limit",
         instead="Record a shorter run, or smaller values.",
@@ -125,10 +125,10 @@ def decode(content: bytes, *, limit: int = LIMIT, long_lines: bool = False) -> s
         Undecodable: if it is longer than `limit`, has a line that is too long, or is not Unicode text.
     """
     if len(content) > limit:
-        raise _too_long(limit)
-    if (kind := kind_of(content)) is not None:
+        raise _size_error(limit)
+    if (kind := describe_binary(content)) is not None:
         raise Undecodable(f"it is {kind}")
-    encoding, start = _encoding(content)
+    encoding, start = _detect_encoding(content)
     try:
         text = content[start:].decode(encoding)
     except UnicodeDecodeError as error:
@@ -159,7 +159,7 @@ def _check_lines(text: str) -> None:
         start = end + 1
 
 
-def places(text: str, name: str) -> Callable[[int], Location]:
+def make_locator(text: str, name: str) -> Callable[[int], Location]:
     """Return a function that converts an offset in the text to a line and column."""
     line_starts = array("I", [0])
     line_starts.extend(match.end() for match in re.finditer("\n", text))
@@ -171,11 +171,11 @@ def places(text: str, name: str) -> Callable[[int], Location]:
     return where
 
 
-def _encoding(content: bytes) -> tuple[str, int]:
+def _detect_encoding(content: bytes) -> tuple[str, int]:
     """Return the encoding and the length of the byte order mark. UTF-16 without a mark is recognised by the
     zero byte in each ASCII character.
     """
-    for mark, encoding in _MARKS:
+    for mark, encoding in _BYTE_ORDER_MARKS:
         if content.startswith(mark):
             return encoding, len(mark)
     zeros = [byte == 0 for byte in content[:4]]

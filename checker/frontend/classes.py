@@ -9,12 +9,12 @@ from enum import Enum
 from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, ModuleType
 from typing import Any
 
+from checker.frontend.owners import is_generated, is_user_class
 from checker.lang.introspection import own_attributes
 from checker.lang.model import Choice
 from checker.lang.records import FieldOfClass
-from checker.lang.spec_files import is_generated, is_user_class
 from checker.lang.values import Sort
-from checker.lang.wrappers import inside
+from checker.lang.wrappers import strip_wrappers
 
 
 def user_classes(cls: type[Any]) -> tuple[type[Any], ...]:
@@ -33,7 +33,7 @@ def declared_attributes(cls: type[Any]) -> Iterator[tuple[str, Any]]:
     or `Sort` adds.
     """
     for name, value in own_attributes(cls).items():
-        function = inside(value)
+        function = strip_wrappers(value)
         if isinstance(function, FunctionType):
             if not is_generated(function) and not (function.__module__ or "").startswith("attr."):
                 yield name, value
@@ -50,13 +50,13 @@ def declared_attributes(cls: type[Any]) -> Iterator[tuple[str, Any]]:
 def functions_in(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
     """Yield the functions that a class itself defines, with standard wrappers stripped."""
     for name, value in declared_attributes(cls):
-        if isinstance(inside(value), FunctionType):
-            yield name, inside(value)
+        if isinstance(strip_wrappers(value), FunctionType):
+            yield name, strip_wrappers(value)
 
 
 def unwrap(value: Any) -> FunctionType | None:
     """Return the function inside any wrappers and decorators, or None if there is none."""
-    function = inspect.unwrap(inside(value)) if callable(inside(value)) else None
+    function = inspect.unwrap(strip_wrappers(value)) if callable(strip_wrappers(value)) else None
     return function if isinstance(function, FunctionType) else None
 
 

@@ -10,7 +10,7 @@ from functools import wraps
 from typing import Any, TypeVar
 from weakref import WeakKeyDictionary
 
-from checker.lang.declared import Declaration
+from checker.frontend.declared import Declaration
 
 Subject = TypeVar("Subject", bound=type[Any] | Declaration)
 T = TypeVar("T")

@@ -13,9 +13,9 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.frontend.bytecode import Reference, names_in, scan
+from checker.frontend.owners import is_trusted_module
 from checker.lang.closures import OWN_CLASS
-from checker.lang.reading import Reference, names_in, scan
-from checker.lang.spec_files import is_trusted_module
 
 
 @frozen

@@ -16,14 +16,14 @@ from typing import Any, TypeVar, get_args
 import attrs
 from attrs import frozen
 
+from checker.frontend.bytecode import Reference, scan
 from checker.frontend.classes import user_classes
+from checker.frontend.owners import is_quorate_module, is_trusted_module, is_user_class, is_user_function
 from checker.frontend.references import MISSING, resolve
 from checker.lang.errors import Location
 from checker.lang.hints import is_alias
 from checker.lang.introspection import own_attributes
 from checker.lang.model import Universe
-from checker.lang.reading import Reference, scan
-from checker.lang.spec_files import is_quorate_module, is_trusted_module, is_user_class, is_user_function
 from checker.lang.values import Bag, Map
 
 Namespace = type[Any] | ModuleType

@@ -15,6 +15,6 @@ from checker.history.budget import Budget
 from checker.history.judge import judge
 from checker.history.judgement import Judgement, Verdict, Violation
 from checker.history.operations import Operation, Outcome
-from checker.history.reading import read_history
+from checker.history.reader import read_history
 
 __all__ = ["Budget", "Judgement", "Operation", "Outcome", "Verdict", "Violation", "judge", "read_history"]

@@ -8,27 +8,27 @@ from typing import Any
 from checker.history.budget import Meter, RanOut
 from checker.history.judgement import Violation
 from checker.history.operations import Operation, freed
-from checker.history.patterns import ABLE, bad_pattern
+from checker.history.patterns import READS_AND_WRITES, find_bad_pattern
 from checker.history.shrink import SHRINKING_S, shrink
 
 
-def reads_and_writes(operations: Sequence[Operation]) -> bool:
+def is_read_write_only(operations: Sequence[Operation]) -> bool:
     """True if all operations are plain reads or writes, the only ones for which bad patterns are defined."""
-    return all(op.f in ABLE and op.expects is None and op.version is None for op in operations)
+    return all(op.f in READS_AND_WRITES and op.expects is None and op.version is None for op in operations)
 
 
-def causal_violation(
+def find_causal_violation(
     operations: Sequence[Operation], initial: Mapping[Hashable, Any], meter: Meter
 ) -> Violation | None:
     """Return a violation of causal consistency, or None. Raise RanOut if the budget is exhausted first."""
     completed = [op for op in operations if op.known]
     pending = [op for op in operations if not op.known]
-    pattern = bad_pattern(completed, pending, initial, meter)
+    pattern = find_bad_pattern(completed, pending, initial, meter)
     if pattern is None:
         return None
 
     def impossible(some: Sequence[Operation], others: Sequence[Operation]) -> bool:
-        return bad_pattern(some, others, initial, meter) is not None
+        return find_bad_pattern(some, others, initial, meter) is not None
 
     # The pattern's operations come first. Others are needed too if making them pending would explain the
     # history.
@@ -39,7 +39,7 @@ def causal_violation(
     in_core = {(op.process, op.called) for op in core.operations}
     rest = [freed(op) for op in completed if (op.process, op.called) not in in_core]
     try:
-        core_pattern = bad_pattern(core.operations, [*pending, *rest], initial, meter) or pattern
+        core_pattern = find_bad_pattern(core.operations, [*pending, *rest], initial, meter) or pattern
     except RanOut:
         core_pattern = pattern
     extra = {(op.process, op.called) for op in core_pattern.operations} - in_core

@@ -22,17 +22,17 @@ from attrs import frozen
 
 from checker.history.objects import UNDECIDED, Undecided
 from checker.history.operations import Operation
-from checker.history.wording import named, text
+from checker.history.wording import describe_operation, format_value
 
 if TYPE_CHECKING:
     from checker.history.budget import Meter
-    from checker.history.objects import Order, Task
+    from checker.history.objects import Order, SearchProblem
 
 Edge = tuple[int, int]
 
 
 @frozen
-class Touch:
+class KeyAccess:
     """A transaction's access to one key: whether it read the previous value, that value, and its writes in order."""
 
     saw: bool = False
@@ -50,11 +50,11 @@ class Database(Protocol):
     def first(self, key: Hashable, /) -> Hashable:
         """Return the initial value of a key."""
 
-    def touched(self, operation: Operation, /) -> dict[Hashable, Touch] | None:
+    def touched(self, operation: Operation, /) -> dict[Hashable, KeyAccess] | None:
         """Return a transaction's reads and writes by key, or None if it contradicts itself."""
 
 
-class _Impossible(Exception):
+class _Anomaly(Exception):
     """No serial order exists. Carries the reason and the indices of the transactions involved."""
 
     def __init__(self, why: str, *indices: int) -> None:
@@ -62,28 +62,28 @@ class _Impossible(Exception):
         self.indices = indices
 
 
-class _Repeated(Exception):
+class _DuplicateWrite(Exception):
     """A value was written twice, so the writer that a read saw is unknown."""
 
 
 def arrange(
-    spec: Database, problem: Task, order: Order, meter: Meter
+    spec: Database, problem: SearchProblem, order: Order, meter: Meter
 ) -> tuple[Operation, ...] | Undecided | None:
     """Return a serial order of the completed transactions and the observed pending ones, or None if none exists."""
     transactions = (*problem.completed, *problem.pending)
     count = len(problem.completed)
     try:
         graph = _Dependencies(spec, transactions, meter)
-    except _Repeated:
+    except _DuplicateWrite:
         return UNDECIDED
-    except _Impossible:
+    except _Anomaly:
         return None
-    links = [(_place(source, count), _place(target, count)) for source, target in order.links()]
+    links = [(_flat_index(source, count), _flat_index(target, count)) for source, target in order.links()]
     serial = _Search(graph, links, meter).order()
     return None if serial is None else tuple(transactions[index] for index in serial)
 
 
-def _place(index: int, count: int) -> int:
+def _flat_index(index: int, count: int) -> int:
     """Convert a search index (`~index` for a pending operation) to an index in which pending operations come last."""
     return index if index >= 0 else count + ~index
 
@@ -108,7 +108,7 @@ class _Dependencies:
         self.operations = operations
         self.next: defaultdict[int, dict[int, str]] = defaultdict(dict)
         self.reads: list[_Read] = []
-        self.touched: list[dict[Hashable, Touch]] = []
+        self.touched: list[dict[Hashable, KeyAccess]] = []
         self._spec = spec
         self._writers: dict[tuple[Hashable, Hashable], int] = {}
         keys: defaultdict[Hashable, list[int]] = defaultdict(list)
@@ -116,7 +116,7 @@ class _Dependencies:
             meter.tick()
             touched = spec.touched(each)
             if touched is None:
-                raise _Impossible(
+                raise _Anomaly(
                     "internal inconsistency: the transaction misses its own write, or reads two values of one key",
                     index,
                 )
@@ -125,23 +125,23 @@ class _Dependencies:
                 keys[key].append(index)
                 for value in touch.wrote:
                     if self._writers.setdefault((key, value), index) != index or value in self._first(key):
-                        raise _Repeated
+                        raise _DuplicateWrite
                 if len(set(touch.wrote)) < len(touch.wrote):
-                    raise _Repeated
+                    raise _DuplicateWrite
         for key, indices in keys.items():
-            (self._list if key in spec.lists else self._value)(key, indices, meter)
+            (self._add_list_edges if key in spec.lists else self._add_register_edges)(key, indices, meter)
 
     def _first(self, key: Hashable) -> tuple[Hashable, ...]:
         first: Any = self._spec.first(key)
         return first if key in self._spec.lists else (first,)
 
-    def _before(self, source: int, target: int, why: str) -> None:
+    def _add_edge(self, source: int, target: int, why: str) -> None:
         if source != target:
             self.next[source].setdefault(target, why)
 
     # -- keys to which values are appended --
 
-    def _list(self, key: Hashable, indices: Sequence[int], meter: Meter) -> None:
+    def _add_list_edges(self, key: Hashable, indices: Sequence[int], meter: Meter) -> None:
         """Add the dependencies of a list key. The longest list read gives the order of the appends that it contains."""
         longest, witness = self._longest(key, indices)
         ends = {len(self._first(key)): -1}
@@ -150,19 +150,22 @@ class _Dependencies:
             meter.tick()
             writer = self._writers.get((key, longest[end]))
             if writer is None:
-                raise _Impossible(
-                    f"no committed transaction appended {text(longest[end])} to {text(key)}", witness
+                raise _Anomaly(
+                    f"no committed transaction appended {format_value(longest[end])} to {format_value(key)}",
+                    witness,
                 )
             wrote = self.touched[writer][key].wrote
             if longest[end : end + len(wrote)] != wrote:
-                raise _Impossible(
-                    f"{text(key)} was read with a part of what one transaction appended", witness, writer
+                raise _Anomaly(
+                    f"{format_value(key)} was read with a part of what one transaction appended",
+                    witness,
+                    writer,
                 )
             if last >= 0:
-                self._before(
+                self._add_edge(
                     last,
                     writer,
-                    f"{text(longest[end])} follows {text(longest[end - 1])} in {text(key)}",
+                    f"{format_value(longest[end])} follows {format_value(longest[end - 1])} in {format_value(key)}",
                 )
             end += len(wrote)
             ends[end] = last = writer
@@ -174,23 +177,27 @@ class _Dependencies:
             if touch.saw:
                 observed: Any = touch.found
                 if len(observed) not in ends:
-                    raise _Impossible(
-                        f"{text(key)} was read with a part of what one transaction appended", index
+                    raise _Anomaly(
+                        f"{format_value(key)} was read with a part of what one transaction appended", index
                     )
                 source = ends[len(observed)]
                 if source >= 0:
-                    self._before(source, index, f"the second read {text(observed[-1])} in {text(key)}")
+                    self._add_edge(
+                        source, index, f"the second read {format_value(observed[-1])} in {format_value(key)}"
+                    )
                 for later in [following[source]] if source in following else unseen:
                     meter.tick()
-                    self._missed(index, later, key)
+                    self._add_anti_dependency(index, later, key)
         for later in unseen if last >= 0 else []:
-            self._before(
-                last, later, f"what the second appended to {text(key)} was not there when others read it"
+            self._add_edge(
+                last,
+                later,
+                f"what the second appended to {format_value(key)} was not there when others read it",
             )
 
-    def _missed(self, reader: int, writer: int, key: Hashable) -> None:
+    def _add_anti_dependency(self, reader: int, writer: int, key: Hashable) -> None:
         value = self.touched[writer][key].wrote[0]
-        self._before(reader, writer, f"the first did not see {text(value)} in {text(key)}")
+        self._add_edge(reader, writer, f"the first did not see {format_value(value)} in {format_value(key)}")
 
     def _longest(self, key: Hashable, indices: Sequence[int]) -> tuple[tuple[Hashable, ...], int]:
         """Return the longest known value of a list and the transaction that saw it. All other reads must be
@@ -205,16 +212,16 @@ class _Dependencies:
         longest, witness = max(observed, key=lambda entry: len(entry[0]))
         for values, index in observed:
             if longest[: len(values)] != values:
-                raise _Impossible(
-                    f"the lists that were read in {text(key)} contradict each other", index, witness
+                raise _Anomaly(
+                    f"the lists that were read in {format_value(key)} contradict each other", index, witness
                 )
         if len(set(longest)) < len(longest):
-            raise _Impossible(f"a value occurs twice in {text(key)}, but was appended once", witness)
+            raise _Anomaly(f"a value occurs twice in {format_value(key)}, but was appended once", witness)
         return longest, witness
 
     # -- keys whose values are overwritten --
 
-    def _value(self, key: Hashable, indices: Sequence[int], meter: Meter) -> None:
+    def _add_register_edges(self, key: Hashable, indices: Sequence[int], meter: Meter) -> None:
         writers = [index for index in indices if self.touched[index][key].wrote]
         for index in indices:
             touch = self.touched[index][key]
@@ -223,23 +230,30 @@ class _Dependencies:
             if (touch.found,) == self._first(key):
                 for writer in writers:
                     meter.tick()
-                    self._before(index, writer, f"the first read {text(key)} with its initial value")
+                    self._add_edge(
+                        index, writer, f"the first read {format_value(key)} with its initial value"
+                    )
                 continue
             source = self._writers.get((key, touch.found))
             if source is None or source == index:
-                raise _Impossible(f"no committed transaction wrote {text(touch.found)} to {text(key)}", index)
+                raise _Anomaly(
+                    f"no committed transaction wrote {format_value(touch.found)} to {format_value(key)}",
+                    index,
+                )
             if self.touched[source][key].wrote[-1] != touch.found:
-                raise _Impossible(
-                    f"{text(touch.found)} in {text(key)} was overwritten within the same transaction",
+                raise _Anomaly(
+                    f"{format_value(touch.found)} in {format_value(key)} was overwritten within the same transaction",
                     index,
                     source,
                 )
-            self._before(source, index, f"the second read {text(touch.found)} in {text(key)}")
+            self._add_edge(
+                source, index, f"the second read {format_value(touch.found)} in {format_value(key)}"
+            )
             self.reads.append(_Read(index, source, key))
 
 
 @frozen
-class _Choice:
+class _Conflict:
     """A conflicting writer between a write and its reader. It must move before the write or after the reader."""
 
     other: int
@@ -281,28 +295,28 @@ class _Search:
         waiting = [self._edges]
         while waiting:
             edges = waiting.pop()
-            order = self._settled(edges)
+            order = self._saturate(edges)
             if order is None:
                 continue
-            choices = self._choices(order)
+            choices = self._find_conflicts(order)
             if not choices:
                 return order
-            if (guessed := self._guessed(order, edges, choices)) is not None:
+            if (guessed := self._resolve_greedily(order, edges, choices)) is not None:
                 return guessed
             one, other = choices[0].sides
             waiting += [[*edges, other], [*edges, one]]
         return None
 
-    def _settled(self, edges: list[Edge]) -> list[int] | None:
+    def _saturate(self, edges: list[Edge]) -> list[int] | None:
         """Add implied edges up to a fixed point, and return a topological order, or None if there is a cycle."""
-        while (order := self._sorted(edges)) is not None and self._known.reads:
-            implied = self._forced(order, edges)
+        while (order := self._sort_topologically(edges)) is not None and self._known.reads:
+            implied = self._implied_edges(order, edges)
             if not implied:
                 break
             edges += implied
         return order
 
-    def _sorted(self, edges: Sequence[Edge]) -> list[int] | None:
+    def _sort_topologically(self, edges: Sequence[Edge]) -> list[int] | None:
         """Return a topological order that prefers earlier returns, or None if there is a cycle."""
         followers = self._followers(edges)
         missing = [0] * self._size
@@ -329,10 +343,10 @@ class _Search:
             followers[source].append(target)
         return followers
 
-    def _forced(self, order: Sequence[int], edges: Sequence[Edge]) -> list[Edge]:
+    def _implied_edges(self, order: Sequence[int], edges: Sequence[Edge]) -> list[Edge]:
         """Implied edges: a write after a read's source follows the read; a write before the read precedes its source."""
-        after = self._reached(order[::-1], self._followers(edges))
-        before = self._reached(order, self._followers((other, one) for one, other in edges))
+        after = self._reachable(order[::-1], self._followers(edges))
+        before = self._reachable(order, self._followers((other, one) for one, other in edges))
         implied = []
         for read in self._known.reads:
             self._meter.tick()
@@ -343,7 +357,7 @@ class _Search:
             implied += [(writer, read.source) for writer in _bits(earlier)]
         return implied
 
-    def _reached(self, order: Sequence[int], followers: Sequence[Sequence[int]]) -> list[int]:
+    def _reachable(self, order: Sequence[int], followers: Sequence[Sequence[int]]) -> list[int]:
         """Return a bit set of the transactions reachable from each one. `order` must list successors first."""
         reached = [0] * self._size
         for index in order:
@@ -354,7 +368,7 @@ class _Search:
             reached[index] = bits
         return reached
 
-    def _choices(self, order: Sequence[int]) -> list[_Choice]:
+    def _find_conflicts(self, order: Sequence[int]) -> list[_Conflict]:
         """Return a conflict for each write that `order` puts between a read and its source."""
         reads: defaultdict[int, list[_Read]] = defaultdict(list)
         for read in self._known.reads:
@@ -367,28 +381,28 @@ class _Search:
                 step = len(writers) - 1
                 while writers[step] != read.source:
                     self._meter.tick()
-                    conflicts.append(_Choice(writers[step], read))
+                    conflicts.append(_Conflict(writers[step], read))
                     step -= 1
             for key, touch in self._known.touched[index].items():
                 if touch.wrote:
                     wrote[key].append(index)
         return conflicts
 
-    def _guessed(
-        self, order: list[int] | None, edges: Sequence[Edge], choices: Sequence[_Choice]
+    def _resolve_greedily(
+        self, order: list[int] | None, edges: Sequence[Edge], choices: Sequence[_Conflict]
     ) -> list[int] | None:
         """Resolve all conflicts greedily by the shorter move. Return None if that yields no valid order."""
-        for _ in range(GUESSES):
+        for _ in range(MAX_GUESSES):
             if order is None or not choices:
                 return order
             where = {index: number for number, index in enumerate(order)}
             edges = [*edges, *(each.shorter(where) for each in choices)]
-            order = self._sorted(edges)
-            choices = self._choices(order) if order else ()
+            order = self._sort_topologically(edges)
+            choices = self._find_conflicts(order) if order else ()
         return None
 
 
-GUESSES = 20
+MAX_GUESSES = 20
 """Number of greedy rounds that move all conflicting writers at once, before the search branches on one."""
 
 
@@ -401,51 +415,53 @@ def _bits(number: int) -> Iterator[int]:
 
 
 def explain(
-    spec: Database, problem: Task, order: Order, meter: Meter
+    spec: Database, problem: SearchProblem, order: Order, meter: Meter
 ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
     """Describe the anomaly and return its transactions, or None if the reads and `order` do not show one directly."""
     transactions = (*problem.completed, *problem.pending)
     try:
         graph = _Dependencies(spec, transactions, meter)
-    except _Repeated:
+    except _DuplicateWrite:
         return None
-    except _Impossible as reason:
+    except _Anomaly as reason:
         return (str(reason),), tuple(transactions[index] for index in reason.indices if index >= 0)
     edges = {source: dict(others) for source, others in graph.next.items()}
     for source, target in order.links():
-        edges.setdefault(_place(source, len(problem.completed)), {}).setdefault(
-            _place(target, len(problem.completed)), order.why
+        edges.setdefault(_flat_index(source, len(problem.completed)), {}).setdefault(
+            _flat_index(target, len(problem.completed)), order.why
         )
-    cycle = _circle(edges, meter)
+    cycle = _find_cycle(edges, meter)
     if cycle is None:
         return None
     why = tuple(
-        f"{named(transactions[source])} comes before {named(transactions[target])}: {edges[source][target]}"
+        f"{describe_operation(transactions[source])} comes before {describe_operation(transactions[target])}: {edges[source][target]}"
         for source, target in pairwise([*cycle, cycle[0]])
     )
     return why, tuple(transactions[index] for index in cycle)
 
 
-STARTS = 50
+MAX_CYCLE_STARTS = 50
 """Maximum number of components, and of transactions in each, from which to search for a shortest cycle."""
 
 
-def _circle(edges: Mapping[int, Mapping[int, str]], meter: Meter) -> list[int] | None:
+def _find_cycle(edges: Mapping[int, Mapping[int, str]], meter: Meter) -> list[int] | None:
     """Return a short cycle, or None if the graph is acyclic."""
     from networkx import DiGraph, strongly_connected_components  # slow to import, and few histories need it
 
     graph: DiGraph[int] = DiGraph((source, other) for source, others in edges.items() for other in others)
     components = [component for component in strongly_connected_components(graph) if len(component) > 1]
     best: list[int] | None = None
-    for component in sorted(components, key=lambda component: (len(component), min(component)))[:STARTS]:
-        for start in sorted(component)[:STARTS]:
-            cycle = _way_back(edges, start, component, meter)
+    for component in sorted(components, key=lambda component: (len(component), min(component)))[
+        :MAX_CYCLE_STARTS
+    ]:
+        for start in sorted(component)[:MAX_CYCLE_STARTS]:
+            cycle = _shortest_cycle(edges, start, component, meter)
             if best is None or len(cycle) < len(best):
                 best = cycle
     return best
 
 
-def _way_back(
+def _shortest_cycle(
     edges: Mapping[int, Mapping[int, str]], start: int, component: Set[int], meter: Meter
 ) -> list[int]:
     """Return the shortest cycle through `start` within its strongly connected `component`."""

@@ -13,24 +13,24 @@ from typing import Any
 from attrs import evolve
 
 from checker.history.operations import Operation, Outcome, refused, same
-from checker.history.wording import text
+from checker.history.wording import format_value
 
 
-def drained(operations: Sequence[Operation], initial: Any) -> tuple[list[Operation], str] | None:
+def expand_drains(operations: Sequence[Operation], initial: Any) -> tuple[list[Operation], str] | None:
     """Return the operations with each `drain` expanded, and a note. Return None if there is nothing to expand."""
     if not any(op.f == "drain" for op in operations) or any(
         op.f not in ("enqueue", "dequeue", "drain") for op in operations
     ):
         return None
-    left = _left(operations)
+    left = _count_remaining(operations)
     expanded: list[Operation] = []
     for op in operations:
         limit = left[same(op.key)] + (len(initial) if isinstance(initial, list | tuple) else 0)
-        expanded += _parts(op, limit) if op.f == "drain" else [op]
+        expanded += _expand(op, limit) if op.f == "drain" else [op]
     return expanded, "`drain` is checked as a sequence of `dequeue` operations that ends with an empty queue"
 
 
-def _left(operations: Sequence[Operation]) -> dict[Hashable, int]:
+def _count_remaining(operations: Sequence[Operation]) -> dict[Hashable, int]:
     """Count, for each queue, the values not known to have been dequeued. A pending `drain` cannot have taken more."""
     left: defaultdict[Hashable, int] = defaultdict(int)
     for op in operations:
@@ -43,7 +43,7 @@ def _left(operations: Sequence[Operation]) -> dict[Hashable, int]:
     return left
 
 
-def _parts(drain: Operation, left: int) -> list[Operation]:
+def _expand(drain: Operation, left: int) -> list[Operation]:
     """Expand one `drain` into a `dequeue` for each value, and a final one that finds the queue empty."""
     dequeue = evolve(drain, f="dequeue", alias="drain", value=None, result=None)
     if drain.outcome is Outcome.FAIL:
@@ -61,7 +61,7 @@ def _values(drain: Operation) -> Sequence[Any]:
     if not isinstance(values, list | tuple) or None in values:
         raise refused(
             drain,
-            f"gives {text(values)}",
+            f"gives {format_value(values)}",
             "Its answer must be the list of all values that came out.",
             '"value": [1, 2]',
         )

@@ -10,7 +10,16 @@ from collections.abc import Iterator
 from typing import Any
 
 from checker.files.limits import MAX_DEPTH, TOO_DEEP
-from checker.history.edn_values import NAMED, BadEdn, Verbatim, character, collection, string, tagged, word
+from checker.history.edn_values import (
+    NAMED,
+    BadEdn,
+    Verbatim,
+    build_collection,
+    parse_character,
+    parse_string,
+    parse_tagged,
+    parse_word,
+)
 
 TOKEN = re.compile(
     r"""[\s,]*+(?:;[^\n]*+[\s,]*+)*+  # whitespace and comments, without backtracking
@@ -32,7 +41,7 @@ WORD, OPEN, CLOSE, STRING, MARK, CHARACTER, SPECIAL, TAG, END, WRONG = range(1, 
 CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}"}
 
 
-def forms(text: str, within: str | None = None) -> Iterator[tuple[Any, int]]:
+def parse_forms(text: str, within: str | None = None) -> Iterator[tuple[Any, int]]:
     """Lazily yield each top-level form with its offset. An outer vector or list is unwrapped.
 
     With `within`, yield the elements of the vector that the outer map holds under that keyword.
@@ -62,7 +71,7 @@ class _Reader:
         for token in self.tokens:
             kind = token.lastindex or END
             if kind in (CLOSE, END):
-                _closed(token, closing)
+                _expect_closing(token, closing)
                 return
             for value in self._form(token):
                 yield value, token.start(kind)
@@ -86,20 +95,20 @@ class _Reader:
         kind = token.lastindex or END
         text, at = token[kind], token.start(kind)
         if kind == WORD:
-            return (word(text, at),)
+            return (parse_word(text, at),)
         if kind == OPEN:
             items = self._items(text, at)
-            return (items if text in "[(" else collection(text, items, at),)
+            return (items if text in "[(" else build_collection(text, items, at),)
         if kind == MARK:
-            self._one(at)
-            return () if text == "#_" else (self._one(at),)
+            self._parse_one(at)
+            return () if text == "#_" else (self._parse_one(at),)
         if kind == TAG:
-            return (tagged(text, self._one(at), at),)
+            return (parse_tagged(text, self._parse_one(at), at),)
         return (_atom(kind, text, at),)
 
-    def _one(self, at: int) -> Any:
+    def _parse_one(self, at: int) -> Any:
         """Parse the single form that the tag or reader macro at offset `at` requires."""
-        self._deeper(at)
+        self._descend(at)
         while not (form := self._form(next(self.tokens))):
             pass
         self._depth -= 1
@@ -107,7 +116,7 @@ class _Reader:
 
     def _items(self, bracket: str, at: int) -> list[Any]:
         """Parse the elements of a collection, up to its closing bracket."""
-        self._deeper(at)
+        self._descend(at)
         cache = self._known
         items: list[Any] = []
         for token in self.tokens:
@@ -117,24 +126,24 @@ class _Reader:
                 if text in cache:
                     items.append(cache[text])
                 else:
-                    items.append(word(text, token.start(WORD)))
+                    items.append(parse_word(text, token.start(WORD)))
                     if text[0] == ":" or len(text) < 4:
                         cache[text] = items[-1]
             elif kind in (CLOSE, END):
-                _closed(token, CLOSING[bracket])
+                _expect_closing(token, CLOSING[bracket])
                 break
             else:
                 items += self._form(token)
         self._depth -= 1
         return items
 
-    def _deeper(self, at: int) -> None:
+    def _descend(self, at: int) -> None:
         self._depth += 1
         if self._depth > MAX_DEPTH:
             raise BadEdn(TOO_DEEP, at)
 
 
-def _closed(token: re.Match[str], closing: str) -> None:
+def _expect_closing(token: re.Match[str], closing: str) -> None:
     """Raise BadEdn unless `token` is the expected closing bracket, or the end of the text if `closing` is empty."""
     bracket = token[CLOSE] or ""
     if bracket == closing:
@@ -150,9 +159,9 @@ def _closed(token: re.Match[str], closing: str) -> None:
 def _atom(kind: int, text: str, at: int) -> Any:
     """Parse a string, a character or a special literal such as `##NaN`. Any other token is an error."""
     if kind == STRING:
-        return string(text, at) if "\\" in text else text[1:-1]
+        return parse_string(text, at) if "\\" in text else text[1:-1]
     if kind == CHARACTER:
-        return character(text, at)
+        return parse_character(text, at)
     if kind == SPECIAL:
         return Verbatim(text)
     if kind == CLOSE:

@@ -57,14 +57,14 @@ class Verbatim(str):
     __hash__ = str.__hash__
 
 
-class Table(dict[Any, Any]):
+class HashableMap(dict[Any, Any]):
     """A hashable map, for use as a member of a set. It must not be modified."""
 
     def __hash__(self) -> int:  # type: ignore[override]
         return hash(frozenset(self.items()))
 
 
-def word(text: str, at: int) -> Any:
+def parse_word(text: str, at: int) -> Any:
     """Parse a keyword, number or symbol."""
     if text in NAMED:
         return NAMED[text]
@@ -103,7 +103,7 @@ def _number(text: str, at: int) -> Any:
     raise BadEdn(f"`{text}` is not a valid number", at)
 
 
-def string(text: str, at: int) -> str:
+def parse_string(text: str, at: int) -> str:
     """Parse a string literal, including its quotes."""
 
     def unescape(match: re.Match[str]) -> str:
@@ -119,7 +119,7 @@ def string(text: str, at: int) -> str:
     return _join_surrogates(ESCAPE.sub(unescape, text[1:-1]))
 
 
-def character(text: str, at: int) -> str:
+def parse_character(text: str, at: int) -> str:
     """Parse a character literal, given directly, by name or by code."""
     name = text[1:]
     if len(name) == 1:
@@ -138,20 +138,20 @@ def _join_surrogates(text: str) -> str:
     return text.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "surrogatepass")
 
 
-def tagged(tag: str, value: Any, at: int) -> Any:
+def parse_tagged(tag: str, value: Any, at: int) -> Any:
     """Convert a tagged form: a record to its map, a namespaced map to qualified keys, and anything else to text."""
     if tag.startswith("#:"):
         if not isinstance(value, dict):
             raise BadEdn(f"`{tag}` is for the names in a map", at)
         if len(tag) > MAX_NAMESPACE:
             raise BadEdn(f"a namespace has more than {MAX_NAMESPACE} characters", at)
-        return {_qualified(name, tag.lstrip("#:")): item for name, item in value.items()}
+        return {_qualify(name, tag.lstrip("#:")): item for name, item in value.items()}
     if isinstance(value, dict) and RECORD.fullmatch(tag):
         return value
-    return Verbatim(f"{tag} {written(value)}")
+    return Verbatim(f"{tag} {format_edn(value)}")
 
 
-def _qualified(name: Any, namespace: str) -> Any:
+def _qualify(name: Any, namespace: str) -> Any:
     """Qualify a keyword with its map's namespace. The namespace `_` means none."""
     if not isinstance(name, str) or not name.startswith(":"):
         return name
@@ -160,50 +160,50 @@ def _qualified(name: Any, namespace: str) -> Any:
     return name if "/" in name else f":{namespace}/{name[1:]}"
 
 
-def collection(bracket: str, items: list[Any], at: int) -> Any:
+def build_collection(bracket: str, items: list[Any], at: int) -> Any:
     """Build a set or map. Keep it as text if Python would merge two of its members, such as `1` and `true`."""
     if bracket == "#{":
-        members = frozenset(map(_fixed, items))
+        members = frozenset(map(_freeze, items))
         if len(members) == len(items):
             return members
-        _told_apart(items, "a set with the same member twice", at)
-        return Verbatim(f"#{{{' '.join(sorted(map(written, items)))}}}")
+        _reject_duplicates(items, "a set with the same member twice", at)
+        return Verbatim(f"#{{{' '.join(sorted(map(format_edn, items)))}}}")
     if len(items) % 2:
         raise BadEdn("a map with a key that has no value", at)
     names = items[::2]
     table = {
-        Verbatim(written(name)) if isinstance(name, list | dict | frozenset) else name: value
+        Verbatim(format_edn(name)) if isinstance(name, list | dict | frozenset) else name: value
         for name, value in zip(names, items[1::2], strict=True)
     }
     if len(table) == len(names):
         return table
-    _told_apart(names, "a map with the same key twice", at)
+    _reject_duplicates(names, "a map with the same key twice", at)
     return Verbatim(_map(zip(names, items[1::2], strict=True)))
 
 
-def _told_apart(items: list[Any], message: str, at: int) -> None:
+def _reject_duplicates(items: list[Any], message: str, at: int) -> None:
     """Raise BadEdn with `message` if two items have the same EDN text."""
-    if len(set(map(written, items))) < len(items):
+    if len(set(map(format_edn, items))) < len(items):
         raise BadEdn(message, at)
 
 
-def _fixed(value: Any) -> Any:
+def _freeze(value: Any) -> Any:
     """Convert a value to a hashable form."""
     if isinstance(value, list):
-        return tuple(map(_fixed, value))
+        return tuple(map(_freeze, value))
     if isinstance(value, dict):
-        return Table({name: _fixed(item) for name, item in value.items()})
+        return HashableMap({name: _freeze(item) for name, item in value.items()})
     return value
 
 
-def written(value: Any) -> str:
+def format_edn(value: Any) -> str:
     """Format a value as canonical EDN, so that equal values give equal text."""
     if isinstance(value, list | tuple):
-        return f"[{' '.join(map(written, value))}]"
+        return f"[{' '.join(map(format_edn, value))}]"
     if isinstance(value, dict):
         return _map(value.items())
     if isinstance(value, frozenset):
-        return f"#{{{' '.join(sorted(map(written, value)))}}}"
+        return f"#{{{' '.join(sorted(map(format_edn, value)))}}}"
     if value is None:
         return "nil"
     if isinstance(value, Verbatim | ExactFloat) or (isinstance(value, str) and KEYWORD.fullmatch(value)):
@@ -212,4 +212,4 @@ def written(value: Any) -> str:
 
 
 def _map(pairs: Iterable[tuple[Any, Any]]) -> str:
-    return f"{{{', '.join(sorted(f'{written(name)} {written(value)}' for name, value in pairs))}}}"
+    return f"{{{', '.join(sorted(f'{format_edn(name)} {format_edn(value)}' for name, value in pairs))}}}"

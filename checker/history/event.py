@@ -12,12 +12,12 @@ from typing import Any
 
 from attrs import field, frozen
 
-from checker.files.nested import unwrapped
-from checker.history.fields import Misnamed, nearest_field, shape
+from checker.files.nested import unwrap_field
+from checker.history.fields import Misnamed, nearest_field, resolve_fields
 from checker.lang.errors import CallError, Location
 
 TYPES = ("invoke", "ok", "fail", "info")
-OTHER_TYPES = {
+TYPE_SYNONYMS = {
     "invoke": ("call", "called", "invocation", "start", "begin", "request"),
     "ok": ("return", "returned", "response", "complete", "completed", "success", "succeeded", "end"),
     "fail": ("failed", "failure", "error", "aborted"),
@@ -26,7 +26,7 @@ OTHER_TYPES = {
 """Names that other tools use for each event type."""
 
 TRANSACTION = "txn"
-MICRO = ("r", "w", "append")
+MICRO_OPS = ("r", "w", "append")
 """The micro-operations of a transaction."""
 
 NUMBER = re.compile(r"0|[1-9][0-9]{0,17}")
@@ -34,14 +34,14 @@ NUMBER = re.compile(r"0|[1-9][0-9]{0,17}")
 NEMESIS = "nemesis"
 """The Jepsen process that injects faults. It performs no client operations."""
 
-TAKE_NOTHING = ("read", "get", "dequeue", "acquire")
+WITHOUT_ARGUMENT = ("read", "get", "dequeue", "acquire")
 """Operations that are invoked without a value, or with only a key."""
 
-ASKS = ("read", "get", "dequeue")
+QUERIES = ("read", "get", "dequeue")
 """Operations whose result Knossos copies into the invocation when it completes a history."""
 
 
-GIVE = ("write", "put", "append", "add", "enqueue")
+WITH_ARGUMENT = ("write", "put", "append", "add", "enqueue")
 """Operations that are invoked with a value."""
 
 UNNAMED = ""
@@ -62,28 +62,28 @@ class Event:
     at: Location | None = field(default=None, eq=False)
 
 
-def event(raw: Any, at: Location, *, strict: bool) -> Event:
+def parse_event(raw: Any, at: Location, *, strict: bool) -> Event:
     """Build an event from a parsed line. With `strict`, reject one whose value may be under an unknown field name."""
     if not isinstance(raw, dict):
-        raise wrong("an event is an object with names and values", at)
+        raise event_error("an event is an object with names and values", at)
     try:
-        fields = shape(tuple(raw))
+        fields = resolve_fields(tuple(raw))
     except Misnamed as error:
-        raise wrong(error.args[0], at, instead=_way_out(raw) or error.args[1]) from None
+        raise event_error(error.args[0], at, instead=_suggest_unwrapping(raw) or error.args[1]) from None
     names = fields.names
-    process, kind = _process(raw[names["process"]], at), _bare(raw[names["type"]])
+    process, kind = _process(raw[names["process"]], at), _strip_colon(raw[names["type"]])
     if process == NEMESIS:
         return Event(NEMESIS, "info", UNNAMED, at=at)
     value = raw[names["value"]] if "value" in names else None
-    f = _bare(raw[names["f"]]) if "f" in names else None
+    f = _strip_colon(raw[names["f"]]) if "f" in names else None
     if kind not in TYPES:
         kind = _type(kind, at)
     if f is None:
-        f = _operation(kind, value, fields.others, at)
+        f = _infer_operation(kind, value, fields.others, at)
     elif not isinstance(f, str):
-        raise wrong("`f` must be a string: the name of the operation", at)
+        raise event_error("`f` must be a string: the name of the operation", at)
     if strict and fields.others and "value" not in names and _wants_value(kind, f):
-        raise wrong(
+        raise event_error(
             f"this `{f}` has no field `value`",
             at,
             f"These fields are not read: {', '.join(f'`{name}`' for name in fields.others)}.",
@@ -91,7 +91,7 @@ def event(raw: Any, at: Location, *, strict: bool) -> Event:
         )
     version = raw[names["version"]] if "version" in names else None
     if version is not None and (type(version) is not int or version < 0):
-        raise wrong("a version must be a non-negative integer", at)
+        raise event_error("a version must be a non-negative integer", at)
     time = raw[names["time"]] if "time" in names else None
     return Event(
         process,
@@ -105,11 +105,11 @@ def event(raw: Any, at: Location, *, strict: bool) -> Event:
     )
 
 
-def _way_out(raw: dict[Any, Any]) -> str | None:
+def _suggest_unwrapping(raw: dict[Any, Any]) -> str | None:
     """Suggest how to extract an event that a logger has wrapped in an object or a string."""
     for name, data in raw.items():
         with suppress(ValueError):
-            inner, command = unwrapped(str(name), data, "FILE")
+            inner, command = unwrap_field(str(name), data, "FILE")
             if isinstance(inner, dict) and {"process", "type"} <= {str(each).lower() for each in inner}:
                 return f"The event is in `{name}`. Take it out: {command}"
     return None
@@ -122,7 +122,7 @@ def _process(raw: Any, at: Location) -> int | str:
     if isinstance(raw, float) and raw.is_integer():
         return int(raw)
     if not isinstance(raw, str) or not raw:
-        raise wrong("the process of an event must be a number or a string", at)
+        raise event_error("the process of an event must be a number or a string", at)
     name = str(raw).removeprefix(":")
     if name.lower() == NEMESIS:
         return NEMESIS
@@ -134,41 +134,41 @@ def _type(kind: Any, at: Location) -> str:
     plain = kind.strip().lower() if isinstance(kind, str) else kind
     if plain in TYPES:
         return str(plain)
-    intended = next((name for name, others in OTHER_TYPES.items() if plain in others), None)
-    raise wrong(
+    intended = next((name for name, others in TYPE_SYNONYMS.items() if plain in others), None)
+    raise event_error(
         f"`{kind}` is not an event type; the types are `invoke`, `ok`, `fail` and `info`",
         at,
         instead=f"Write `{intended}` for `{kind}`, if that is what it means." if intended else "",
     )
 
 
-def _operation(kind: str, value: Any, others: tuple[str, ...], at: Location) -> str:
+def _infer_operation(kind: str, value: Any, others: tuple[str, ...], at: Location) -> str:
     """Infer a missing `f`: micro-operations imply a transaction, and a response takes that of its invocation."""
     if kind != "invoke":
         return UNNAMED
-    if isinstance(value, list) and value and all(map(_micro, value)):
+    if isinstance(value, list) and value and all(map(_is_micro_op, value)):
         return TRANSACTION
     intended = nearest_field("f", others)
-    raise wrong(
+    raise event_error(
         "the event lacks the field `f`", at, instead=f"Write `f` for `{intended}`." if intended else ""
     )
 
 
-def _micro(step: Any) -> bool:
+def _is_micro_op(step: Any) -> bool:
     """True if `step` is a micro-operation such as `[:append 4 1]`."""
-    return isinstance(step, list) and len(step) == 3 and _bare(step[0]) in MICRO
+    return isinstance(step, list) and len(step) == 3 and _strip_colon(step[0]) in MICRO_OPS
 
 
 def _wants_value(kind: str, f: str) -> bool:
-    return f in (ASKS if kind == "ok" else GIVE if kind == "invoke" else ())
+    return f in (QUERIES if kind == "ok" else WITH_ARGUMENT if kind == "invoke" else ())
 
 
-def _bare(name: Any) -> Any:
+def _strip_colon(name: Any) -> Any:
     """Strip the colon from an EDN keyword."""
     return name.removeprefix(":") if isinstance(name, str) else name
 
 
-def wrong(what: str, at: Location | None, why: str = "", instead: str = "") -> CallError:
+def event_error(what: str, at: Location | None, why: str = "", instead: str = "") -> CallError:
     """Build the error for an event that is malformed or inconsistent with earlier events."""
     return CallError(
         "history/event",

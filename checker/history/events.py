@@ -13,10 +13,10 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.history.event import ASKS, NEMESIS, TAKE_NOTHING, UNNAMED, Event, event, wrong
+from checker.history.event import NEMESIS, QUERIES, UNNAMED, WITHOUT_ARGUMENT, Event, event_error, parse_event
 from checker.history.operations import Operation, Outcome
 
-__all__ = ["Event", "History", "event", "pair"]
+__all__ = ["Event", "History", "pair_events", "parse_event"]
 
 OWNED = ("acquire", "release")
 """Operations whose meaning depends on the calling process."""
@@ -34,25 +34,25 @@ class History:
     notation: str = "json"
 
 
-def pair(events: Iterable[Event], notation: str = "json") -> History:
+def pair_events(events: Iterable[Event], notation: str = "json") -> History:
     """Match each response with its invocation."""
     all_events = list(events)
     clients = [item for item in all_events if item.process != NEMESIS]
     notes = []
     if len(clients) < len(all_events):
         notes.append(f"events of the nemesis were left out: {len(all_events) - len(clients)}")
-    if (line := _goes_back(all_events)) is not None:
+    if (line := _find_time_regression(all_events)) is not None:
         notes.append(f"time runs backwards at line {line}: what counts is the order of the lines")
-    clients = _without_foresight(_named(clients))
-    if _keys_in_values(clients):
+    clients = _strip_prefilled_results(_fill_in_names(clients))
+    if _has_keys_in_values(clients):
         clients = [_split(item) for item in clients]
         notes.append("the values are pairs of a key and a value, as jepsen.independent makes them")
     pairing = _Pairing({item.process for item in clients})
     for position, item in enumerate(clients):
         pairing.take(position, item)
-    if pairing.again:
-        process, name = next(iter(pairing.again.items()))
-        more = f", and {len(pairing.again) - 1} others" if len(pairing.again) > 1 else ""
+    if pairing.renamed:
+        process, name = next(iter(pairing.renamed.items()))
+        more = f", and {len(pairing.renamed) - 1} others" if len(pairing.renamed) > 1 else ""
         notes.append(
             f"process {process} calls again after `info`{more}: from there on it counts as a new process, like {name}"
         )
@@ -63,9 +63,9 @@ class _Pairing:
     """Tracks which processes await a response and which have crashed."""
 
     def __init__(self, processes: set[int | str]) -> None:
-        self.again: dict[int | str, int | str] = {}
+        self.renamed: dict[int | str, int | str] = {}
         """The latest name of each process that continued after `info`."""
-        self._found: list[Operation | None] = []
+        self._operations: list[Operation | None] = []
         self._waiting: dict[int | str, tuple[int, int, Event]] = {}
         self._crashed: set[int | str] = set()
         self._processes = processes
@@ -80,13 +80,13 @@ class _Pairing:
     def operations(self) -> tuple[Operation, ...]:
         """Return all operations, including those that never got a response."""
         for index, position, call in self._waiting.values():
-            self._found[index] = self._operation(position, call)
-        return tuple(each for each in self._found if each is not None)
+            self._operations[index] = self._operation(position, call)
+        return tuple(each for each in self._operations if each is not None)
 
     def _call(self, position: int, event: Event) -> None:
         process = event.process
         if process in self._waiting:
-            raise wrong(
+            raise event_error(
                 f"process {process} invokes an operation before its previous one has returned",
                 event.at,
                 "A process does one thing at a time; the order of its operations counts.",
@@ -94,20 +94,20 @@ class _Pairing:
             )
         if process in self._crashed:
             if event.f in OWNED:
-                raise wrong(
+                raise event_error(
                     f"process {process} calls `{event.f}` after `info`",
                     event.at,
                     "Its last operation may still take effect, and a lock belongs to a process: its owner is unknown now.",
                     "Give a client a new process after `info`, as Jepsen does, and release by the fencing token.",
                 )
             self._crashed.discard(process)
-            self.again[process] = self._new_name(process)
-        self._waiting[process] = len(self._found), position, event
-        self._found.append(None)
+            self.renamed[process] = self._new_name(process)
+        self._waiting[process] = len(self._operations), position, event
+        self._operations.append(None)
 
     def _new_name(self, process: int | str) -> str:
         number = 2
-        last = self.again.get(process)
+        last = self.renamed.get(process)
         if last is not None:
             number = int(str(last).rpartition("/")[2]) + 1
         while f"{process}/{number}" in self._processes:
@@ -117,7 +117,7 @@ class _Pairing:
     def _answer(self, position: int, event: Event) -> None:
         index, called, call = self._waiting.pop(event.process, (None, 0, event))
         if index is None:
-            raise wrong(
+            raise event_error(
                 f"process {event.process} gets a response without an invocation",
                 event.at,
                 "After `info` nothing more is known of a call."
@@ -128,19 +128,19 @@ class _Pairing:
                 else "Write an event of type `invoke` before it.",
             )
         if event.f != call.f or (event.key is not None and event.key != call.key):
-            raise wrong(
+            raise event_error(
                 f"process {event.process} called `{call.f}`, and gets an answer to another call", event.at
             )
         if event.type == "info":
             self._crashed.add(event.process)
-        self._found[index] = self._operation(called, call, position, event)
+        self._operations[index] = self._operation(called, call, position, event)
 
     def _operation(
         self, called: int, call: Event, returned: int | None = None, answer: Event | None = None
     ) -> Operation:
         known = answer is not None and answer.type != "info"
         return Operation(
-            self.again.get(call.process, call.process),
+            self.renamed.get(call.process, call.process),
             call.f,
             call.value,
             answer.value if answer and known else None,
@@ -154,7 +154,7 @@ class _Pairing:
         )
 
 
-def _named(events: list[Event]) -> list[Event]:
+def _fill_in_names(events: list[Event]) -> list[Event]:
     """Fill in a response's missing `f` from its invocation."""
     if all(item.f != UNNAMED for item in events):
         return events
@@ -167,7 +167,7 @@ def _named(events: list[Event]) -> list[Event]:
     return named_events
 
 
-def _goes_back(events: list[Event]) -> int | None:
+def _find_time_regression(events: list[Event]) -> int | None:
     """Return the first line whose timestamp is lower than an earlier one, or None."""
     latest = float("-inf")
     for item in events:
@@ -178,7 +178,7 @@ def _goes_back(events: list[Event]) -> int | None:
     return None
 
 
-def _without_foresight(events: list[Event]) -> list[Event]:
+def _strip_prefilled_results(events: list[Event]) -> list[Event]:
     """Remove results that Knossos copied into invocations. If all values are pairs, keep the key: `[key nil]`."""
     calls: dict[int | str, int] = {}
     prefilled = []
@@ -186,7 +186,9 @@ def _without_foresight(events: list[Event]) -> list[Event]:
         if item.type == "invoke":
             calls[item.process] = index
         elif (
-            (call := calls.pop(item.process, None)) is not None and item.f in ASKS and item.value is not None
+            (call := calls.pop(item.process, None)) is not None
+            and item.f in QUERIES
+            and item.value is not None
         ):
             prefilled += [call] if events[call].value == item.value else []
     keyed = bool(prefilled) and all(isinstance(item.value, list) and len(item.value) == 2 for item in events)
@@ -196,7 +198,7 @@ def _without_foresight(events: list[Event]) -> list[Event]:
     return cleaned
 
 
-def _keys_in_values(events: list[Event]) -> bool:
+def _has_keys_in_values(events: list[Event]) -> bool:
     """True if every value is a `[key value]` pair, including `[key nil]` for operations without an argument.
 
     Old Jepsen versions write an error in place of the value of some failed operations.
@@ -208,7 +210,7 @@ def _keys_in_values(events: list[Event]) -> bool:
         if _is_pair(item.value):
             if item.value[0] is None:  # a `[version value]` pair from a call without a version
                 return False
-            if item.type == "invoke" and item.f in TAKE_NOTHING:
+            if item.type == "invoke" and item.f in WITHOUT_ARGUMENT:
                 if item.value[1] is not None:
                     return False
                 has_query = True

@@ -14,10 +14,10 @@ from checker.history.budget import Meter, RanOut
 from checker.history.judgement import Violation
 from checker.history.objects import SequentialObject
 from checker.history.operations import Operation, freed
-from checker.history.shrink import SHRINKING_S, Impossible, answer
-from checker.history.wording import called, named
+from checker.history.shrink import SHRINKING_S, Impossible, try_refute
+from checker.history.wording import describe_operation, format_invocation
 
-MOST = 100
+MAX_CANDIDATES = 100
 """Maximum number of failed operations to try individually, latest invocation first."""
 
 
@@ -42,27 +42,29 @@ def with_failure(
     candidates = [candidate for candidate in as_pending if id(candidate) in suspects]
     useful = spec.relevant_pending([*pending, *candidates], violation.operations)
     pending = [op for op in useful if id(op) not in suspects]
-    candidates = sorted((op for op in useful if id(op) in suspects), key=lambda op: -op.called)[:MOST]
+    candidates = sorted((op for op in useful if id(op) in suspects), key=lambda op: -op.called)[
+        :MAX_CANDIDATES
+    ]
     try:
         with meter.at_most(SHRINKING_S):
             if (
                 not candidates
-                or answer(impossible, violation.operations, [*pending, *candidates], meter) is not False
+                or try_refute(impossible, violation.operations, [*pending, *candidates], meter) is not False
             ):
                 return violation
             for candidate in candidates:
-                if answer(impossible, violation.operations, [*pending, candidate], meter) is False:
-                    return _blamed(violation, suspects[id(candidate)])
+                if try_refute(impossible, violation.operations, [*pending, candidate], meter) is False:
+                    return _blame(violation, suspects[id(candidate)])
     except RanOut:
         pass
     return violation
 
 
-def _blamed(violation: Violation, failed: Operation) -> Violation:
-    subject = f"`{called(failed)}` of process {failed.process}"
+def _blame(violation: Violation, failed: Operation) -> Violation:
+    subject = f"`{format_invocation(failed)}` of process {failed.process}"
     if len(violation.operations) == 1:
         why: tuple[str, ...] = (
-            f"{subject} failed, and yet {named(violation.operations[0])} shows its effect",
+            f"{subject} failed, and yet {describe_operation(violation.operations[0])} shows its effect",
         )
     else:
         why = (*violation.why, f"{subject} failed; had it taken effect, these answers would be possible")

@@ -15,7 +15,7 @@ from attrs import frozen
 FIELDS = ("process", "type", "f", "key", "value", "version", "time")
 """The fields that the checker reads."""
 
-OTHER_WORDS = {
+SYNONYMS = {
     "process": ("client", "client_id", "clientid", "proc", "pid", "thread", "worker"),
     "type": ("kind", "status", "event", "phase"),
     "f": ("op", "operation", "function", "func", "fn", "method", "command", "action"),
@@ -25,7 +25,7 @@ OTHER_WORDS = {
 }  # fmt: skip
 """Names that other tools use for each field."""
 
-FOR_PEOPLE = ("index", "error", "node")
+INFORMATIONAL = ("index", "error", "node")
 """Informational Jepsen fields, which never hold an operation's value."""
 
 PLURALS = ("keys", "versions", "times")
@@ -45,7 +45,7 @@ class Shape:
 
 
 @lru_cache(maxsize=4096)
-def shape(keys: tuple[Any, ...]) -> Shape:
+def resolve_fields(keys: tuple[Any, ...]) -> Shape:
     """Resolve an event's keys to fields. Raise Misnamed if a field is missing or ambiguous.
 
     The result is cached because most events in a file have the same keys.
@@ -57,13 +57,11 @@ def shape(keys: tuple[Any, ...]) -> Shape:
         if plain in resolved:
             raise Misnamed(f"the event gives `{plain}` twice: as `{resolved[plain]}` and as `{name}`", "")
         (resolved if plain in FIELDS else others)[plain] = name
-    if hint := _no_event({*resolved, *others}):
+    if hint := _describe_non_event({*resolved, *others}):
         raise Misnamed("this is not an event", hint)
     for field in FIELDS:
         intended = (
-            None
-            if field in resolved
-            else next((other for other in others if _stands_for(other, field)), None)
+            None if field in resolved else next((other for other in others if _resembles(other, field)), None)
         )
         if intended is not None and field != "f":
             raise Misnamed(
@@ -72,10 +70,10 @@ def shape(keys: tuple[Any, ...]) -> Shape:
             )
         if field in ("process", "type") and field not in resolved:
             raise Misnamed(f"the event lacks the field `{field}`", "")
-    return Shape(resolved, tuple(str(name) for plain, name in others.items() if plain not in FOR_PEOPLE))
+    return Shape(resolved, tuple(str(name) for plain, name in others.items() if plain not in INFORMATIONAL))
 
 
-def _no_event(names: set[str]) -> str:
+def _describe_non_event(names: set[str]) -> str:
     """Return a hint if the field names identify a record without a `type` as something other than an event."""
     if "type" in names:
         return ""
@@ -91,12 +89,12 @@ def _no_event(names: set[str]) -> str:
 
 def nearest_field(field: str, names: Iterable[str]) -> str | None:
     """Return the first of `names` that appears to mean `field`."""
-    return next((name for name in names if _stands_for(name.removeprefix(":").lower(), field)), None)
+    return next((name for name in names if _resembles(name.removeprefix(":").lower(), field)), None)
 
 
-def _stands_for(name: str, field: str) -> bool:
+def _resembles(name: str, field: str) -> bool:
     """True if `name` is a synonym of `field`, or differs by one insertion, deletion, substitution or transposition."""
-    if name in OTHER_WORDS.get(field, ()):
+    if name in SYNONYMS.get(field, ()):
         return True
     if len(field) < 3 or name in PLURALS or abs(len(name) - len(field)) > 1:
         return False

@@ -17,20 +17,22 @@ from typing import Any
 from attrs import frozen
 
 from checker.history.budget import Meter
-from checker.history.objects import Task
+from checker.history.objects import SearchProblem
 
 Clock = tuple[int, ...]
 """A vector clock: for each process, the number of its operations that must come first."""
 
 
-def forced(problem: Task, chains: Sequence[Sequence[int]], meter: Meter) -> list[Clock] | None:
+def derive_clocks(
+    problem: SearchProblem, chains: Sequence[Sequence[int]], meter: Meter
+) -> list[Clock] | None:
     """Return the clock of each completed operation, or None if no order exists. `chains` has one entry per process."""
     touched = [problem.object.touches(each) for each in (*problem.completed, *problem.pending)]
     if None in touched:
         return [(0,) * len(chains)] * len(problem.completed)
     graph = _Graph([touch for touch in touched if touch], problem, chains)
     while (clocks := graph.clocks(meter)) is not None:
-        edges = graph.news(clocks, meter)
+        edges = graph.implied_edges(clocks, meter)
         if edges is None:
             return None
         if not edges:
@@ -60,7 +62,9 @@ class _Nodes:
 class _Graph:
     """The known precedence between operations. Each observed pending write forms its own chain."""
 
-    def __init__(self, touched: Sequence[Any], problem: Task, chains: Sequence[Sequence[int]]) -> None:
+    def __init__(
+        self, touched: Sequence[Any], problem: SearchProblem, chains: Sequence[Sequence[int]]
+    ) -> None:
         count = len(problem.completed)
         writers: defaultdict[Any, list[int | None]] = defaultdict(list)
         for part, value in enumerate(problem.object.start):
@@ -123,7 +127,7 @@ class _Graph:
                     ready.append(later)
         return clocks if done == len(where) else None
 
-    def news(self, clocks: list[list[int]], meter: Meter) -> set[tuple[int, int]] | None:
+    def implied_edges(self, clocks: list[list[int]], meter: Meter) -> set[tuple[int, int]] | None:
         """Return the new edges that the reads imply, or None if an initial value was read after a write."""
         edges: set[tuple[int, int]] = set()
         for read in self.reads:

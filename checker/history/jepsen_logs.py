@@ -13,12 +13,12 @@ from itertools import islice
 
 from attrs import evolve
 
-from checker.history.edn import forms
+from checker.history.edn import parse_forms
 from checker.history.edn_values import BadEdn
-from checker.history.event import Event, event
+from checker.history.event import Event, parse_event
 from checker.lang.errors import CallError, Location
 
-PRINTED = re.compile(
+EVENT_START = re.compile(
     r"(?<!\S)(?!:(?:type|invoke|ok|fail|info)\b)[^\s{(\[\"]\S*+\s++:(?:invoke|ok|fail|info)\s++(?:[:\"]|nil\s)"
 )
 """Matches the start of an event: process, type and operation. The value and an optional error follow."""
@@ -29,21 +29,21 @@ COLOURS = re.compile(r"\x1b(?:\[[0-9;?]*[A-Za-z]|\][^\x07\x1b]*(?:\x07|\x1b\\))"
 FIELDS = ("process", "type", "f", "value")
 
 
-def is_printed(text: str) -> bool:
+def is_jepsen_log(text: str) -> bool:
     """True if any line of the text contains a logged event."""
-    return PRINTED.search(text) is not None
+    return EVENT_START.search(text) is not None
 
 
-def printed_events(text: str, name: str) -> Iterator[Event]:
+def parse_log_events(text: str, name: str) -> Iterator[Event]:
     """Yield the events of a log without colour codes. Raise CallError for an event that cannot be parsed."""
     lines = text.split("\n")
     for number, line in enumerate(lines, start=1):
-        if match := PRINTED.search(line):
+        if match := EVENT_START.search(line):
             at = Location(name, number, match.start() + 1, len(line) + 1)
             try:
-                values = [value for value, _ in islice(forms(line[match.start() :]), len(FIELDS))]
+                values = [value for value, _ in islice(parse_forms(line[match.start() :]), len(FIELDS))]
             except BadEdn as error:
-                raise no_edn(error, evolve(at, column=at.column + error.at)) from error
+                raise edn_error(error, evolve(at, column=at.column + error.at)) from error
             if len(values) < len(FIELDS) and number == len(lines):
                 raise CallError(
                     "history/syntax",
@@ -52,10 +52,10 @@ def printed_events(text: str, name: str) -> Iterator[Event]:
                     instead="Complete the event, and end its line.",
                     at=at,
                 )
-            yield event(dict(zip(FIELDS, values, strict=False)), at, strict=False)
+            yield parse_event(dict(zip(FIELDS, values, strict=False)), at, strict=False)
 
 
-def no_edn(error: BadEdn, at: Location) -> CallError:
+def edn_error(error: BadEdn, at: Location) -> CallError:
     """Build the error for a file that looks like EDN but does not parse."""
     return CallError(
         "history/syntax",

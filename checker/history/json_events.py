@@ -13,8 +13,8 @@ from typing import Any
 from checker.files.json_log import BadJson, JsonLog
 from checker.files.limits import OverLimit
 from checker.files.strict_json import NonFinite
-from checker.files.text import places
-from checker.history.event import Event, event
+from checker.files.text import make_locator
+from checker.history.event import Event, parse_event
 from checker.history.fields import FIELDS
 from checker.lang.errors import CallError, Location
 
@@ -31,20 +31,20 @@ TYPOGRAPHIC = re.compile(r"[^\n\"]*[“”„]")
 
 def json_events(text: str, name: str) -> Iterator[Event]:
     """Yield the events of a JSON text. Raise CallError for invalid JSON or an invalid event."""
-    locate = places(text, name)
+    locate = make_locator(text, name)
     log = JsonLog(text, lambda field: field.strip().lower() in FIELDS)
     try:
         wrapper, rest = log.read_wrapper()
-        member = holding(wrapper, "")
+        member = find_events_key(wrapper, "")
         if member is not None and rest is not None:
             raise BadJson("there is more after the end of the history", rest)
         for value, offset in log.read_values() if member is None else log.read_member(member):
-            yield event(value, locate(offset), strict=True)
+            yield parse_event(value, locate(offset), strict=True)
     except BadJson as error:
         raise _syntax_error(text, error, locate(error.offset)) from error
 
 
-def holding(wrapper: Any, colon: str) -> str | None:
+def find_events_key(wrapper: Any, colon: str) -> str | None:
     """Return the key under which a wrapper object holds the list of events, or None."""
     if not isinstance(wrapper, dict) or f"{colon}type" in wrapper:
         return None

@@ -13,26 +13,32 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.history.all_keys import Whole, by_key
+from checker.history.anomalies import CELLS, explain_with_object
 from checker.history.budget import Budget, Meter, RanOut
-from checker.history.causal import causal_violation, reads_and_writes
-from checker.history.choosing import fitting, has
+from checker.history.causal import find_causal_violation, is_read_write_only
 from checker.history.failures import with_failure
-from checker.history.forced_order import forced
+from checker.history.forced_order import derive_clocks
 from checker.history.judgement import WORDS, Judgement, Verdict, Violation
-from checker.history.linear import first_culprit, linearize, real_time_order, suspects, violation
-from checker.history.lost_values import fates
+from checker.history.linearizability import (
+    build_violation,
+    find_linearization,
+    first_culprit,
+    linearize,
+    rank_suspects,
+)
+from checker.history.lost_values import classify_values
+from checker.history.object_selection import is_supported, select_object
 from checker.history.objects import SequentialObject
-from checker.history.objects.catalogue import COUPLED, keyed, make
+from checker.history.objects.catalogue import COUPLED, make, validate_keys
 from checker.history.objects.sets import Set
-from checker.history.operation_forms import shaped
+from checker.history.operation_forms import normalise
 from checker.history.operations import Operation, Outcome, at_first, freed, refused, same
-from checker.history.orders import AnyOrder, EachProcess, processes
-from checker.history.patterns import bad_pattern
-from checker.history.reasons import CELLS, explained
-from checker.history.search import search, task
-from checker.history.shrink import SHRINKING_S, Impossible, helpers, shrink
-from checker.history.wording import Notation, notation_of, text, written_as
+from checker.history.orders import AnyOrder, ProcessOrder, processes
+from checker.history.patterns import find_bad_pattern
+from checker.history.product import ProductObject, group_by_key
+from checker.history.search import build_problem, search
+from checker.history.shrink import SHRINKING_S, Impossible, find_helpers, shrink
+from checker.history.wording import Notation, format_value, notation_of, use_notation
 from checker.lang.errors import CallError, suggestion
 
 
@@ -63,24 +69,24 @@ def judge(
         raise CallError("history/model", f"there is no model `{model}`", instead=suggestion(model, WORDS))
     history = tuple(operations)
     notation = notation_of(history) if notation is None else Notation(notation)
-    with written_as(notation):
-        _well_formed(history)
-        normalised, extra_notes = shaped(history, object, initial, has)
+    with use_notation(notation):
+        _require_well_formed(history)
+        normalised, extra_notes = normalise(history, object, initial, is_supported)
         history = tuple(normalised)
-        name = fitting(history, object)
-        keyed(history, name)
+        name = select_object(history, object)
+        validate_keys(history, name)
         not_failed = [op for op in history if op.outcome is not Outcome.FAIL]
         failed = [op for op in history if op.outcome is Outcome.FAIL]
-        keys = by_key(not_failed, coupled=name in COUPLED)
+        keys = group_by_key(not_failed, coupled=name in COUPLED)
         case = _Case(model, name, not_failed, initial, overdraft, keys, failed)
         meter = Meter(budget or Budget())
         try:
-            outcome = case.judge(meter)
+            outcome = case.check(meter)
         except RanOut as reason:
             outcome = str(reason)
         if isinstance(outcome, Violation):
             outcome = case.with_failure(outcome, meter)
-        extra_notes = (*extra_notes, *case.remarks(outcome, meter))
+        extra_notes = (*extra_notes, *case.notes(outcome, meter))
     return Judgement(
         model,
         name,
@@ -107,7 +113,7 @@ Answer = Violation | str | None
 """A violation, the reason for an unknown verdict, or None if the history satisfies the model."""
 
 
-def _silent(operation: Operation) -> bool:
+def _is_blind_write(operation: Operation) -> bool:
     """True if the response only acknowledges a write, and so is valid in any order.
 
     For a bank, this holds only if the initial balances are unknown.
@@ -124,7 +130,7 @@ def _silent(operation: Operation) -> bool:
     )
 
 
-def _nearly_the_same(operations: Iterable[Operation]) -> tuple[str, ...]:
+def _note_ambiguous_keys(operations: Iterable[Operation]) -> tuple[str, ...]:
     """Return a note if a key appears both as a number and as a string, which JSON treats as two keys."""
     keys = {same(op.key): op.key for op in operations}.values()
     numbers = {str(key): key for key in keys if type(key) is int}
@@ -132,7 +138,7 @@ def _nearly_the_same(operations: Iterable[Operation]) -> tuple[str, ...]:
     if twice is None:
         return ()
     return (
-        f"{text(numbers[twice])} and {text(twice)} are treated as two keys: one is a number, the other a string",
+        f"{format_value(numbers[twice])} and {format_value(twice)} are treated as two keys: one is a number, the other a string",
     )
 
 
@@ -142,7 +148,7 @@ def _verdict(outcome: Answer) -> Verdict:
     return Verdict.UNKNOWN if isinstance(outcome, str) else Verdict.VIOLATED
 
 
-def _well_formed(operations: Sequence[Operation]) -> None:
+def _require_well_formed(operations: Sequence[Operation]) -> None:
     """Raise CallError unless each response follows its invocation and each process is sequential."""
     latest: dict[int | str, Operation] = {}
     for op in sorted(operations, key=lambda op: op.called):
@@ -173,7 +179,7 @@ class _Case:
     keys: Mapping[Hashable, Sequence[Operation]]
     failed: Sequence[Operation]
 
-    def judge(self, meter: Meter) -> Answer:
+    def check(self, meter: Meter) -> Answer:
         """Check the history. Raise CallError if the object does not support an operation."""
         for group in self.keys.values():
             spec = self.make(group)
@@ -182,13 +188,13 @@ class _Case:
         completed = [op for op in self.operations if op.known]
         if not completed:
             return NOTHING_CERTAIN
-        if all(map(_silent, completed)) and not (self.name == "bank" and self.initial):
+        if all(map(_is_blind_write, completed)) and not (self.name == "bank" and self.initial):
             return NOTHING_ASKED
         if self.model == "causal":
             return self._causal(meter)
         if self.model in IN_REAL_TIME:
             return self._linearizable(meter)
-        return self._weaker(meter)
+        return self._check_non_local(meter)
 
     def with_failure(self, anomaly: Violation, meter: Meter) -> Violation:
         """Attach to the violation a failed operation that would explain it, if there is one."""
@@ -200,19 +206,19 @@ class _Case:
             failed = [op for op in failed if same(op.key) == key]
         others = [op for op in operations if id(op) not in subset]
         try:
-            keys = by_key([*operations, *failed], coupled=self.name in COUPLED)
+            keys = group_by_key([*operations, *failed], coupled=self.name in COUPLED)
             specs = {key: self.make(subset) for key, subset in keys.items()}
             alone = self.model in IN_REAL_TIME and len(specs) == 1
-            spec = next(iter(specs.values())) if alone else Whole(specs)
+            spec = next(iter(specs.values())) if alone else ProductObject(specs)
             return with_failure(anomaly, spec, others, failed, self._impossible(spec, meter), meter)
         except CallError:  # the object does not support the failed operation
             return anomaly
 
-    def remarks(self, outcome: Answer, meter: Meter) -> tuple[str, ...]:
+    def notes(self, outcome: Answer, meter: Meter) -> tuple[str, ...]:
         """Return notes about the history to accompany the verdict."""
-        return (*_nearly_the_same(self.operations), *self._fates(outcome, meter))
+        return (*_note_ambiguous_keys(self.operations), *self._note_lost_values(outcome, meter))
 
-    def _fates(self, outcome: Answer, meter: Meter) -> tuple[str, ...]:
+    def _note_lost_values(self, outcome: Answer, meter: Meter) -> tuple[str, ...]:
         """Return notes on the lost, stale and never-read values of a set."""
         if self.name != "set" or isinstance(outcome, str):
             return ()
@@ -220,7 +226,7 @@ class _Case:
         if outcome is None and len(self.keys) > 1:
             return ()
         spec = self.make(of_key)
-        return fates(spec, of_key, meter) if isinstance(spec, Set) else ()
+        return classify_values(spec, of_key, meter) if isinstance(spec, Set) else ()
 
     def make(self, operations: Sequence[Operation]) -> SequentialObject:
         """Build the sequential specification for one key's operations."""
@@ -236,7 +242,7 @@ class _Case:
         with meter.at_most(SHRINKING_S) if anomaly else nullcontext():
             outcomes = linearize(self.keys, self.make, meter)
         if outcomes.refuted:
-            return violation(outcomes.refuted, self.make, meter)
+            return build_violation(outcomes.refuted, self.make, meter)
         return anomaly or next(iter(outcomes.unknown.values()), None)
 
     def _objection(self, spec: SequentialObject, operations: Sequence[Operation]) -> Violation | None:
@@ -249,39 +255,41 @@ class _Case:
 
     # -- models that are not local --
 
-    def _weaker(self, meter: Meter) -> Answer:
+    def _check_non_local(self, meter: Meter) -> Answer:
         """Search for a single order over all keys that need not respect real time."""
         with meter.share(3):
             strict = linearize(self.keys, self.make, meter)
         if not strict.refuted and not strict.unknown:
             return None
-        product = Whole({key: self.make(group) for key, group in self.keys.items()})
+        product = ProductObject({key: self.make(group) for key, group in self.keys.items()})
         if (anomaly := self._objection(product, self.operations)) is not None:
             quick = self.name in ("set", "unique-ids")
-            return self._smaller(anomaly, product, meter) if quick and not anomaly.minimal else anomaly
+            return self._shrink(anomaly, product, meter) if quick and not anomaly.minimal else anomaly
         if self.model == "sequential" and self.name in CELLS:
             with suppress(RanOut), meter.share(2):
-                if (causal := causal_violation(self.operations, self._first(), meter)) is not None:
-                    return self._smaller(causal, product, meter)
-        return self._searched(product, strict.refuted, meter)
+                if (
+                    causal := find_causal_violation(self.operations, self._initial_values(), meter)
+                ) is not None:
+                    return self._shrink(causal, product, meter)
+        return self._search(product, strict.refuted, meter)
 
     def _impossible(self, product: SequentialObject, meter: Meter) -> Impossible:
         """Return a predicate that is true if the given operations have no valid order under this model."""
 
         def impossible(completed: Sequence[Operation], pending: Sequence[Operation]) -> bool:
             if self.model == "causal":
-                return bad_pattern(completed, pending, self._first(), meter) is not None
+                return find_bad_pattern(completed, pending, self._initial_values(), meter) is not None
             if self.model in IN_REAL_TIME:
-                return real_time_order(product, completed, pending, meter) is None
-            problem = task(product, completed, pending)
+                return find_linearization(product, completed, pending, meter) is None
+            problem = build_problem(product, completed, pending)
             if self.model != "sequential":
                 return search(problem, AnyOrder(problem), meter) is None
-            first = forced(problem, list(processes(problem).values()), meter)
-            return first is None or search(problem, EachProcess(problem, first), meter) is None
+            first = derive_clocks(problem, list(processes(problem).values()), meter)
+            return first is None or search(problem, ProcessOrder(problem, first), meter) is None
 
         return impossible
 
-    def _searched(self, product: Whole, refuted: Sequence[Sequence[Operation]], meter: Meter) -> Answer:
+    def _search(self, product: ProductObject, refuted: Sequence[Sequence[Operation]], meter: Meter) -> Answer:
         """Run the exhaustive search for an order, and shrink the violation if there is none."""
         impossible = self._impossible(product, meter)
         completed = [op for op in self.operations if op.known]
@@ -289,20 +297,20 @@ class _Case:
         if not impossible(completed, pending):
             return None
         if refuted:  # start from the operations that violate real-time order
-            completed = suspects(product, first_culprit(refuted, self.make, meter), completed)
-        order = EachProcess if self.model == "sequential" else AnyOrder
+            completed = rank_suspects(product, first_culprit(refuted, self.make, meter), completed)
+        order = ProcessOrder if self.model == "sequential" else AnyOrder
         with meter.at_most(SHRINKING_S):
-            _, completed = explained(product, completed, pending, order, meter)
+            _, completed = explain_with_object(product, completed, pending, order, meter)
             core = shrink(completed, pending, impossible, meter, product.freed)
         kept = "keeps that of each process" if self.model == "sequential" else "there can be"
         why = f"in every order that {kept}, one of these {len(core.operations):,} gets another answer"
-        others = helpers(product, core.operations, self.operations)
-        explanation, _ = explained(
+        others = find_helpers(product, core.operations, self.operations)
+        explanation, _ = explain_with_object(
             product, core.operations, [product.freed(op) for op in others], order, meter
         )
         return Violation(core.operations, explanation or (why,), core.minimal, others)
 
-    def _smaller(self, anomaly: Violation, product: Whole, meter: Meter) -> Violation:
+    def _shrink(self, anomaly: Violation, product: ProductObject, meter: Meter) -> Violation:
         """Shrink a violation of a weaker model by dropping the operations that only that model needs."""
         in_core = {id(op) for op in anomaly.operations}
         pending = [op if not op.known else freed(op) for op in self.operations if id(op) not in in_core]
@@ -321,11 +329,11 @@ class _Case:
                 "and `delete`, without versions.",
                 instead=f"Ask for --consistency {', '.join(others)} or {last}.",
             )
-        return causal_violation(self.operations, self._first(), meter)
+        return find_causal_violation(self.operations, self._initial_values(), meter)
 
-    def _first(self) -> dict[Hashable, Any]:
+    def _initial_values(self) -> dict[Hashable, Any]:
         """Return the initial value of each key."""
         return {key: self.make(group).initial for key, group in self.keys.items()}
 
     def _has_causality(self) -> bool:
-        return self.name in ("register", "kv") and reads_and_writes(self.operations)
+        return self.name in ("register", "kv") and is_read_write_only(self.operations)

@@ -7,10 +7,10 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.display.notebook import InNotebook
 from checker.history.operations import Operation
 from checker.history.wording import Notation
 from checker.lang.errors import counted
-from checker.lang.notebook import InNotebook
 
 
 class Verdict(Enum):

@@ -12,13 +12,13 @@ from collections.abc import Hashable, Sequence
 from math import inf
 
 from checker.history.budget import Meter, RanOut
-from checker.history.objects.sets import Set, as_answered
+from checker.history.objects.sets import Set, as_returned
 from checker.history.operations import Operation, same
-from checker.history.wording import called, named, some, text
+from checker.history.wording import describe_operation, format_invocation, format_value, format_values
 from checker.lang.errors import counted
 
 
-def fates(spec: Set, operations: Sequence[Operation], meter: Meter) -> tuple[str, ...]:
+def classify_values(spec: Set, operations: Sequence[Operation], meter: Meter) -> tuple[str, ...]:
     """Return notes that count the values in each class. Return none if the set has removals or time runs out."""
     if not spec.grows:
         return ()
@@ -46,11 +46,11 @@ def fates(spec: Set, operations: Sequence[Operation], meter: Meter) -> tuple[str
         ("stale", stale - lost),
         ("never read, for no read was called afterwards", unread),
     ]
-    duplicates = _twice(spec, reads)
+    duplicates = _note_duplicates(spec, reads)
     return (
         *duplicates,
         *(
-            f"{word}: {some(adds.get(value, value) for value in values)} "
+            f"{word}: {format_values(adds.get(value, value) for value in values)} "
             f"({len(values):,} of {counted(len(adds), 'added value')})"
             for word, values in classes
             if values
@@ -58,13 +58,15 @@ def fates(spec: Set, operations: Sequence[Operation], meter: Meter) -> tuple[str
     )
 
 
-def _twice(spec: Set, reads: Sequence[Operation]) -> tuple[str, ...]:
+def _note_duplicates(spec: Set, reads: Sequence[Operation]) -> tuple[str, ...]:
     """Return a note if a read lists a value more than once, which has no meaning in a set."""
     longer = [op for op in reads if len(op.result or ()) > len(spec.members(op))]
     if not longer:
         return ()
     tally = Tally(map(same, longer[0].result))
-    twice = some(as_answered(longer[0], frozenset(value for value, count in tally.items() if count > 1)))
+    twice = format_values(
+        as_returned(longer[0], frozenset(value for value, count in tally.items() if count > 1))
+    )
     return (
         f"{counted(len(longer), 'read')} answered with a value more than once, which counts once: {twice}",
     )
@@ -81,7 +83,9 @@ def _known_since(spec: Set, operations: Sequence[Operation]) -> dict[Hashable, f
     return since
 
 
-def missed(spec: Set, core: Sequence[Operation], operations: Sequence[Operation]) -> tuple[str, ...] | None:
+def explain_set_anomaly(
+    spec: Set, core: Sequence[Operation], operations: Sequence[Operation]
+) -> tuple[str, ...] | None:
     """Explain why a read in `core` violates real-time order. `operations` is the set's whole history."""
     if not spec.grows:
         return None
@@ -89,11 +93,15 @@ def missed(spec: Set, core: Sequence[Operation], operations: Sequence[Operation]
     for read in reads:
         early = _called_after(spec, read, read, operations)
         if early:
-            return (f"{_read(read)} returned before {some(as_answered(read, early))} was added",)
+            return (
+                f"{_format_read(read)} returned before {format_values(as_returned(read, early))} was added",
+            )
     for before in core:
         for read in reads:
             message = (
-                _gone(spec, before, read) if before.f == "read" else _lacks(spec, before, read, operations)
+                _describe_vanished(spec, before, read)
+                if before.f == "read"
+                else _describe_missing(spec, before, read, operations)
             )
             if message:
                 return (message,)
@@ -109,15 +117,17 @@ def _called_after(
     return early
 
 
-def _gone(spec: Set, before: Operation, read: Operation) -> str | None:
+def _describe_vanished(spec: Set, before: Operation, read: Operation) -> str | None:
     """Describe the values that one read saw and a later read did not."""
     gone = spec.members(before) - spec.members(read)
     if not gone or before.until >= read.called:
         return None
-    return f"{_read(before)} had found {some(as_answered(before, gone))}, and {_read(read)}, which was called later, did not"
+    return f"{_format_read(before)} had found {format_values(as_returned(before, gone))}, and {_format_read(read)}, which was called later, did not"
 
 
-def _lacks(spec: Set, add: Operation, read: Operation, operations: Sequence[Operation]) -> str | None:
+def _describe_missing(
+    spec: Set, add: Operation, read: Operation, operations: Sequence[Operation]
+) -> str | None:
     """Describe an added value that a read missed, although the add had returned or the read saw a later add."""
     value = same(add.value)
     if value in spec.members(read):
@@ -127,15 +137,15 @@ def _lacks(spec: Set, add: Operation, read: Operation, operations: Sequence[Oper
         last = max(later, key=lambda op: op.called, default=read)
         word = "stale" if value in spec.members(last) else "lost"
         return (
-            f"{text(add.value)} is {word}: {named(add)} had returned before {_read(read)} was called, "
+            f"{format_value(add.value)} is {word}: {describe_operation(add)} had returned before {_format_read(read)} was called, "
             f"which did not find it{'; the last read did' if word == 'stale' else ''}"
         )
     if newer := _called_after(spec, read, add, operations):
-        what = some(as_answered(read, newer))
-        return f"{_read(read)} found {what}, and not {text(add.value)}, which had been added before"
+        what = format_values(as_returned(read, newer))
+        return f"{_format_read(read)} found {what}, and not {format_value(add.value)}, which had been added before"
     return None
 
 
-def _read(read: Operation) -> str:
+def _format_read(read: Operation) -> str:
     """Format a read without its result, which may be long."""
-    return f"`{called(read)}` of process {read.process}"
+    return f"`{format_invocation(read)}` of process {read.process}"

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import re
 
-from checker.files.kinds import JEPSEN_LOG, PAIRS, POINTER, TABLE, WEB_PAGE, YAML, kind_of_text
+from checker.files.kinds import JEPSEN_LOG, PAIRS, POINTER, TABLE, WEB_PAGE, YAML, describe_text
 from checker.history.json_events import FORMAT, KEEP_ALL
 from checker.lang.errors import CallError, Location
 
 COLUMNS = "A table of events has a header with `process`, `type`, `f` and `value`, and a row for each event."
 
-INSTEAD = {
+HINTS = {
     TABLE: COLUMNS,
     WEB_PAGE: "Save the file that the page shows, not the page.",
     POINTER: "Fetch the file: git lfs pull",
@@ -26,17 +26,17 @@ INSTEAD = {
 EVENT_LATER = re.compile(r"""^[^\n{]*+\{\s*+(?::|"[^\n]*"type")""", re.MULTILINE)
 
 
-def told(text: str, name: str) -> CallError:
+def not_a_history_error(text: str, name: str) -> CallError:
     """Build the error for a text that is not a history."""
     start = len(text) - len(text.lstrip())
     at = Location(name, text.count("\n", 0, start) + 1)
     if EVENT_LATER.search(text):
-        return _wrong("this line is not an event, but later lines are", KEEP_ALL, at)
-    kind = kind_of_text(text[start:])
-    return _wrong(f"this is not a history; it looks like {kind}", INSTEAD.get(kind, FORMAT), at)
+        return _syntax_error("this line is not an event, but later lines are", KEEP_ALL, at)
+    kind = describe_text(text[start:])
+    return _syntax_error(f"this is not a history; it looks like {kind}", HINTS.get(kind, FORMAT), at)
 
 
-def _wrong(what: str, instead: str, at: Location) -> CallError:
+def _syntax_error(what: str, instead: str, at: Location) -> CallError:
     return CallError(
         "history/syntax",
         what,

@@ -13,10 +13,10 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.history.drains import drained
+from checker.history.drains import expand_drains
 from checker.history.operations import Operation, Outcome, same
 
-Shaped = tuple[list[Operation], str]
+Conversion = tuple[list[Operation], str]
 """Converted operations, and a note that describes the conversion."""
 
 STEPS = ("r", "w", "append")
@@ -25,7 +25,7 @@ SYNONYMS = {"read-all": "read", "final-read": "read", "read-init": "read", "broa
 """Operation names from Jepsen and Maelstrom workloads, mapped to the names used here."""
 
 
-def shaped(
+def normalise(
     operations: Sequence[Operation], named: str | None, initial: Any, is_supported: Callable[[str], bool]
 ) -> tuple[Sequence[Operation], tuple[str, ...]]:
     """Return the normalised operations and notes. `is_supported` tests whether any object has an operation name."""
@@ -35,7 +35,7 @@ def shaped(
     if (converted := _synonyms(operations, is_supported)) is not None:
         operations = converted[0]
         notes.append(converted[1])
-    if (converted := drained(operations, initial)) is not None:
+    if (converted := expand_drains(operations, initial)) is not None:
         return converted[0], (*notes, converted[1])
     for wanted, shape in (("kv", _versions), ("set", _rows)):
         if named in (None, wanted) and (converted := shape(operations)) is not None:
@@ -43,17 +43,17 @@ def shaped(
     return operations, tuple(notes)
 
 
-def _renamed(operation: Operation, f: str, **changes: Any) -> Operation:
+def _rename(operation: Operation, f: str, **changes: Any) -> Operation:
     alias = operation.alias or (operation.f if operation.f != f else None)
     return evolve(operation, f=f, alias=alias, **changes)
 
 
-def _synonyms(operations: Sequence[Operation], is_supported: Callable[[str], bool]) -> Shaped | None:
+def _synonyms(operations: Sequence[Operation], is_supported: Callable[[str], bool]) -> Conversion | None:
     """Replace synonyms with the standard operation names."""
     others = {op.f for op in operations if op.f in SYNONYMS and not is_supported(op.f)}
     if not others:
         return None
-    converted = [_renamed(op, SYNONYMS.get(op.f, op.f) if op.f in others else op.f) for op in operations]
+    converted = [_rename(op, SYNONYMS.get(op.f, op.f) if op.f in others else op.f) for op in operations]
     summary = ", ".join(f"`{f}` as `{SYNONYMS[f]}`" for f in sorted(others))
     return converted, f"treated {summary}"
 
@@ -61,24 +61,24 @@ def _synonyms(operations: Sequence[Operation], is_supported: Callable[[str], boo
 # -- transactions --
 
 
-def _transactions(operations: Sequence[Operation]) -> Shaped | None:
+def _transactions(operations: Sequence[Operation]) -> Conversion | None:
     """Convert lists of micro-operations under any name to `txn`. A read may list them only in its response."""
     if all(op.f == "txn" for op in operations):
         return None
     converted = []
     for op in operations:
         steps = op.value or op.result or ()
-        if not _micro(steps) and (steps or op.known):
+        if not _is_micro_ops(steps) and (steps or op.known):
             return None
-        called = op.value or [[f, key, None if _bare(f) == "r" else value] for f, key, value in steps]
-        converted.append(_renamed(op, "txn", value=called))
+        called = op.value or [[f, key, None if _strip_colon(f) == "r" else value] for f, key, value in steps]
+        converted.append(_rename(op, "txn", value=called))
     if not any(op.value for op in converted):
         return None
     names = ", ".join(f"`{f}`" for f in sorted({op.f for op in operations}))
     return converted, f"the values are lists of micro-operations: {names} are checked as transactions"
 
 
-def _micro(steps: Any) -> bool:
+def _is_micro_ops(steps: Any) -> bool:
     return (
         isinstance(steps, list | tuple)
         and bool(steps)
@@ -86,13 +86,13 @@ def _micro(steps: Any) -> bool:
             isinstance(step, list | tuple)
             and len(step) == 3
             and isinstance(step[0], str)
-            and _bare(step[0]) in STEPS
+            and _strip_colon(step[0]) in STEPS
             for step in steps
         )
     )
 
 
-def _bare(name: str) -> str:
+def _strip_colon(name: str) -> str:
     return name.removeprefix(":")
 
 
@@ -101,7 +101,7 @@ def _bare(name: str) -> str:
 STORE = {"read": "get", "get": "get", "write": "put", "put": "put", "cas": "cas"}
 
 
-def _versions(operations: Sequence[Operation]) -> Shaped | None:
+def _versions(operations: Sequence[Operation]) -> Conversion | None:
     """Convert registers invoked with `[nil value]` that return `[version value]`, optionally under a key, to `kv`."""
     if not all(op.f in STORE and op.expects is None and op.version is None for op in operations):
         return None
@@ -118,7 +118,7 @@ def _under_keys(operations: Sequence[Operation]) -> list[Operation]:
     keyed = []
     for op in operations:
         answer = op.result
-        if op.key is not None or not _pair(op.value) or not (answer is None or _pair(answer)):
+        if op.key is not None or not _is_pair(op.value) or not (answer is None or _is_pair(answer)):
             return []
         key, value = op.value
         if answer is not None and same(answer[0]) != same(key):
@@ -127,7 +127,7 @@ def _under_keys(operations: Sequence[Operation]) -> list[Operation]:
     return keyed
 
 
-def _pair(value: Any) -> bool:
+def _is_pair(value: Any) -> bool:
     return isinstance(value, list | tuple) and len(value) == 2
 
 
@@ -135,15 +135,15 @@ def _has_version(operation: Operation) -> bool:
     """True if the invocation leaves the version unset and the response could be a `[version value]` pair."""
     called, answer = operation.value, operation.result
     is_read = STORE[operation.f] == "get"
-    if not (_pair(called) and called[0] is None) and not (is_read and called is None):
+    if not (_is_pair(called) and called[0] is None) and not (is_read and called is None):
         return False
-    if operation.f == "cas" and not _pair(called[1]):
+    if operation.f == "cas" and not _is_pair(called[1]):
         return False
     if is_read and called is not None and called[1] is not None:
         return False
     if answer is None or operation.outcome is not Outcome.OK:
         return not (is_read and operation.known)
-    return _pair(answer) and (answer[0] is None or (type(answer[0]) is int and answer[0] >= 0))
+    return _is_pair(answer) and (answer[0] is None or (type(answer[0]) is int and answer[0] >= 0))
 
 
 def _shows_version(operation: Operation) -> bool:
@@ -154,13 +154,13 @@ def _as_store(operation: Operation) -> Operation:
     """Convert an operation to its `kv` form, with the version in its own field."""
     value = None if operation.value is None else operation.value[1]
     version, answer = operation.result if operation.known and operation.result else (None, None)
-    return _renamed(operation, STORE[operation.f], value=value, result=answer, version=version)
+    return _rename(operation, STORE[operation.f], value=value, result=answer, version=version)
 
 
 # -- rows of a table --
 
 
-def _rows(operations: Sequence[Operation]) -> Shaped | None:
+def _rows(operations: Sequence[Operation]) -> Conversion | None:
     """Convert single-value writes and multi-value reads, as of table rows, to operations on a set."""
     reads = [op.result for op in operations if op.f == "read" and op.known and op.result is not None]
     writes = {same(op.value) for op in operations if op.f == "write"}
@@ -170,5 +170,5 @@ def _rows(operations: Sequence[Operation]) -> Shaped | None:
     values = {same(value) for answer in reads for value in answer}
     if any(same(answer) in writes for answer in reads) or (values and not values & writes):
         return None
-    converted = [_renamed(op, "add" if op.f == "write" else "read") for op in operations]
+    converted = [_rename(op, "add" if op.f == "write" else "read") for op in operations]
     return converted, "reads answer with several of the values written: a set, to which `write` adds"

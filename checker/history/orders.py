@@ -15,17 +15,17 @@ from math import inf
 from operator import le
 from typing import Any
 
-from checker.history.objects import Task
+from checker.history.objects import SearchProblem
 from checker.history.operations import Operation
 
 Taken = tuple[int, int, int]
 """The first unordered operation, a bit set of later ordered ones by slot, and a bit set of ordered pending ones."""
 
 
-class _Free:
+class _PendingOperations:
     """The pending operations of a problem. Equivalent operations are taken in order, to break symmetry."""
 
-    def __init__(self, problem: Task, groups: Sequence[Hashable]) -> None:
+    def __init__(self, problem: SearchProblem, groups: Sequence[Hashable]) -> None:
         last: dict[Hashable, int] = {}
         self.before: list[int] = []
         for index, operation in enumerate(problem.pending):
@@ -48,10 +48,10 @@ class RealTime:
     in_real_time = True
     why = "the first returned before the second was called"
 
-    def __init__(self, problem: Task) -> None:
+    def __init__(self, problem: SearchProblem) -> None:
         self._problem = problem
         completed = problem.completed
-        self._pending = _Free(problem, [None] * len(problem.pending))
+        self._pending = _PendingOperations(problem, [None] * len(problem.pending))
         self._count = len(completed)
         self._slots = _slots(completed)
         self._parts = _parts(completed)
@@ -167,7 +167,7 @@ def _windows(completed: Sequence[Operation], parts: Mapping[int, Sequence[int]])
     return [*windows, []]
 
 
-def processes(problem: Task) -> dict[int | str, list[int]]:
+def processes(problem: SearchProblem) -> dict[int | str, list[int]]:
     """Return the indices of each process's completed operations, in process order."""
     chains: dict[int | str, list[int]] = {}
     for index in sorted(range(len(problem.completed)), key=lambda index: problem.completed[index].called):
@@ -175,7 +175,7 @@ def processes(problem: Task) -> dict[int | str, list[int]]:
     return chains
 
 
-class EachProcess:
+class ProcessOrder:
     """Sequential consistency: each process's operations keep their order, regardless of real time.
 
     A pending operation follows the earlier operations of its process. `first` optionally gives a vector clock
@@ -185,7 +185,7 @@ class EachProcess:
     in_real_time = False
     why = "their process did them in this order"
 
-    def __init__(self, problem: Task, first: Sequence[Sequence[int]] | None = None) -> None:
+    def __init__(self, problem: SearchProblem, first: Sequence[Sequence[int]] | None = None) -> None:
         chains = processes(problem)
         self._first = first
         self._chains = list(chains.values())
@@ -202,7 +202,7 @@ class EachProcess:
             )
             for op in problem.pending
         ]
-        self._pending = _Free(problem, [need if need[1] else None for need in self._needs])
+        self._pending = _PendingOperations(problem, [need if need[1] else None for need in self._needs])
         self._count = len(problem.completed)
         self.start = ((0,) * len(self._chains), 0, 0)
 
@@ -261,8 +261,8 @@ class AnyOrder:
     in_real_time = False
     why = ""
 
-    def __init__(self, problem: Task) -> None:
-        self._pending = _Free(problem, [None] * len(problem.pending))
+    def __init__(self, problem: SearchProblem) -> None:
+        self._pending = _PendingOperations(problem, [None] * len(problem.pending))
         self._count = len(problem.completed)
         self._all = (1 << self._count) - 1
         last: dict[Hashable, int] = {}
@@ -273,7 +273,9 @@ class AnyOrder:
             if op.part is not None:
                 self._before.append(earlier.get(index, -1))
                 continue
-            group = repr((op.f, op.value, op.result, op.key, op.expects, op.version, _who(problem, op)))
+            group = repr(
+                (op.f, op.value, op.result, op.key, op.expects, op.version, _relevant_process(problem, op))
+            )
             self._before.append(last.get(group, -1))
             last[group] = index
         self.start = (0, 0)
@@ -316,6 +318,6 @@ class AnyOrder:
         return done[0] == self._all
 
 
-def _who(problem: Task, operation: Operation) -> Any:
+def _relevant_process(problem: SearchProblem, operation: Operation) -> Any:
     """Return the process that called the operation, if that matters to the object; otherwise None."""
     return operation.process if problem.object.depends_on_process else None

@@ -23,11 +23,11 @@ from typing import Any
 from attrs import frozen
 
 from checker.history.budget import Meter
-from checker.history.objects.registers import denied, seen, written
+from checker.history.objects.registers import is_rejected, values_read, values_written
 from checker.history.operations import Operation, same
-from checker.history.wording import label, named, text
+from checker.history.wording import describe_operation, format_operation, format_value
 
-ABLE = ("read", "write", "get", "put", "delete")
+READS_AND_WRITES = ("read", "write", "get", "put", "delete")
 """Operations that either read or write."""
 
 Sources = Mapping[int, int | None]
@@ -42,7 +42,7 @@ class BadPattern:
     why: tuple[str, ...]
 
 
-def bad_pattern(
+def find_bad_pattern(
     completed: Sequence[Operation],
     pending: Sequence[Operation],
     initial: Mapping[Hashable, Any],
@@ -52,22 +52,22 @@ def bad_pattern(
 
     `initial` holds the initial value of each key.
     """
-    operations = [*completed, *(op for op in pending if written(op))]
-    options = _options(operations, len(completed), initial)
+    operations = [*completed, *(op for op in pending if values_written(op))]
+    options = _possible_writers(operations, len(completed), initial)
     for read, writes in options.items():
         if not writes:
             why = f"nobody wrote {_value(operations[read])}, and it is not the initial value"
             return BadPattern((operations[read],), (why,))
     unambiguous = {read: writes[0] for read, writes in options.items() if len(writes) == 1}
-    pattern = _Past(operations, len(completed), unambiguous, meter).bad()
+    pattern = _HappensBefore(operations, len(completed), unambiguous, meter).find_pattern()
     if pattern is not None or len(unambiguous) == len(options):
         return pattern
     likely = {read: writes[0] for read, writes in options.items()}
-    pattern = _Past(operations, len(completed), likely, meter).bad()
-    return pattern and _any_choice(operations, len(completed), unambiguous, options, meter)
+    pattern = _HappensBefore(operations, len(completed), likely, meter).find_pattern()
+    return pattern and _try_assignments(operations, len(completed), unambiguous, options, meter)
 
 
-def _any_choice(
+def _try_assignments(
     operations: Sequence[Operation],
     completed_count: int,
     unambiguous: Sources,
@@ -80,7 +80,7 @@ def _any_choice(
     while waiting:
         chosen = waiting.pop()
         meter.check_limits()
-        if _Past(operations, completed_count, chosen, meter).bad() is not None:
+        if _HappensBefore(operations, completed_count, chosen, meter).find_pattern() is not None:
             continue
         left = next((read for read in open_reads if read not in chosen), None)
         if left is None:
@@ -90,17 +90,17 @@ def _any_choice(
     return BadPattern(tuple(operations[:completed_count]), (why,))
 
 
-def _options(
+def _possible_writers(
     operations: Sequence[Operation], completed_count: int, initial: Mapping[Hashable, Any]
 ) -> dict[int, list[int | None]]:
     """Return the possible writers of each read, starting with the latest one invoked before the read returned."""
     writes: defaultdict[Any, list[int]] = defaultdict(list)
     for index, op in enumerate(operations):
-        for value in written(op):
+        for value in values_written(op):
             writes[same(op.key), value].append(index)
     writers: dict[int, list[int | None]] = {}
     for index, op in enumerate(operations[:completed_count]):
-        for value in () if denied(op) else seen(op):
+        for value in () if is_rejected(op) else values_read(op):
             key = same(op.key)
             candidates = sorted(
                 (write for write in writes[key, value] if write != index),
@@ -112,10 +112,10 @@ def _options(
 
 def _value(read: Operation) -> str:
     """Format the value that an operation read."""
-    return text(read.value[0] if read.f == "cas" else read.result)
+    return format_value(read.value[0] if read.f == "cas" else read.result)
 
 
-class _Past:
+class _HappensBefore:
     """The happens-before relation for one assignment of writers, as vector clocks."""
 
     def __init__(
@@ -149,31 +149,31 @@ class _Past:
                 self.next[source].append(read)
         self.clocks: dict[int, list[int]] = {}
 
-    def bad(self) -> BadPattern | None:
+    def find_pattern(self) -> BadPattern | None:
         """Return the first bad pattern, or None."""
-        if (cycle := self._count()) is not None:
+        if (cycle := self._compute_clocks()) is not None:
             return cycle
         writes: defaultdict[Any, list[int]] = defaultdict(list)
         for number, chain in enumerate(self.chains):
             for step, index in enumerate(chain):
-                if written(self.operations[index]):
+                if values_written(self.operations[index]):
                     writes[same(self.operations[index].key), number].append(step)
         for read, write in self.sources.items():
             for number, known in enumerate(self.clocks[read]):
                 steps = writes.get((same(self.operations[read].key), number), ())
                 last = bisect_left(steps, known) - 1
-                if last >= 0 and self._after(write, other := self.chains[number][steps[last]]):
+                if last >= 0 and self._precedes(write, other := self.chains[number][steps[last]]):
                     return self._overwritten(write, other, read)
         return None
 
-    def _after(self, write: int | None, other: int) -> bool:
+    def _precedes(self, write: int | None, other: int) -> bool:
         """True if `write` happens before `other`. The initial value, None, precedes every write."""
         if write is None:
             return True
         number, step = self.where[write]
         return other != write and self.clocks[other][number] > step
 
-    def _count(self) -> BadPattern | None:
+    def _compute_clocks(self) -> BadPattern | None:
         """Compute the vector clocks. Return a bad pattern if happens-before has a cycle."""
         missing = dict.fromkeys(self.where, 0)
         for followers in self.next.values():
@@ -193,9 +193,9 @@ class _Past:
                 if not missing[later]:
                     ready.append(later)
         stuck = [index for index, count in missing.items() if count]
-        return self._circle(stuck) if stuck else None
+        return self._find_cycle(stuck) if stuck else None
 
-    def _circle(self, stuck: Sequence[int]) -> BadPattern:
+    def _find_cycle(self, stuck: Sequence[int]) -> BadPattern:
         """Find a cycle among the `stuck` operations by following predecessors until one repeats."""
         left = set(stuck)
         waits_for = {later: index for index in stuck for later in self.next[index] if later in left}
@@ -205,15 +205,17 @@ class _Past:
             index = waits_for[index]
         path = self._path(index, index)
         return BadPattern(
-            self._all(path), ("these operations form a happens-before cycle:", *self._told(path))
+            self._all(path), ("these operations form a happens-before cycle:", *self._format_path(path))
         )
 
     def _overwritten(self, write: int | None, other: int, read: int) -> BadPattern:
         first = [] if write is None else self._path(write, other)
         second = self._path(other, read)
         value = _value(self.operations[read])
-        head = f"{named(self.operations[read])} came after {named(self.operations[other])}, which replaced {value}:"
-        return BadPattern(self._all([*first, *second]), (head, *self._told(first), *self._told(second)))
+        head = f"{describe_operation(self.operations[read])} came after {describe_operation(self.operations[other])}, which replaced {value}:"
+        return BadPattern(
+            self._all([*first, *second]), (head, *self._format_path(first), *self._format_path(second))
+        )
 
     def _all(self, path: Sequence[int]) -> tuple[Operation, ...]:
         operations = [self.operations[index] for index in set(path)]
@@ -240,12 +242,12 @@ class _Past:
                     return [start, *reversed(path)]
         return []
 
-    def _told(self, path: Sequence[int]) -> list[str]:
+    def _format_path(self, path: Sequence[int]) -> list[str]:
         lines = []
         for source, target in itertools.pairwise(path):
             first, second = self.operations[source], self.operations[target]
             if self.sources.get(target, target) == source:
-                lines.append(f"  {named(second)} saw {named(first)}")
+                lines.append(f"  {describe_operation(second)} saw {describe_operation(first)}")
             else:
-                lines.append(f"  {named(first)} came before its `{label(second)}`")
+                lines.append(f"  {describe_operation(first)} came before its `{format_operation(second)}`")
         return lines

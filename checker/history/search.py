@@ -18,20 +18,31 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterator, Sequence
 
 from checker.history.budget import Meter
-from checker.history.objects import NO, UNDECIDED, Deferral, Done, Order, SequentialObject, State, Task
+from checker.history.objects import (
+    NO,
+    UNDECIDED,
+    Deferral,
+    Done,
+    Order,
+    SearchProblem,
+    SequentialObject,
+    State,
+)
 from checker.history.operations import Operation
 from checker.history.pruning import Pruning
 from checker.history.pruning.registers import RegisterPruning
 
 
-def task(spec: SequentialObject, completed: Sequence[Operation], pending: Sequence[Operation]) -> Task:
+def build_problem(
+    spec: SequentialObject, completed: Sequence[Operation], pending: Sequence[Operation]
+) -> SearchProblem:
     """Build a search problem, with completed operations sorted by return and pending ones by invocation."""
     ordered = sorted(completed, key=lambda op: (op.until, op.part or 0))
     steps = [step for op in ordered if (step := spec.step(op)) is not None]
     assert len(steps) == len(ordered), "an operation with an answer has a step"
     useful = spec.relevant_pending([op for op in pending if spec.step(op) is not None], ordered)
     late = sorted(useful, key=lambda op: op.called)
-    return Task(
+    return SearchProblem(
         spec,
         tuple(ordered),
         tuple(late),
@@ -45,7 +56,7 @@ Move = tuple[tuple[int, ...], Done, State]
 """A sequence of operations, and the progress and state after it. A pending operation is written `~index`."""
 
 
-def search(problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | None:
+def search(problem: SearchProblem, order: Order, meter: Meter) -> tuple[Operation, ...] | None:
     """Return a valid order of all completed and some pending operations, or None. Raise RanOut at a limit."""
     moves = _Moves(problem, order, meter)
     arranged = problem.object.arrange(problem, order, meter)
@@ -75,7 +86,7 @@ def search(problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] |
     return None
 
 
-def _operations(problem: Task, taken: Sequence[tuple[int, ...]]) -> tuple[Operation, ...]:
+def _operations(problem: SearchProblem, taken: Sequence[tuple[int, ...]]) -> tuple[Operation, ...]:
     return tuple(
         problem.completed[index] if index >= 0 else problem.pending[~index]
         for indices in taken
@@ -86,7 +97,7 @@ def _operations(problem: Task, taken: Sequence[tuple[int, ...]]) -> tuple[Operat
 class _Moves:
     """Generates the successors of a search node, most promising first."""
 
-    def __init__(self, problem: Task, order: Order, meter: Meter) -> None:
+    def __init__(self, problem: SearchProblem, order: Order, meter: Meter) -> None:
         self.problem = problem
         self.order = order
         self.meter = meter

@@ -15,12 +15,12 @@ from attrs import frozen
 from checker.history.budget import Meter, RanOut
 from checker.history.objects import SequentialObject
 from checker.history.operations import Operation, freed
-from checker.history.search import task
+from checker.history.search import build_problem
 
 Impossible = Callable[[Sequence[Operation], Sequence[Operation]], bool]
 """A predicate that is true if the completed and pending operations have no valid order. It may raise RanOut."""
 
-STEPS = 50_000
+MAX_STEPS = 50_000
 """Maximum number of search steps for one shrinking attempt."""
 
 SHRINKING_S = 5.0
@@ -50,9 +50,11 @@ def shrink(
     """
 
     def still(some: Sequence[Operation]) -> bool | None:
-        return answer(impossible, some, [*pending, *(freed(each) for each in _others(suspects, some))], meter)
+        return try_refute(
+            impossible, some, [*pending, *(freed(each) for each in _others(suspects, some))], meter
+        )
 
-    kept, minimal = _first(suspects, still), True
+    kept, minimal = _shortest_prefix(suspects, still), True
     size = max(1, len(kept) // 2)
     while True:
         index = 0
@@ -71,7 +73,7 @@ def shrink(
         size //= 2
 
 
-def _first(
+def _shortest_prefix(
     suspects: Sequence[Operation], still: Callable[[Sequence[Operation]], bool | None]
 ) -> list[Operation]:
     """Return the shortest contradictory prefix whose length is a power of two, or else all suspects."""
@@ -90,22 +92,24 @@ def _others(completed: Sequence[Operation], kept: Sequence[Operation]) -> list[O
     return [op for op in completed if id(op) not in kept_ids]
 
 
-def answer(
+def try_refute(
     impossible: Impossible, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
 ) -> bool | None:
     """Evaluate `impossible` within the step limit. Return None if a limit is reached."""
     try:
-        with meter.steps(STEPS):
+        with meter.steps(MAX_STEPS):
             return impossible(completed, pending)
     except RanOut:
         return None
 
 
-def helpers(
+def find_helpers(
     spec: SequentialObject, core: Sequence[Operation], operations: Sequence[Operation]
 ) -> tuple[Operation, ...]:
     """Return the operations outside `core` that could have affected it."""
     in_core = {id(op) for op in core}
     others = [op for op in operations if id(op) not in in_core]
-    useful = {(op.process, op.called) for op in task(spec, core, [spec.freed(op) for op in others]).pending}
+    useful = {
+        (op.process, op.called) for op in build_problem(spec, core, [spec.freed(op) for op in others]).pending
+    }
     return tuple(op for op in others if (op.process, op.called) in useful)

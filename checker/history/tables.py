@@ -16,7 +16,7 @@ from io import StringIO
 from typing import Any
 
 from checker.files.strict_json import DECODER
-from checker.history.event import Event, event
+from checker.history.event import Event, parse_event
 from checker.history.fields import FIELDS
 from checker.lang.errors import CallError, Location
 
@@ -24,10 +24,10 @@ SEPARATORS = (",", ";", "\t", "|")
 HEADER_WITHIN = 20
 """Number of lines to search for the header, which may be preceded by titles."""
 
-WHOLE = re.compile(r"(0|-?[1-9][0-9]{0,17})(\.0)?")
+INTEGER = re.compile(r"(0|-?[1-9][0-9]{0,17})(\.0)?")
 """Matches an integer, including the `1.0` that a data frame writes in a column with missing values."""
 
-SHORTENED = re.compile(r"-?[0-9](?:[.,]([0-9]+))?E\+([0-9]{1,4})")
+SCIENTIFIC = re.compile(r"-?[0-9](?:[.,]([0-9]+))?E\+([0-9]{1,4})")
 """Matches a spreadsheet's scientific notation for a long number, capturing the decimals and the exponent."""
 
 NO_ROW = re.compile(r"[-+:=|\s]+|\([0-9]+ rows?\)")
@@ -36,7 +36,7 @@ NO_ROW = re.compile(r"[-+:=|\s]+|\([0-9]+ rows?\)")
 NAMED = {"true": True, "false": False, "null": None, "nil": None, "none": None}
 
 
-def header(text: str) -> tuple[int, str] | None:
+def find_header(text: str) -> tuple[int, str] | None:
     """Return the 0-based line number of the header and its separator, or None if there is no header."""
     start = text[:100_000].split("\n", HEADER_WITHIN)[:HEADER_WITHIN]
     for number, line in enumerate(start):
@@ -67,14 +67,14 @@ def table_events(text: str, name: str, first: int, separator: str) -> Iterator[E
             if not any(cell.strip() for cell in row):
                 continue
             if any(cell.strip() for cell in row[len(names) :]):
-                raise _wrong(f"this row has {len(row)} cells, and the header {len(names)}", at)
+                raise _table_error(f"this row has {len(row)} cells, and the header {len(names)}", at)
             if len(row) < len(names) and line == cut + 1:
-                raise _wrong(
+                raise _table_error(
                     "the text ends in the middle of this row", at, "Complete the row, and end its line."
                 )
-            yield event(_cells(names, row, at), at, strict=True)
+            yield parse_event(_cells(names, row, at), at, strict=True)
     except csv.Error as error:  # the lenient reader only rejects a cell that is too long
-        raise _wrong(
+        raise _table_error(
             f"this row cannot be read: {error}",
             Location(name, line),
             f"A cell may have {csv.field_size_limit():,} characters. Record longer values in a JSON history; "
@@ -86,8 +86,8 @@ def _cells(names: list[str], row: list[str], at: Location) -> dict[str, Any]:
     """Map the column names to a row's parsed values."""
     cells = {name: cell for name, cell in zip(names, row, strict=False) if name}
     for name, cell in cells.items():
-        if name.lower() in FIELDS and name.lower() != "time" and _rounded(cell.strip()):
-            raise _wrong(
+        if name.lower() in FIELDS and name.lower() != "time" and _is_rounded(cell.strip()):
+            raise _table_error(
                 f"a spreadsheet has rounded this number to `{cell.strip()}`",
                 at,
                 "Show the column as text or as whole numbers there, and save the table again.",
@@ -95,9 +95,9 @@ def _cells(names: list[str], row: list[str], at: Location) -> dict[str, Any]:
     return {name: _value(cell.strip() if name.lower() == "f" else cell) for name, cell in cells.items()}
 
 
-def _rounded(cell: str) -> bool:
+def _is_rounded(cell: str) -> bool:
     """True if a number in scientific notation has more integer digits than it shows."""
-    match = SHORTENED.fullmatch(cell)
+    match = SCIENTIFIC.fullmatch(cell)
     return match is not None and int(match[2]) > len(match[1] or "")
 
 
@@ -108,7 +108,7 @@ def _value(cell: str) -> Any:
         return NAMED[plain.lower()]
     if not plain:
         return None
-    if WHOLE.fullmatch(plain):
+    if INTEGER.fullmatch(plain):
         return int(plain.partition(".")[0])
     if plain[0] in '-0123456789[{"':
         try:
@@ -118,7 +118,7 @@ def _value(cell: str) -> Any:
     return cell
 
 
-def _wrong(
+def _table_error(
     what: str, at: Location, instead: str = "Put quotes around a cell that has the separator in it."
 ) -> CallError:
     return CallError(

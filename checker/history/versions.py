@@ -13,7 +13,7 @@ from attrs import frozen
 
 
 @frozen(cache_hash=True)
-class Since:
+class UnknownVersion:
     """An unknown number that is at least `least`, less than `below`, and not in `without`.
 
     Instances with the same `shared` tag denote the same number, such as the version of all writes of one
@@ -26,7 +26,7 @@ class Since:
     shared: Hashable = None
 
 
-Version = int | Since
+Version = int | UnknownVersion
 
 
 def may_be(version: Version, number: int) -> bool:
@@ -36,7 +36,7 @@ def may_be(version: Version, number: int) -> bool:
     return version.least <= number < version.below and number not in version.without
 
 
-def beyond(version: Version) -> int:
+def lowest_next(version: Version) -> int:
     """Return the lowest possible value of the next version."""
     return lowest(version) + 1
 

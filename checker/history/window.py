@@ -17,7 +17,7 @@ from checker.history.budget import Meter
 from checker.history.objects import SequentialObject, State
 from checker.history.operations import Operation
 from checker.history.orders import RealTime
-from checker.history.search import search, task
+from checker.history.search import build_problem, search
 from checker.history.shrink import Impossible
 
 
@@ -33,7 +33,7 @@ class Window:
     moment: float
 
 
-def window(
+def find_window(
     spec: SequentialObject, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
 ) -> Window | None:
     """Return the shortest invalid suffix among those tried, or None. Raise RanOut if time runs out."""
@@ -42,14 +42,14 @@ def window(
     calls = sorted((op.called for op in completed), reverse=True)
     size = 4
     while size < len(calls):
-        candidate = since(spec, completed, pending, calls[size - 1], meter)
+        candidate = window_from(spec, completed, pending, calls[size - 1], meter)
         if candidate.impossible(candidate.completed, candidate.pending):
             return candidate
         size *= 2
     return None
 
 
-def since(
+def window_from(
     spec: SequentialObject,
     completed: Sequence[Operation],
     pending: Sequence[Operation],
@@ -67,7 +67,7 @@ def since(
     def _impossible_from(state: State, some: Sequence[Operation], others: Sequence[Operation]) -> bool:
         restarted = copy(spec)
         restarted.start = state
-        problem = task(restarted, some, others)
+        problem = build_problem(restarted, some, others)
         return search(problem, RealTime(problem), meter) is None
 
     return Window(inside, [*pending, *in_flight], impossible, moment)

@@ -18,10 +18,10 @@ from typing import Any
 
 from attrs import evolve
 
+from checker.display.escaping import escape
 from checker.files.decimals import ExactFloat
 from checker.history.edn_values import Verbatim
 from checker.history.operations import Operation, Outcome
-from checker.lang.escaping import escape
 
 
 class Notation(Enum):
@@ -35,7 +35,7 @@ _notation: ContextVar[Notation] = ContextVar("notation", default=Notation.JSON)
 
 
 @contextmanager
-def written_as(notation: Notation) -> Iterator[None]:
+def use_notation(notation: Notation) -> Iterator[None]:
     """Format values in `notation` within the enclosed block."""
     token = _notation.set(notation)
     try:
@@ -46,7 +46,7 @@ def written_as(notation: Notation) -> Iterator[None]:
 
 def notation_of(operations: Iterable[Operation]) -> Notation:
     """Infer the notation from the file extension, or from keywords and sets, which only EDN has."""
-    for op in islice(operations, LOOKED_AT):
+    for op in islice(operations, SAMPLE_SIZE):
         suffix = op.at.file.rpartition(".")[2] if op.at else ""
         if suffix in ("edn", "json", "jsonl"):
             return Notation.EDN if suffix == "edn" else Notation.JSON
@@ -55,7 +55,7 @@ def notation_of(operations: Iterable[Operation]) -> Notation:
     return Notation.JSON
 
 
-LOOKED_AT = 1000
+SAMPLE_SIZE = 1000
 """Number of operations inspected to infer the notation."""
 
 
@@ -70,10 +70,10 @@ def _only_edn(value: Any) -> bool:
 KEYWORD = re.compile(r":[^\W\d][\w.*+!?$%&=<>/'-]*")
 TAG = re.compile(r"#[A-Za-z][\w./-]*")
 
-ASK = ("read", "get", "dequeue", "add-and-get", "generate")
+QUERIES = ("read", "get", "dequeue", "add-and-get", "generate")
 """Operations that are invoked for their result."""
 
-ALL = 16
+MAX_MEMBERS = 16
 """Maximum size of a collection that is shown in full. Larger ones show only their first and last members."""
 
 ENDS = 5
@@ -82,7 +82,7 @@ MAX_LENGTH = 500
 """Maximum number of characters of a value that is shown in full."""
 
 
-def text(value: Any) -> str:
+def format_value(value: Any) -> str:
     """Format a value on one line in its file's notation, abbreviating it if it is long."""
     full = _format(value)
     if len(full) <= MAX_LENGTH:
@@ -102,62 +102,66 @@ def _format(value: Any) -> str:
         return value if edn and KEYWORD.fullmatch(value) else json.dumps(value, ensure_ascii=False)
     if isinstance(value, dict):
         colon = " " if edn else ": "
-        return "{" + ", ".join(f"{text(name)}{colon}{text(item)}" for name, item in value.items()) + "}"
+        return (
+            "{"
+            + ", ".join(f"{format_value(name)}{colon}{format_value(item)}" for name, item in value.items())
+            + "}"
+        )
     if isinstance(value, set | frozenset):
-        return "#{" + _members(in_order(value), " ") + "}"
+        return "#{" + _members(sort_values(value), " ") + "}"
     if isinstance(value, list | tuple):
         if edn and len(value) == 2 and isinstance(value[0], str) and TAG.fullmatch(value[0]):
-            return f"{value[0]} {text(value[1])}"
+            return f"{value[0]} {format_value(value[1])}"
         return "[" + _members(value, " " if edn else ", ") + "]"
     return json.dumps(value, ensure_ascii=False, default=str)
 
 
 def _members(values: Sequence[Any], between: str) -> str:
-    if len(values) <= ALL:
-        return between.join(map(text, values))
+    if len(values) <= MAX_MEMBERS:
+        return between.join(map(format_value, values))
     left = f"… {len(values) - 2 * ENDS:,} more …"
-    return between.join([*map(text, values[:ENDS]), left, *map(text, values[-ENDS:])])
+    return between.join([*map(format_value, values[:ENDS]), left, *map(format_value, values[-ENDS:])])
 
 
-def in_order(values: Iterable[Any]) -> list[Any]:
+def sort_values(values: Iterable[Any]) -> list[Any]:
     """Sort the members of a set deterministically, with numbers first in numeric order."""
 
     def order(value: Any) -> tuple[bool, float, str]:
         number = isinstance(value, int | float) and not isinstance(value, bool)
-        return not number, value if number else 0, "" if number else text(value)
+        return not number, value if number else 0, "" if number else format_value(value)
 
     return sorted(values, key=order)
 
 
-def some(values: Iterable[Any]) -> str:
+def format_values(values: Iterable[Any]) -> str:
     """Format values for a sentence, as in `1, 2 and 3`. A long list is truncated."""
-    words = [text(value) for value in in_order(values)]
+    words = [format_value(value) for value in sort_values(values)]
     if len(words) > ENDS:
         words = [*words[:ENDS], f"{len(words) - ENDS:,} more"]
     return " and ".join(filter(None, [", ".join(words[:-1]), words[-1]]))
 
 
-def label(operation: Operation) -> str:
+def format_operation(operation: Operation) -> str:
     """Format an operation's invocation and response."""
     if operation.f == "txn":
         return escape(_transaction(operation))
-    return escape(called(operation) + _answer(operation))
+    return escape(format_invocation(operation) + _format_response(operation))
 
 
-def called(operation: Operation) -> str:
+def format_invocation(operation: Operation) -> str:
     """Format an operation's invocation."""
     if operation.f == "txn":
         return _transaction(evolve(operation, result=None, outcome=Outcome.OK, returned=operation.called))
-    key = "" if operation.key is None else f" {text(operation.key)}"
+    key = "" if operation.key is None else f" {format_value(operation.key)}"
     value = operation.value
     words = f"{operation.said}{key}"
     if operation.f == "cas" and isinstance(value, list | tuple) and len(value) == 2:
-        words += f" {text(value[0])} to {text(value[1])}"
+        words += f" {format_value(value[0])} to {format_value(value[1])}"
     elif operation.f == "transfer" and isinstance(value, dict):
         source, target, amount = (value.get(name, value.get(f":{name}")) for name in ("from", "to", "amount"))
-        words += f" {text(amount)} {text(source)} to {text(target)}"
+        words += f" {format_value(amount)} {format_value(source)} to {format_value(target)}"
     elif value is not None:
-        words += f"={text(value)}" if key else f" {text(value)}"
+        words += f"={format_value(value)}" if key else f" {format_value(value)}"
     if operation.expects is not None:
         words += f" if version {operation.expects}"
     return words
@@ -166,20 +170,20 @@ def called(operation: Operation) -> str:
 def _transaction(operation: Operation) -> str:
     """Format micro-operations with the results of reads: `txn r "x" → [1], append "y" 2`."""
     if isinstance(operation.value, dict):
-        return _of_store(operation)
+        return _format_store_transaction(operation)
     known = isinstance(operation.result, list | tuple)
     words = []
     for f, key, value in operation.result if known else operation.value:
-        step = f"{f.removeprefix(':')} {text(key)}"
+        step = f"{f.removeprefix(':')} {format_value(key)}"
         if f.removeprefix(":") != "r":
-            step += f" {text(value)}"
+            step += f" {format_value(value)}"
         elif known:
-            step += f" → {text(value)}"
+            step += f" → {format_value(value)}"
         words.append(step)
-    return f"{operation.said} {', '.join(words)}" + _answer(evolve(operation, result=None))
+    return f"{operation.said} {', '.join(words)}" + _format_response(evolve(operation, result=None))
 
 
-def _of_store(operation: Operation) -> str:
+def _format_store_transaction(operation: Operation) -> str:
     """Format a store transaction's conditions, writes and reads: `txn if a is 1, put a=2, delete b, get c → 3`."""
     answer = operation.result if isinstance(operation.result, dict) else {}
     failed, values = answer.get("failed", ()), answer.get("get", {})
@@ -190,17 +194,22 @@ def _of_store(operation: Operation) -> str:
             "version": "has version {}",
             "exists": "exists" if each.get("exists") else "does not exist",
         }
-        fact = next(facts[name].format(text(value)) for name, value in each.items() if name != "key")
-        words.append(f"if {text(each['key'])} {fact}" + (" (no)" if index in failed else ""))
-    words += [f"put {text(key)}={text(value)}" for key, value in operation.value.get("put", {}).items()]
-    words += [f"delete {text(key)}" for key in operation.value.get("delete", ())]
+        fact = next(facts[name].format(format_value(value)) for name, value in each.items() if name != "key")
+        words.append(f"if {format_value(each['key'])} {fact}" + (" (no)" if index in failed else ""))
+    words += [
+        f"put {format_value(key)}={format_value(value)}"
+        for key, value in operation.value.get("put", {}).items()
+    ]
+    words += [f"delete {format_value(key)}" for key in operation.value.get("delete", ())]
     for key in operation.value.get("get", ()):
-        words.append(f"get {text(key)}" + (f" → {text(values[key][0])}" if key in values else ""))
-    return f"{operation.said} {', '.join(words)}" + _answer(evolve(operation, result=None))
+        words.append(
+            f"get {format_value(key)}" + (f" → {format_value(values[key][0])}" if key in values else "")
+        )
+    return f"{operation.said} {', '.join(words)}" + _format_response(evolve(operation, result=None))
 
 
-def _answer(operation: Operation) -> str:
-    is_query = operation.f in ASK
+def _format_response(operation: Operation) -> str:
+    is_query = operation.f in QUERIES
     if operation.outcome is Outcome.UNKNOWN:
         return " → ?" if is_query or operation.returned is None else ""
     if operation.outcome is Outcome.FAIL:
@@ -209,10 +218,10 @@ def _answer(operation: Operation) -> str:
     if is_query or (
         operation.result is not None and operation.result is not True and operation.result != operation.value
     ):
-        return f" → {text(operation.result)}{version}"
+        return f" → {format_value(operation.result)}{version}"
     return f" →{version}" if version else ""
 
 
-def named(operation: Operation) -> str:
+def describe_operation(operation: Operation) -> str:
     """Format an operation and its process for use in a sentence."""
-    return f"`{label(operation)}` of process {operation.process}"
+    return f"`{format_operation(operation)}` of process {operation.process}"

@@ -51,7 +51,7 @@ class _Group:
         return [each for each in (self.first, self.last) if each is not None]
 
 
-def arranged(
+def linearize_by_zones(
     completed: Sequence[Operation],
     pending: Iterable[Operation],
     initial: Hashable,
@@ -66,7 +66,7 @@ def arranged(
     forward = sorted((group for group in groups if group.returned < group.called), key=attrgetter("returned"))
     for one, other in pairwise(forward):
         if other.returned < one.called:
-            return _against(one, other)
+            return _conflict(one, other)
     meter.check_limits()
     placed = [(group.returned, 1, group) for group in forward]
     at = 0
@@ -78,7 +78,7 @@ def arranged(
         moment = group.called
         if at < len(forward) and forward[at].returned < moment:  # starts inside a forward zone
             if group.returned < forward[at].called:
-                return _against(forward[at], group)
+                return _conflict(forward[at], group)
             moment = forward[at].called
         placed.append((moment, 0, group))
     meter.check_limits()
@@ -90,7 +90,7 @@ def arranged(
     return tuple(order)
 
 
-def _against(first: _Group, second: _Group) -> Contradiction:
+def _conflict(first: _Group, second: _Group) -> Contradiction:
     by_id = {id(each): each for each in (*first.shown_by, *second.shown_by)}
     return Contradiction(tuple(by_id.values()))
 

@@ -32,7 +32,7 @@ _COMPARE: dict[type[ast.cmpop], Callable[[Any, Any], bool]] = {
 _CALLS: dict[str, Callable[..., Any]] = {"min": min, "max": max, "len": len}
 
 
-def _value(node: ast.expr, constants: Mapping[str, Any]) -> Any:
+def _evaluate_node(node: ast.expr, constants: Mapping[str, Any]) -> Any:
     """Evaluate an expression made of integers, constants, arithmetic, comparisons and conditionals."""
     match node:
         case ast.Constant(value=int() as value):
@@ -40,21 +40,21 @@ def _value(node: ast.expr, constants: Mapping[str, Any]) -> Any:
         case ast.Name(id=name):
             return constants[name]
         case ast.BinOp(left=left, op=op, right=right) if type(op) in _BINARY:
-            return _BINARY[type(op)](_value(left, constants), _value(right, constants))
+            return _BINARY[type(op)](_evaluate_node(left, constants), _evaluate_node(right, constants))
         case ast.UnaryOp(op=ast.USub(), operand=operand):
-            return -_value(operand, constants)
+            return -_evaluate_node(operand, constants)
         case ast.UnaryOp(op=ast.Not(), operand=operand):
-            return not _value(operand, constants)
+            return not _evaluate_node(operand, constants)
         case ast.BoolOp(op=ast.And(), values=values):
-            return all(_value(value, constants) for value in values)
+            return all(_evaluate_node(value, constants) for value in values)
         case ast.BoolOp(op=ast.Or(), values=values):
-            return any(_value(value, constants) for value in values)
+            return any(_evaluate_node(value, constants) for value in values)
         case ast.Compare(left=left, ops=[op], comparators=[right]) if type(op) in _COMPARE:
-            return _COMPARE[type(op)](_value(left, constants), _value(right, constants))
+            return _COMPARE[type(op)](_evaluate_node(left, constants), _evaluate_node(right, constants))
         case ast.IfExp(test=test, body=body, orelse=orelse):
-            return _value(body if _value(test, constants) else orelse, constants)
+            return _evaluate_node(body if _evaluate_node(test, constants) else orelse, constants)
         case ast.Call(func=ast.Name(id=name), args=args, keywords=[]) if name in _CALLS:
-            return _CALLS[name](*[_value(argument, constants) for argument in args])
+            return _CALLS[name](*[_evaluate_node(argument, constants) for argument in args])
     raise ValueError(f"`{ast.unparse(node)}` is not arithmetic over constants")
 
 
@@ -64,7 +64,7 @@ def evaluate_bound(bound: Bound, constants: Mapping[str, Any], place: Place) -> 
         return bound
     value = _evaluate(bound, constants, place)
     if type(value) is bool or not isinstance(value, int):
-        raise _not_arithmetic(bound, place, ValueError(f"it is {value!r}, not an integer"))
+        raise _invalid_bound_error(bound, place, ValueError(f"it is {value!r}, not an integer"))
     return value
 
 
@@ -80,7 +80,7 @@ def evaluate_constant(text: str, constants: Mapping[str, Any], place: Place) -> 
 
 def _evaluate(text: str, constants: Mapping[str, Any], place: Place) -> Any:
     try:
-        return _value(ast.parse(text, mode="eval").body, constants)
+        return _evaluate_node(ast.parse(text, mode="eval").body, constants)
     except KeyError as error:
         name = error.args[0]
         raise SpecError(
@@ -91,10 +91,10 @@ def _evaluate(text: str, constants: Mapping[str, Any], place: Place) -> Any:
             at=place.where(),
         ) from None
     except (SyntaxError, ValueError, TypeError, ZeroDivisionError) as error:
-        raise _not_arithmetic(text, place, error) from error
+        raise _invalid_bound_error(text, place, error) from error
 
 
-def _not_arithmetic(text: str, place: Place, error: Exception) -> SpecError:
+def _invalid_bound_error(text: str, place: Place, error: Exception) -> SpecError:
     return SpecError(
         "bound/not-a-number",
         f'"{text}" in {place.what} cannot be evaluated: {error}',

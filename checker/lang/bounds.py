@@ -57,7 +57,7 @@ class SizeOf:
 
 
 @frozen
-class Kept:
+class Durability:
     """Records whether a field of a node's state survives a crash; written `Durable[...]` or `Volatile[...]`."""
 
     durable: bool
@@ -92,10 +92,10 @@ class Provided:
     condition: str
 
 
-Durable = Annotated[T, Kept(durable=True)]
+Durable = Annotated[T, Durability(durable=True)]
 """Marks a field as kept on stable storage, so that it survives a crash: `Durable[Term]`."""
 
-Volatile = Annotated[T, Kept(durable=False)]
+Volatile = Annotated[T, Durability(durable=False)]
 """Marks a field as kept in memory, so that a crash resets it to its value from `boot`: `Volatile[Role]`."""
 
 if TYPE_CHECKING:

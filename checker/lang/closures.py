@@ -23,30 +23,30 @@ from attrs import field, frozen
 
 from checker.lang.errors import SpecError
 from checker.lang.introspection import copy_function
-from checker.lang.loops import last_round_of, place_of
+from checker.lang.loops import check_late_binding, locate_function
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 OWN_CLASS = "__class__"
 """The closure variable through which `super()` finds a method's class. Its value never changes."""
 
-SEEN = "__quorate_seen__"
+SNAPSHOTS = "__quorate_seen__"
 """The attribute of a captured function that holds snapshots of the variables that could not be captured."""
 
 
-def kept(function: F) -> F:
+def capture(function: F) -> F:
     """Return `function` bound to the current values of its free variables, capturing nested functions too.
 
     Raises SpecError if the function was created in a loop that has finished, and so sees only the last
     iteration.
     """
-    return _Keeper().keep(function)  # type: ignore[no-any-return]
+    return _Capturer().capture(function)  # type: ignore[no-any-return]
 
 
-def must_see_the_same(function: Any) -> None:
+def require_unchanged(function: Any) -> None:
     """Raise SpecError if a global or a mutable collection that `function` reads has changed since it was captured."""
-    for snapshot in getattr(function, SEEN, ()):
-        if not _same(snapshot.value, snapshot.now()):
+    for snapshot in getattr(function, SNAPSHOTS, ()):
+        if not _is_same(snapshot.value, snapshot.now()):
             raise SpecError(
                 "closure/changed",
                 f"`{snapshot.name}` was {snapshot.value!r} when the formula was built, but is {snapshot.now()!r} now",
@@ -54,12 +54,12 @@ def must_see_the_same(function: Any) -> None:
                 "mean what it did when it was built.",
                 instead=f"Build the formula in a method of the model, or capture the value: lambda s, {snapshot.name}="
                 f"{snapshot.keeping}: ...",
-                at=place_of(function),
+                at=locate_function(function),
             )
 
 
 @frozen(eq=False)
-class _Seen:
+class _Snapshot:
     """A snapshot of a variable. `now` returns its current value; `keeping` is source text that would freeze it."""
 
     name: str
@@ -69,55 +69,58 @@ class _Seen:
 
 
 @frozen
-class _Keeper:
+class _Capturer:
     """Captures one function. `known` maps ids to finished copies, because functions may refer to themselves."""
 
     known: dict[int, Any] = field(factory=dict)
 
-    def keep(self, value: Any) -> Any:
+    def capture(self, value: Any) -> Any:
         """Return a value with the functions in it captured, or the value itself if there is nothing to capture."""
         if id(value) in self.known:
             return self.known[id(value)]
         if isinstance(value, FunctionType):
-            return self._function(value)
+            return self._capture_function(value)
         if isinstance(value, MethodType):
-            function = self.keep(value.__func__)
+            function = self.capture(value.__func__)
             return value if function is value.__func__ else MethodType(function, value.__self__)
         if type(value) is partial:
-            keywords = {name: self.keep(argument) for name, argument in value.keywords.items()}
-            return partial(self.keep(value.func), *map(self.keep, value.args), **keywords)
+            keywords = {name: self.capture(argument) for name, argument in value.keywords.items()}
+            return partial(self.capture(value.func), *map(self.capture, value.args), **keywords)
         if isinstance(value, _lru_cache_wrapper):
-            function = self.keep(value.__wrapped__)
+            function = self.capture(value.__wrapped__)
             cache = lru_cache(**value.cache_parameters())
             return value if function is value.__wrapped__ else cache(function)
-        return self._holding(value)
+        return self._capture_items(value)
 
-    def _holding(self, value: Any) -> Any:
+    def _capture_items(self, value: Any) -> Any:
         """Capture the functions inside a dict, list or tuple."""
         if type(value) is dict:
-            items = {key: self.keep(item) for key, item in value.items()}
+            items = {key: self.capture(item) for key, item in value.items()}
             return items if any(items[key] is not item for key, item in value.items()) else value
         if type(value) not in (list, tuple):
             return value
-        captured = type(value)(map(self.keep, value))
+        captured = type(value)(map(self.capture, value))
         return captured if any(a is not b for a, b in zip(captured, value, strict=True)) else value
 
-    def _function(self, function: FunctionType) -> FunctionType:
+    def _capture_function(self, function: FunctionType) -> FunctionType:
         names, cells = function.__code__.co_freevars, function.__closure__ or ()
         fixed = [name == OWN_CLASS or _is_empty(cell) for name, cell in zip(names, cells, strict=True)]
-        snapshots, defaults = tuple(_unkept(function)), (function.__defaults__, function.__kwdefaults__)
-        if all(fixed) and not snapshots and self.keep(defaults) is defaults:
+        snapshots, defaults = (
+            tuple(_take_snapshots(function)),
+            (function.__defaults__, function.__kwdefaults__),
+        )
+        if all(fixed) and not snapshots and self.capture(defaults) is defaults:
             return function
         closure = tuple(cell if is_fixed else CellType() for cell, is_fixed in zip(cells, fixed, strict=True))
         copy = copy_function(function, closure=closure)
         self.known[id(function)] = copy
-        copy.__defaults__, copy.__kwdefaults__ = self.keep(defaults)
+        copy.__defaults__, copy.__kwdefaults__ = self.capture(defaults)
         for name, cell, new_cell in zip(names, cells, closure, strict=True):
             if new_cell is not cell:
-                last_round_of(function, name, cell)
-                new_cell.cell_contents = self.keep(cell.cell_contents)
+                check_late_binding(function, name, cell)
+                new_cell.cell_contents = self.capture(cell.cell_contents)
         if snapshots:
-            setattr(copy, SEEN, snapshots)
+            setattr(copy, SNAPSHOTS, snapshots)
         return copy
 
 
@@ -133,16 +136,18 @@ def _is_empty(cell: CellType) -> bool:
 # -- variables that cannot be captured --
 
 
-def _unkept(function: FunctionType) -> Iterator[_Seen]:
+def _take_snapshots(function: FunctionType) -> Iterator[_Snapshot]:
     """Yield snapshots of the immutable globals that a function reads, and of the mutable collections in its closure."""
     namespace = function.__globals__
-    for name in read_of_module(function.__code__):
+    for name in globals_read(function.__code__):
         if name in namespace and isinstance(namespace[name], _DATA):
-            yield _Seen(name, namespace[name], partial(namespace.get, name), name)
+            yield _Snapshot(name, namespace[name], partial(namespace.get, name), name)
     for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
         value: Any = None if _is_empty(cell) else cell.cell_contents
         if type(value) in _COLLECTIONS:
-            yield _Seen(name, value.copy(), partial(_itself, value), f"{_COLLECTIONS[type(value)]}({name})")
+            yield _Snapshot(
+                name, value.copy(), partial(_identity, value), f"{_COLLECTIONS[type(value)]}({name})"
+            )
 
 
 _DATA = (int, str, float, bytes, tuple, frozenset, Enum, FunctionType, type(None))
@@ -150,16 +155,16 @@ _COLLECTIONS: dict[type[Any], str] = {list: "tuple", set: "frozenset", dict: "Ma
 
 
 @lru_cache(maxsize=1024)
-def read_of_module(code: CodeType) -> tuple[str, ...]:
+def globals_read(code: CodeType) -> tuple[str, ...]:
     """Return the names of the globals that a code object reads, including in nested functions."""
     names = [str(item.argval) for item in get_instructions(code) if item.opname == "LOAD_GLOBAL"]
-    names += [name for item in code.co_consts if isinstance(item, CodeType) for name in read_of_module(item)]
+    names += [name for item in code.co_consts if isinstance(item, CodeType) for name in globals_read(item)]
     return tuple(dict.fromkeys(names))
 
 
-def _itself(value: Any) -> Any:
+def _identity(value: Any) -> Any:
     return value
 
 
-def _same(left: Any, right: Any) -> bool:
+def _is_same(left: Any, right: Any) -> bool:
     return left is right or (type(left) is type(right) and bool(left == right))

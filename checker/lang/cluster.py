@@ -425,20 +425,20 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
                 copied = " (a copy)" if isinstance(value, Copy) or action == "network_delivers_a_copy" else ""
                 return packet.to, (packet.message, copied, about), packet.sender
             if isinstance(value, Firing | Asking | Starting):
-                return value.node, (*_begun(value), about)
+                return value.node, (*_event_label(value), about)
         match action, arguments:
             case "timer_fires", {"node": node, "timer": timer}:
-                return node, _begun(Firing(node, timer))
+                return node, _event_label(Firing(node, timer))
             case "client_requests", {"node": node, "command": command}:
-                return node, _begun(Asking(node, command))
+                return node, _event_label(Asking(node, command))
             case "node_crashes", {"node": node}:
                 return node, "crashes"
             case "node_restarts", {"node": node}:
-                return node, _begun(Starting(node))
+                return node, _event_label(Starting(node))
         return super().lane_event(action, arguments, after)
 
 
-def _begun(event: Firing[Any, Any] | Asking[Any, Any] | Starting[Any]) -> tuple[Any, ...]:
+def _event_label(event: Firing[Any, Any] | Asking[Any, Any] | Starting[Any]) -> tuple[Any, ...]:
     """Return the label for the event that triggers a step, whether or not the step's output is lost.
 
     This is not a method, because a new method name could collide with one in a spec.

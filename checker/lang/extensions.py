@@ -16,10 +16,10 @@ import attrs
 
 from checker.lang.hints import (
     Given,
+    all_type_arguments,
     field_hints,
     function_hints,
-    given_parameters,
-    remembered,
+    memoize,
     substitute,
     type_arguments,
 )
@@ -31,15 +31,15 @@ subclasses use.
 """
 
 
-@remembered
-def meaning(cls: type[Any], owner: type[Any]) -> Given:
+@memoize
+def substitutions_for(cls: type[Any], owner: type[Any]) -> Given:
     """Return the substitutions that apply to the annotations of the base `owner` when `cls` inherits them.
 
     They cover both type parameters and the types that `cls` has extended.
     """
     substitutions: dict[Any, Any] = dict(type_arguments(cls, owner))
     for base in reversed(cls.__mro__):
-        for old, new in _extended(cls, base):
+        for old, new in _find_extensions(cls, base):
             if issubclass(base, owner) or is_larger_record(old, new):  # records are replaced everywhere
                 substitutions.setdefault(old, new)
     return substitutions
@@ -52,12 +52,12 @@ def is_larger_record(old: Any, new: Any) -> bool:
     )
 
 
-def _extended(cls: type[Any], owner: type[Any]) -> Iterator[tuple[Any, Any]]:
+def _find_extensions(cls: type[Any], owner: type[Any]) -> Iterator[tuple[Any, Any]]:
     """Yield (old, new) for each type argument of the base `owner` that `cls` has extended."""
     for generic in owner.__mro__:
         before, after = type_arguments(owner, generic), type_arguments(cls, generic)
         for parameter, old in before.items():
-            if old != after[parameter] and has_a_name(old):
+            if old != after[parameter] and is_specific_type(old):
                 yield old, after[parameter]
         for form in vars(generic).get(FORMS, ()):
             old, new = substitute(form, before), substitute(form, after)
@@ -65,7 +65,7 @@ def _extended(cls: type[Any], owner: type[Any]) -> Iterator[tuple[Any, Any]]:
                 yield old, new
 
 
-def has_a_name(hint: Any) -> bool:
+def is_specific_type(hint: Any) -> bool:
     """True if a type is specific enough to be replaced wherever it occurs. A `bool`, for example, could mean
     anything.
     """
@@ -77,17 +77,17 @@ def has_a_name(hint: Any) -> bool:
 def method_hints(cls: type[Any], function: Callable[..., Any]) -> dict[str, Any]:
     """Return a method's annotations as they apply in `cls`, which may have inherited it."""
     owner = next((base for base in cls.__mro__ if function in vars(base).values()), None)
-    substitutions = given_parameters(cls) if owner is None else meaning(cls, owner)
+    substitutions = all_type_arguments(cls) if owner is None else substitutions_for(cls, owner)
     return {name: substitute(hint, substitutions) for name, hint in function_hints(function).items()}
 
 
-@remembered
+@memoize
 def extended_types(cls: type[Any]) -> Given:
     """Map each type that `cls` has extended to the type that replaces it."""
-    return {old: new for owner in cls.__mro__ for old, new in _extended(cls, owner)}
+    return {old: new for owner in cls.__mro__ for old, new in _find_extensions(cls, owner)}
 
 
-def speaker(cls: type[Any], frame: FrameType) -> type[Any] | None:
+def calling_class(cls: type[Any], frame: FrameType) -> type[Any] | None:
     """Return the class in the MRO of `cls` whose method is running in `frame`; None for a plain function."""
     module, name = frame.f_globals.get("__name__"), frame.f_code.co_qualname
     return next(
@@ -100,7 +100,7 @@ def speaker(cls: type[Any], frame: FrameType) -> type[Any] | None:
     )
 
 
-class Meanings:
+class RecordSubstitutions:
     """The type substitutions that apply to record fields in one model class.
 
     A record's annotations are read in the context of the first class that used the record in a type argument.
@@ -109,10 +109,12 @@ class Meanings:
 
     def __init__(self, cls: type[Any]):
         self._cls = cls
-        self._levels = [owner for owner in reversed(cls.__mro__) if any(True for _ in _extended(cls, owner))]
+        self._levels = [
+            owner for owner in reversed(cls.__mro__) if any(True for _ in _find_extensions(cls, owner))
+        ]
         self._known: dict[type[Any], Given] = {}
 
-    def inside(self, record: type[Any]) -> Given:
+    def for_record(self, record: type[Any]) -> Given:
         """Return the substitutions for the fields that `record` itself declares."""
         if not self._levels:
             return {}
@@ -120,14 +122,14 @@ class Meanings:
             level = next((base for base in self._levels if record in records_in_type_arguments(base)), None)
             same_module = next((base for base in self._levels if base.__module__ == record.__module__), None)
             context = level or same_module
-            substitutions = meaning(self._cls, context) if context is not None else {}
+            substitutions = substitutions_for(self._cls, context) if context is not None else {}
             self._known[record] = {
                 old: new for old, new in substitutions.items() if not isinstance(old, TypeVar)
             }
         return self._known[record]
 
 
-@remembered
+@memoize
 def records_in_type_arguments(owner: type[Any]) -> frozenset[type[Any]]:
     """Return the records in a class's type arguments, including those nested in their fields."""
     records: set[type[Any]] = set()

@@ -34,7 +34,7 @@ import typing_extensions
 from attrs import frozen
 
 from checker.lang import source
-from checker.lang.bounds import Kept, SizeOf
+from checker.lang.bounds import Durability, SizeOf
 from checker.lang.errors import Location, SpecError
 from checker.lang.introspection import (
     default_of,
@@ -52,7 +52,7 @@ Given = Mapping[Any, Any]
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 
-def remembered(function: Function) -> Function:
+def memoize(function: Function) -> Function:
     """Cache a function's results without losing its signature. Callers share the results, so they must not
     mutate them.
     """
@@ -157,7 +157,7 @@ def _evaluate(hint: Any, names: Mapping[str, Any], expanding: tuple[Any, ...]) -
     """Evaluate an annotation. `expanding` holds the aliases that are being expanded, to detect recursion."""
     while isinstance(hint, str):
         hint = eval(hint, {**names})  # noqa: S307 - the spec's own annotation
-    if _has_text(hint):
+    if _has_forward_reference(hint):
         hint = evaluate_forward_references(hint, names)
     return substitute(hint, {alias: _expand(alias, names, expanding) for alias in _aliases_in(hint)})
 
@@ -169,9 +169,9 @@ def _arguments(hint: Any) -> tuple[Any, ...]:
     return () if get_origin(hint) is Literal else get_args(hint)
 
 
-def _has_text(hint: Any) -> bool:
+def _has_forward_reference(hint: Any) -> bool:
     """True if an annotation contains a forward reference, as in Optional["State"] or frozenset["Node"]."""
-    return isinstance(hint, ForwardRef | str) or any(map(_has_text, _arguments(hint)))
+    return isinstance(hint, ForwardRef | str) or any(map(_has_forward_reference, _arguments(hint)))
 
 
 # -- `type` aliases (PEP 695) ------------------------------------------------------------------------
@@ -266,13 +266,13 @@ def field_hints_of(record: Any) -> dict[str, Any]:
     }
 
 
-@remembered
+@memoize
 def type_arguments(cls: type[Any], generic: type[Any]) -> dict[Any, Any]:
     """Map the type parameters of `generic` to their arguments in `cls`, which is `generic` or a subclass."""
     return type_arguments_of(cls, generic)
 
 
-@remembered
+@memoize
 def type_arguments_in(cls: type[Any], generic: type[Any]) -> dict[Any, Any]:
     """Like `type_arguments`, but leave the type parameters of `cls` itself unsubstituted.
 
@@ -282,7 +282,7 @@ def type_arguments_in(cls: type[Any], generic: type[Any]) -> dict[Any, Any]:
         return {parameter: parameter for parameter in getattr(cls, "__parameters__", ())}
     own = getattr(cls, "__parameters__", ())
     arguments: dict[Any, Any] = {}
-    for origin, given in given_to_bases(cls):
+    for origin, given in bases_with_arguments(cls):
         if issubclass(origin, generic):
             for parameter, argument in type_arguments_in(origin, generic).items():
                 new = substitute(argument, given)
@@ -293,17 +293,21 @@ def type_arguments_in(cls: type[Any], generic: type[Any]) -> dict[Any, Any]:
     return arguments
 
 
-def given_to_bases(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, Any]]]:
+def bases_with_arguments(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, Any]]]:
     """Yield each direct base of a class, with the type arguments that the class passes to it."""
     for base in vars(cls).get("__orig_bases__", cls.__bases__):
         origin = get_origin(base) or base
         if isinstance(origin, type) and origin is not Generic:
             place = Place(f"the base `{origin.__name__}` of `{cls.__name__}`", partial(source.at_class, cls))
-            names = {**_module_names(cls), **type_parameters_in_scope(cls)} if _has_text(base) else None
+            names = (
+                {**_module_names(cls), **type_parameters_in_scope(cls)}
+                if _has_forward_reference(base)
+                else None
+            )
             yield origin, own_arguments(evaluate_hint(base, place, names))
 
 
-def given_parameters(cls: type[Any]) -> dict[Any, Any]:
+def all_type_arguments(cls: type[Any]) -> dict[Any, Any]:
     """Map the type parameters of all generic bases of `cls` to their arguments. The most derived base wins."""
     arguments: dict[Any, Any] = {}
     for owner in cls.__mro__:
@@ -335,14 +339,14 @@ def substitute(hint: Any, given: Given) -> Any:
         )
         return hint if inner is hint.__origin__ and marks == hint.__metadata__ else Annotated[(inner, *marks)]
     if get_origin(hint) in (Union, UnionType):
-        return _union(hint, given)
+        return _substitute_union(hint, given)
     new = tuple(substitute(part, given) for part in parts)
     if all(replaced is original for replaced, original in zip(new, parts, strict=True)):
         return hint
     return hint.copy_with(new) if hasattr(hint, "copy_with") else get_origin(hint)[new]
 
 
-def _union(hint: Any, given: Given) -> Any:
+def _substitute_union(hint: Any, given: Given) -> Any:
     """Apply a substitution to a union, in which a group of members may be replaced as a whole."""
     options = dict.fromkeys(get_args(hint))
     for old, new in given.items():
@@ -386,7 +390,7 @@ def durability(cls: type[Any]) -> dict[str, bool]:
         name: mark.durable
         for name, hint in field_hints(cls).items()
         for mark in getattr(hint, "__metadata__", ())
-        if isinstance(mark, Kept)
+        if isinstance(mark, Durability)
     }
     _durable[cls] = is_durable
     return is_durable

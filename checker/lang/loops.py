@@ -23,8 +23,8 @@ from attrs import frozen
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 
-Place = tuple[int, int]
-Span = tuple[Place, Place]
+Position = tuple[int, int]
+Span = tuple[Position, Position]
 """The start and end of a source range, each as a line and a column."""
 
 COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
@@ -32,10 +32,10 @@ LOOPS = (ast.For, ast.AsyncFor, ast.While)
 FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
 
 
-def last_round_of(function: FunctionType, name: str, cell: CellType) -> None:
+def check_late_binding(function: FunctionType, name: str, cell: CellType) -> None:
     """Raise SpecError if `function` was created in a finished loop, and so sees only the last value of `name`."""
     span = _loops(function).get(name)
-    if span is None or _runs(function.__code__.co_filename, span) or _waits(cell):
+    if span is None or _is_running(function.__code__.co_filename, span) or _is_in_generator(cell):
         return
     raise SpecError(
         "closure/last-round",
@@ -43,11 +43,11 @@ def last_round_of(function: FunctionType, name: str, cell: CellType) -> None:
         why=f"Python looks `{name}` up when the function is called, not when it is created.",
         instead=f"Pass it to an operator inside the loop, as in all_of(*(now(lambda s: ...) for {name} in ...)), or "
         f"capture the value: lambda s, {name}={name}: ... For a def, create it in a helper that takes `{name}`.",
-        at=place_of(function),
+        at=locate_function(function),
     )
 
 
-def place_of(function: FunctionType) -> Location | None:
+def locate_function(function: FunctionType) -> Location | None:
     """Return the source location of a function or lambda."""
     code = inspect.unwrap(function).__code__
     node = source.code_node(code)
@@ -57,17 +57,17 @@ def place_of(function: FunctionType) -> Location | None:
 # -- the call stack --
 
 
-def _runs(file: str, span: Span) -> bool:
+def _is_running(file: str, span: Span) -> bool:
     """True if a frame on the current call stack is executing inside the given span of a file."""
     frame: FrameType | None = sys._getframe(1)
     while frame is not None:
-        if frame.f_code.co_filename == file and _is_within(_running(frame), span):
+        if frame.f_code.co_filename == file and _is_within(_current_span(frame), span):
             return True
         frame = frame.f_back
     return False
 
 
-def _running(frame: FrameType) -> Span:
+def _current_span(frame: FrameType) -> Span:
     """Return the source span of the instruction that a frame is executing."""
     positions = islice(frame.f_code.co_positions(), frame.f_lasti // 2, None)
     line, end_line, column, end_column = next(positions, (None, None, None, None))
@@ -80,7 +80,7 @@ def _is_within(inner: Span, outer: Span) -> bool:
     return outer[0] <= inner[0] and inner[1] <= outer[1]
 
 
-def _waits(cell: CellType) -> bool:
+def _is_in_generator(cell: CellType) -> bool:
     """True if a closure variable belongs to a suspended generator."""
     return any(isinstance(referrer, GeneratorType) for referrer in gc.get_referrers(cell))
 
@@ -93,7 +93,7 @@ class _Code:
     """A cache key of a code object and its source positions, since two lambdas on one line can have equal code."""
 
     code: CodeType
-    places: tuple[Any, ...]
+    positions: tuple[Any, ...]
 
 
 def _loops(function: FunctionType) -> dict[str, Span]:
@@ -111,8 +111,8 @@ def _loops_around(file: str, key: _Code) -> dict[str, Span]:
         return loops
     inner: ast.AST = node
     breaks = False
-    for ancestor in _around(tree, inner):
-        breaks, inner = breaks or _leaves_after(ancestor, inner), ancestor
+    for ancestor in _ancestors(tree, inner):
+        breaks, inner = breaks or _breaks_after(ancestor, inner), ancestor
         if isinstance(ancestor, (*LOOPS, *COMPREHENSIONS)):
             for name in set() if breaks else unresolved & _assigned(ancestor):
                 loops.setdefault(name, _span(ancestor))
@@ -122,7 +122,7 @@ def _loops_around(file: str, key: _Code) -> dict[str, Span]:
     return loops
 
 
-def _leaves_after(block: ast.AST, statement: ast.AST) -> bool:
+def _breaks_after(block: ast.AST, statement: ast.AST) -> bool:
     """True if `statement` is in a block that ends with `break`, so that no later iteration changes the variables."""
     blocks = [
         part for part in (getattr(block, "body", ()), getattr(block, "orelse", ())) if isinstance(part, list)
@@ -134,7 +134,7 @@ def _span(node: Any) -> Span:
     return (node.lineno, node.col_offset), (node.end_lineno, node.end_col_offset)
 
 
-def _around(tree: ast.Module, node: ast.AST) -> Iterator[ast.AST]:
+def _ancestors(tree: ast.Module, node: ast.AST) -> Iterator[ast.AST]:
     """Yield the ancestors of a syntax node, innermost first."""
     parents = _parents(tree)
     while (parent := parents.get(node)) is not None:

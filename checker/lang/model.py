@@ -28,16 +28,16 @@ from typing import Any, Generic, Literal, TypeVar, cast, overload
 import attrs
 from attrs import frozen
 
-from checker.lang.closures import kept
+from checker.lang.closures import capture
 from checker.lang.errors import SpecError
-from checker.lang.extensions import Meanings, extended_types, meaning, speaker
-from checker.lang.hints import Place, evaluate_hint, given_parameters, sort_sizes, substitute
+from checker.lang.extensions import RecordSubstitutions, calling_class, extended_types, substitutions_for
+from checker.lang.hints import Place, all_type_arguments, evaluate_hint, sort_sizes, substitute
 from checker.lang.introspection import own_annotations
-from checker.lang.records import FieldOfClass, must_be_frozen
+from checker.lang.records import FieldOfClass, require_frozen_model
 from checker.lang.resolve import Resolver
 from checker.lang.temporal import Always, Formula, Strength, claim, in_class_body
 from checker.lang.values import Sort
-from checker.lang.wrappers import inside, method_of
+from checker.lang.wrappers import method_of, strip_wrappers
 
 S = TypeVar("S")
 T = TypeVar("T")
@@ -98,7 +98,7 @@ ROLE = "__quorate_role__"
 
 
 def _mark(function: T, role: Role) -> T:
-    if not callable(function) and inside(function) is function:
+    if not callable(function) and strip_wrappers(function) is function:
         raise SpecError(
             "model/mark-argument",
             f"@{role.kind} is given {function!r}, which is not a method",
@@ -111,7 +111,7 @@ def _mark(function: T, role: Role) -> T:
     return function
 
 
-VARIES = "__quorate_varies__"
+VARIANT_OF = "__quorate_varies__"
 """The class attribute in which `variant_of` stores the original model."""
 
 ModelClass = TypeVar("ModelClass", bound="type[Model[Any]]")
@@ -124,7 +124,7 @@ def variant_of(original: type[Model[Any]]) -> Callable[[ModelClass], ModelClass]
     """
 
     def mark(cls: ModelClass) -> ModelClass:
-        setattr(cls, VARIES, original)
+        setattr(cls, VARIANT_OF, original)
         return cls
 
     return mark
@@ -183,7 +183,7 @@ def always(what: Any) -> Any:
 
     Inside a temporal property, `always(p)` is the operator []p: `p` holds now and in every later state.
     """
-    if in_class_body(inside(what)):
+    if in_class_body(strip_wrappers(what)):
         return _mark(what, Role("always"))
     return Always(claim(what))
 
@@ -260,17 +260,17 @@ def one_of(domain: Collection[T] | Callable[..., Collection[T]]) -> T:
     parameter takes each member of a set, each distinct member of a bag, each item of a sequence (including
     repeats), or each key of a map.
     """
-    return cast(T, Choice(_kept(domain), subsets=False))
+    return cast(T, Choice(_capture_domain(domain), subsets=False))
 
 
 def subset_of(domain: Collection[T] | Callable[..., Collection[T]]) -> frozenset[T]:
     """As a parameter's default, make the parameter range over all subsets of a collection, given as for `one_of`."""
-    return cast(frozenset[T], Choice(_kept(domain), subsets=True))
+    return cast(frozenset[T], Choice(_capture_domain(domain), subsets=True))
 
 
-def _kept(domain: Any) -> Any:
+def _capture_domain(domain: Any) -> Any:
     """Capture the free variables of a domain function. A method is left alone, because subclasses may override it."""
-    return domain if in_class_body(domain) else kept(domain)
+    return domain if in_class_body(domain) else capture(domain)
 
 
 def field_of_choice(choice: Choice) -> str | None:
@@ -296,11 +296,13 @@ class Universe:
         cache: dict[Any, frozenset[Any]] = self.__dict__.setdefault("_known", {})
         values = cache.get(kind)
         if values is None:
-            caller = speaker(type(self), sys._getframe(1))
+            caller = calling_class(type(self), sys._getframe(1))
             values = cache.get((kind, caller))
         if values is None:
             place = Place(f"`every({getattr(kind, '__name__', kind)})`", lambda: None)
-            substitutions = given_parameters(type(self)) if caller is None else meaning(type(self), caller)
+            substitutions = (
+                all_type_arguments(type(self)) if caller is None else substitutions_for(type(self), caller)
+            )
             hint = substitute(evaluate_hint(kind, place), substitutions)
             values = frozenset(resolver(self).resolve(hint, place).members())
             same_for_all = (isinstance(kind, type) and issubclass(kind, Sort)) or (
@@ -353,7 +355,7 @@ class Model(Universe, Generic[S]):
 def constants_of(model: Universe) -> dict[str, Any]:
     """Return a model's constants and their values, in definition order."""
     cls = type(model)
-    must_be_frozen(cls)
+    require_frozen_model(cls)
     return {a.name: getattr(model, a.name) for a in attrs.fields(cast(Any, cls))}
 
 
@@ -362,7 +364,7 @@ def resolver(model: Universe) -> Resolver:
     constants = constants_of(model)
     cls = type(model)
     sizes: dict[type[Sort], int] = sort_sizes(cls, constants)
-    return Resolver(cls.__name__, constants, sizes, Meanings(cls))
+    return Resolver(cls.__name__, constants, sizes, RecordSubstitutions(cls))
 
 
 def identify(cls: type[Any]) -> str:

@@ -119,7 +119,7 @@ else:
         """
 
         def __class_getitem__(cls, given: Any) -> Any:
-            state, node, message, timer, answer = padded(given, (S, N, M, T, R))
+            state, node, message, timer, answer = pad_type_arguments(given, (S, N, M, T, R))
             effect = Send[node, message] | SetTimer[timer] | CancelTimer[timer] | Reply[answer]
             return OpenAlias(tuple, (state, tuple[effect, ...]))
 
@@ -132,7 +132,7 @@ class OpenAlias(GenericAlias):
         return super().__getitem__((*arguments, *map(default_of, self.__parameters__[len(arguments) :])))
 
 
-def padded(given: Any, parameters: Any) -> tuple[Any, ...]:
+def pad_type_arguments(given: Any, parameters: Any) -> tuple[Any, ...]:
     """Return one type argument per parameter, filling in defaults and replacing None with the empty type `Never`.
 
     The history parameter `H` is the exception: there, None stays None and means that there is no history
@@ -181,7 +181,7 @@ class NodeProtocol(Universe, Generic[N, S, M, T, C, R]):
         __quorate_forms__ = (Send[N, M], SetTimer[T], CancelTimer[T], Reply[R])
 
         def __class_getitem__(cls, given: Any) -> Any:
-            return super().__class_getitem__(padded(given, cls.__parameters__))
+            return super().__class_getitem__(pad_type_arguments(given, cls.__parameters__))
 
     def boot(self, me: N, /) -> Any:  # Any: an extension's state has more fields than its base's
         """Return the state of a node that has never run."""

@@ -26,25 +26,25 @@ def _with_new_defaults(cls: type[Any], fields: Iterable[Any]) -> list[Any]:
     in_place: list[Any] = []
     moved: list[Any] = []
     for field in fields:
-        value = _set_anew(cls, field.name) if field.inherited else attrs.NOTHING
+        value = _overridden_default(cls, field.name) if field.inherited else attrs.NOTHING
         if value is attrs.NOTHING:
             in_place.append(field)
             continue
         if hasattr(value, "__get__"):
-            raise _computed(cls, field.name, value)
+            raise _field_and_method_error(cls, field.name, value)
         target = moved if field.default is attrs.NOTHING else in_place  # defaults must come last
         target.append(field.evolve(default=value, inherited=False))
-    late = _before_others([*in_place, *moved])
+    late = _misplaced_defaults([*in_place, *moved])
     return [attribute for attribute in (*in_place, *moved) if attribute not in late] + late
 
 
-def _before_others(fields: list[Any]) -> list[Any]:
+def _misplaced_defaults(fields: list[Any]) -> list[Any]:
     """Return the inherited fields with a default that precede a field without one."""
     last = max((index for index, field in enumerate(fields) if field.default is attrs.NOTHING), default=0)
     return [field for field in fields[:last] if field.inherited and field.default is not attrs.NOTHING]
 
 
-def _set_anew(cls: type[Any], name: str) -> Any:
+def _overridden_default(cls: type[Any], name: str) -> Any:
     """Return the unannotated value with which a subclass overrides an inherited field, or `attrs.NOTHING`."""
     for owner in cls.__mro__:
         if any(
@@ -56,7 +56,7 @@ def _set_anew(cls: type[Any], name: str) -> Any:
     return attrs.NOTHING
 
 
-def _computed(cls: type[Any], name: str, value: Any) -> SpecError:
+def _field_and_method_error(cls: type[Any], name: str, value: Any) -> SpecError:
     function = getattr(value, "fget", None) or getattr(value, "__func__", value)
     return SpecError(
         "type/field-and-method",
@@ -88,28 +88,28 @@ def frozen(maybe_cls: type[Any] | None = None, **options: Any) -> Any:
     """
     if maybe_cls is None:
         return partial(frozen, **options)
-    without_slots = not options.get("slots", not _extends(maybe_cls))
-    return _open(maybe_cls, options) if without_slots else _made(maybe_cls, options)
+    without_slots = not options.get("slots", not _has_base(maybe_cls))
+    return _build_without_slots(maybe_cls, options) if without_slots else _build_class(maybe_cls, options)
 
 
 frozen.__signature__ = signature(attrs.frozen)  # type: ignore[attr-defined]  # it takes the same options
 
 
-def _extends(cls: type[Any]) -> bool:
+def _has_base(cls: type[Any]) -> bool:
     """True if a class has a real base. Such classes get no slots, because two slotted classes cannot be combined."""
     return any(base not in (object, Generic) for base in cls.__bases__)
 
 
-def _made(cls: type[Any], options: dict[str, Any]) -> type[Any]:
+def _build_class(cls: type[Any], options: dict[str, Any]) -> type[Any]:
     result: type[Any] = attrs.frozen(
         cls, **{"cache_hash": True, "field_transformer": _with_new_defaults, **options}
     )
     return result
 
 
-def _open(cls: type[Any], options: dict[str, Any]) -> type[Any]:
+def _build_without_slots(cls: type[Any], options: dict[str, Any]) -> type[Any]:
     """Build a frozen class without slots that otherwise behaves like a slotted one."""
-    result = _made(cls, {"getstate_setstate": True, **options, "slots": False})
+    result = _build_class(cls, {"getstate_setstate": True, **options, "slots": False})
     own = [field.name for field in attrs.fields(result) if not field.inherited]
     for name in (
         *own,
@@ -219,7 +219,7 @@ def undecorated(cls: type[Any]) -> type[Any] | None:
     return None
 
 
-def must_be_frozen(cls: type[Any]) -> None:
+def require_frozen_model(cls: type[Any]) -> None:
     """Raise SpecError unless the model is a frozen class with all its constants as fields."""
     if not is_frozen(cls):
         culprit = undecorated(cls) or cls

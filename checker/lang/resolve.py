@@ -18,7 +18,7 @@ from checker.lang import source
 from checker.lang.arithmetic import evaluate_bound
 from checker.lang.bounds import Between, Capacity, MaxCount, MaxLen
 from checker.lang.errors import SpecError, plural
-from checker.lang.extensions import Meanings
+from checker.lang.extensions import RecordSubstitutions
 from checker.lang.hints import Place, field_hints, substitute, type_arguments_of
 from checker.lang.introspection import own_annotations
 from checker.lang.records import is_frozen
@@ -49,9 +49,9 @@ class Resolver:
         model_name: str,
         constants: Mapping[str, Any],
         sizes: Mapping[type[Sort], int],
-        meanings: Meanings | None = None,
+        meanings: RecordSubstitutions | None = None,
     ):
-        self._meanings = meanings or Meanings(object)
+        self._meanings = meanings or RecordSubstitutions(object)
         self._model = model_name
         self._constants = constants
         self._sizes = sizes
@@ -66,10 +66,12 @@ class Resolver:
         while get_origin(hint) is Annotated:
             marks = (*hint.__metadata__, *marks)
             hint = hint.__origin__
-        _must_fit(marks, get_origin(hint) or hint, place)
-        return self._bare(hint, marks, place, bounded)
+        _check_bounds_apply(marks, get_origin(hint) or hint, place)
+        return self._resolve_unannotated(hint, marks, place, bounded)
 
-    def _bare(self, hint: Any, marks: tuple[Any, ...], place: Place, bounded: bool) -> FiniteType:
+    def _resolve_unannotated(
+        self, hint: Any, marks: tuple[Any, ...], place: Place, bounded: bool
+    ) -> FiniteType:
         origin = get_origin(hint) or hint
         if origin is bool:
             return BoolType()
@@ -101,7 +103,7 @@ class Resolver:
             return self._sort(origin, place)
         if isinstance(origin, type) and attrs.has(origin):
             return self._record(hint)
-        raise self._unsupported(hint, place)
+        raise self._unsupported_error(hint, place)
 
     def _sort(self, sort: type[Sort], place: Place) -> SortType:
         if sort not in self._sizes:
@@ -128,7 +130,7 @@ class Resolver:
                     instead="Swap the bounds, or widen them.",
                     at=place.where(),
                 )
-            return IntType(low, high, _written(bounds))
+            return IntType(low, high, _bounds_text(bounds))
         if bounded:
             raise SpecError(
                 "type/unbounded-int",
@@ -155,7 +157,7 @@ class Resolver:
                     at=place.where(),
                 )
             return SeqType(self.resolve(items[0], place, bounded=bounded), limit, text)
-        _must_fit(marks, None, place)
+        _check_bounds_apply(marks, None, place)
         if items == ((),):
             items = ()
         return TupleType(tuple(self.resolve(item, place, bounded=bounded) for item in items))
@@ -225,7 +227,7 @@ class Resolver:
                     at=source.at_class(cls),
                 )
             owner = next(o for o in cls.__mro__ if name in own_annotations(o))
-            substitutions = {**self._meanings.inside(owner), **type_arguments_of(record, owner)}
+            substitutions = {**self._meanings.for_record(owner), **type_arguments_of(record, owner)}
             fields.append((name, self.resolve(substitute(hint, substitutions), field_place)))
         self._open.pop()
         record_type = self._records[key] = RecordType(cls, tuple(fields))
@@ -259,7 +261,7 @@ class Resolver:
             )
         return arguments
 
-    def _unsupported(self, hint: Any, place: Place) -> SpecError:
+    def _unsupported_error(self, hint: Any, place: Place) -> SpecError:
         name = getattr(hint, "__name__", None) or str(hint)
         advice = {
             str: "Write an Enum with a member for each string, or a Sort where only equality matters.",
@@ -284,7 +286,7 @@ class Resolver:
         )
 
 
-def _written(marks: list[Between]) -> str:
+def _bounds_text(marks: list[Between]) -> str:
     """Return the source text of an integer's bounds if any mentions a constant. Any-size proofs need all of them."""
     if all(isinstance(mark.low, int) and isinstance(mark.high, int) for mark in marks):
         return ""
@@ -292,7 +294,7 @@ def _written(marks: list[Between]) -> str:
 
 
 _BOUNDS = (Between, MaxLen, Capacity, MaxCount)
-_FITS: dict[Any, tuple[type[Any], ...]] = {
+_ALLOWED_BOUNDS: dict[Any, tuple[type[Any], ...]] = {
     int: (Between,),
     tuple: (MaxLen,),
     frozenset: (Capacity,),
@@ -300,11 +302,11 @@ _FITS: dict[Any, tuple[type[Any], ...]] = {
 }
 
 
-def _must_fit(marks: tuple[Any, ...], origin: Any, place: Place) -> None:
+def _check_bounds_apply(marks: tuple[Any, ...], origin: Any, place: Place) -> None:
     """Raise SpecError for a bound that does not apply to the annotated type, since it would be ignored."""
     for mark in marks:
         kind = type(mark)
-        misplaced = kind in _BOUNDS and kind not in _FITS.get(origin, ())
+        misplaced = kind in _BOUNDS and kind not in _ALLOWED_BOUNDS.get(origin, ())
         if misplaced or mark in _BOUNDS or isinstance(mark, int | range):
             raise SpecError(
                 "bound/misplaced",

@@ -23,7 +23,7 @@ class SharedTuple(Sequence[T], Generic[T]):
         self._start, self._stop = 0, len(self._items)
 
     @classmethod
-    def _part(cls, items: list[T], start: int, stop: int) -> SharedTuple[T]:
+    def _view(cls, items: list[T], start: int, stop: int) -> SharedTuple[T]:
         view = cls.__new__(cls)
         view._items, view._start, view._stop = items, start, max(start, stop)
         return view
@@ -43,7 +43,7 @@ class SharedTuple(Sequence[T], Generic[T]):
             start, stop, step = index.indices(len(self))
             if step != 1:
                 return type(self)(self._items[self._start : self._stop][index])
-            return self._part(self._items, self._start + start, self._start + stop)
+            return self._view(self._items, self._start + start, self._start + stop)
         return self._items[self._start + range(len(self))[index]]
 
     def __add__(self, other: Sequence[T]) -> SharedTuple[T]:
@@ -53,7 +53,7 @@ class SharedTuple(Sequence[T], Generic[T]):
         if existing != list(other[: len(existing)]):
             return type(self)([*self, *other])
         self._items.extend(other[len(existing) :])
-        return self._part(self._items, self._start, end)
+        return self._view(self._items, self._start, end)
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, SharedTuple | tuple) or len(self) != len(other):

@@ -51,12 +51,12 @@ def at_node(file: str, node: Node) -> Location:
     return Location(
         file,
         node.lineno,
-        _characters(line, node.col_offset) + 1,
-        _characters(line, end or 0) + 1,
+        _character_column(line, node.col_offset) + 1,
+        _character_column(line, end or 0) + 1,
     )
 
 
-def _characters(line: str, offset: int) -> int:
+def _character_column(line: str, offset: int) -> int:
     """Convert a column from UTF-8 bytes to characters."""
     return len(line.encode()[:offset].decode(errors="replace"))
 
@@ -81,7 +81,9 @@ def code_node(code: CodeType) -> ast.FunctionDef | ast.Lambda | None:
         node for node in ast.walk(tree) if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno
     ]
     if len(nodes) > 1:
-        nodes = _around([node for node in nodes if _named(node) == _parameters_of(code)], code)
+        nodes = _innermost_containing(
+            [node for node in nodes if _parameter_names(node) == _parameters_of(code)], code
+        )
     return nodes[0] if len(nodes) == 1 else None
 
 
@@ -111,7 +113,7 @@ def lambda_node(function: FunctionType) -> tuple[str, ast.Lambda] | None:
     return (function.__code__.co_filename, node) if isinstance(node, ast.Lambda) else None
 
 
-def _named(node: ast.Lambda) -> tuple[str, ...]:
+def _parameter_names(node: ast.Lambda) -> tuple[str, ...]:
     arguments = node.args
     return tuple(
         argument.arg for argument in (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs)
@@ -122,7 +124,7 @@ def _parameters_of(code: CodeType) -> tuple[str, ...]:
     return code.co_varnames[: code.co_argcount + code.co_kwonlyargcount]
 
 
-def _around(nodes: list[ast.Lambda], code: CodeType) -> list[ast.Lambda]:
+def _innermost_containing(nodes: list[ast.Lambda], code: CodeType) -> list[ast.Lambda]:
     """Return the innermost lambdas among `nodes` whose body contains every source position of `code`."""
     positions = [
         ((line, column), (end_line, end_column))
@@ -142,11 +144,11 @@ def _around(nodes: list[ast.Lambda], code: CodeType) -> list[ast.Lambda]:
     return [
         candidate
         for candidate in candidates
-        if not any(_within(other, candidate) for other in candidates if other is not candidate)
+        if not any(_is_nested_in(other, candidate) for other in candidates if other is not candidate)
     ]
 
 
-def _within(inner: ast.Lambda, outer: ast.Lambda) -> bool:
+def _is_nested_in(inner: ast.Lambda, outer: ast.Lambda) -> bool:
     return any(node is inner for node in ast.walk(outer.body))
 
 
@@ -264,9 +266,9 @@ def at_instruction(code: CodeType, instruction: int, line: int) -> Location:
         first, last, start, end = positions[index]
         if first == line and start is not None and end is not None:
             text = linecache.getline(code.co_filename, line)
-            column = _characters(text, start) + 1
+            column = _character_column(text, start) + 1
             if last == first:
-                return Location(code.co_filename, line, column, _characters(text, end) + 1)
+                return Location(code.co_filename, line, column, _character_column(text, end) + 1)
             return Location(code.co_filename, line, column, len(text.rstrip()) + 1)
     text = linecache.getline(code.co_filename, line)
     indent = len(text) - len(text.lstrip())

@@ -26,7 +26,7 @@ from typing import Any, Concatenate, Generic, Literal, NoReturn, TypeAlias, Type
 from attrs import field, frozen
 
 from checker.lang import source
-from checker.lang.closures import kept
+from checker.lang.closures import capture
 from checker.lang.errors import SpecError
 
 S = TypeVar("S")
@@ -217,7 +217,7 @@ def taken(
     taken(b)` matches a step of either action.
     """
     name = None if action is None else action.__name__
-    return Taken((Pattern(name, tuple(named.items()), None if where is None else kept(where), arguments),))
+    return Taken((Pattern(name, tuple(named.items()), None if where is None else capture(where), arguments),))
 
 
 @overload
@@ -273,7 +273,7 @@ def claim(what: object) -> Formula[Any]:
     if isinstance(what, Formula):
         return what
     if callable(what) and not isinstance(what, type):
-        return Now(kept(what))
+        return Now(capture(what))
     raise SpecError(
         "temporal/not-a-formula",
         f"{what!r} is neither a formula nor a predicate over a state",

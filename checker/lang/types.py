@@ -256,16 +256,16 @@ class SeqType:
             if fault is not None:
                 return fault.under(f"[{index}]")
         if self.limit is not None and len(value) > self.limit:
-            return Fault("", value, str(self), bound=f"length <= {self.limit}{_by(self.text)}")
+            return Fault("", value, str(self), bound=f"length <= {self.limit}{_format_source(self.text)}")
         return None
 
     def count(self) -> int:
         item_count = self.item.count()
-        return sum(item_count**length for length in range(_limit(self.limit) + 1))
+        return sum(item_count**length for length in range(_require_limit(self.limit) + 1))
 
     def members(self) -> Iterator[Any]:
         items = list(self.item.members())
-        for length in range(_limit(self.limit) + 1):
+        for length in range(_require_limit(self.limit) + 1):
             yield from product(items, repeat=length)
 
     def __str__(self) -> str:
@@ -286,7 +286,7 @@ class SetType:
         if any(self.item.fault(item) is not None for item in value):
             return _first_fault(self.item, value)
         if self.capacity is not None and len(value) > self.capacity:
-            return Fault("", value, str(self), bound=f"size <= {self.capacity}{_by(self.text)}")
+            return Fault("", value, str(self), bound=f"size <= {self.capacity}{_format_source(self.text)}")
         return None
 
     def count(self) -> int:
@@ -303,7 +303,7 @@ class SetType:
                 yield frozenset(chosen)
 
     def __str__(self) -> str:
-        return f"set of {self.item}" + _most(self.capacity)
+        return f"set of {self.item}" + _format_capacity(self.capacity)
 
 
 @frozen(cache_hash=True)
@@ -359,12 +359,12 @@ class BagType:
     def excess(self, value: Bag[Any]) -> Fault | None:
         """Return the fault for a bag that exceeds `capacity` or `max_count`, or None. Its members must be valid."""
         if self.capacity is not None and value.total() > self.capacity:
-            return Fault("", value, str(self), bound=f"size <= {self.capacity}{_by(self.text)}")
+            return Fault("", value, str(self), bound=f"size <= {self.capacity}{_format_source(self.text)}")
         if self.max_count is not None:
             for item in sorted_members(value.support()):
                 copies = value[item]
                 if copies > self.max_count:
-                    bound = f"copies <= {self.max_count}{_by(self.text)}"
+                    bound = f"copies <= {self.max_count}{_format_source(self.text)}"
                     return Fault(f"[{item!r}]", copies, str(self), bound=bound)
         return None
 
@@ -372,7 +372,7 @@ class BagType:
         """Count the bags, by inclusion-exclusion over the members that have too many copies."""
         item_count, capacity, max_count = self.item.count(), self.capacity, self.max_count
         if capacity is None:
-            return int((_limit(max_count) + 1) ** item_count)
+            return int((_require_limit(max_count) + 1) ** item_count)
         if max_count is None:
             return comb(capacity + item_count, item_count) if capacity >= 0 else 0
         return sum(
@@ -389,7 +389,7 @@ class BagType:
 
     def _counts(self, length: int) -> Iterator[tuple[int, ...]]:
         """Yield every tuple of copy counts for `length` members that respects the bounds."""
-        capacity = self.capacity if self.capacity is not None else _limit(self.max_count) * length
+        capacity = self.capacity if self.capacity is not None else _require_limit(self.max_count) * length
         if length == 0:
             yield ()
             return
@@ -406,7 +406,7 @@ class BagType:
         yield from extend(length, capacity)
 
     def __str__(self) -> str:
-        return f"bag of {self.item}" + _most(self.capacity)
+        return f"bag of {self.item}" + _format_capacity(self.capacity)
 
 
 def sorted_members(values: frozenset[Any]) -> tuple[Any, ...]:
@@ -420,17 +420,17 @@ def _first_fault(kind: FiniteType, values: Iterable[Any]) -> Fault | None:
     return next((fault.under("{}") for fault in faults if fault is not None), None)
 
 
-def _limit(limit: int | None) -> int:
+def _require_limit(limit: int | None) -> int:
     if limit is None:
         raise OverflowError("cannot count the values of an unbounded collection")
     return limit
 
 
-def _most(capacity: int | None) -> str:
+def _format_capacity(capacity: int | None) -> str:
     return "" if capacity is None else f", at most {capacity}"
 
 
-def _by(text: str) -> str:
+def _format_source(text: str) -> str:
     return f" ({text})" if text else ""
 
 

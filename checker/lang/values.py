@@ -83,11 +83,11 @@ class _Domain:
     @classmethod
     def of(cls, keys: tuple[Any, ...]) -> _Domain:
         # False == 0 and True == 1, yet a map over truth values is not one over integers.
-        key_types = _kinds(keys)
+        key_types = _key_types(keys)
         domain = cls._by_tuple.get((keys, key_types))
         if domain is None:
             in_order = tuple(sorted(keys, key=order))
-            name = (frozenset(keys), _kinds(in_order))
+            name = (frozenset(keys), _key_types(in_order))
             domain = cls._known.get(name)
             if domain is None:
                 domain = cls._known[name] = cls(in_order)
@@ -95,11 +95,11 @@ class _Domain:
         return domain
 
 
-def _kinds(keys: tuple[Any, ...]) -> tuple[Any, ...]:
+def _key_types(keys: tuple[Any, ...]) -> tuple[Any, ...]:
     """Return the Python types of the keys, descending into tuples."""
     key_types = tuple(map(type, keys))
     if tuple in key_types:
-        return tuple([_kinds(key) if type(key) is tuple else type(key) for key in keys])
+        return tuple([_key_types(key) if type(key) is tuple else type(key) for key in keys])
     return key_types
 
 
@@ -340,9 +340,9 @@ def order(value: Any) -> tuple[Any, ...]:
     if cls is bool or cls is int:
         return (1, value)
     if isinstance(value, Sort):
-        return (2, cls.__name__, number_of(value), _home(cls))
+        return (2, cls.__name__, number_of(value), _qualified_name(cls))
     if isinstance(value, Enum):
-        return (3, cls.__name__, cls._member_names_.index(value.name), _home(cls))
+        return (3, cls.__name__, cls._member_names_.index(value.name), _qualified_name(cls))
     if cls is tuple:
         return (4, len(value), *[order(item) for item in value])
     if cls is frozenset:
@@ -353,10 +353,10 @@ def order(value: Any) -> tuple[Any, ...]:
         return (7, value.total(), *sorted([(order(m), count) for m, count in value.items()]))
     if attrs.has(cls):
         fields = [order(getattr(value, a.name)) for a in attrs.fields(cls)]
-        return (8, cls.__name__, _home(cls), *fields)
+        return (8, cls.__name__, _qualified_name(cls), *fields)
     return (9, cls.__name__, repr(value))
 
 
-def _home(cls: type[Any]) -> tuple[str, str]:
+def _qualified_name(cls: type[Any]) -> tuple[str, str]:
     """Return a key that distinguishes classes with the same name."""
     return cls.__module__, cls.__qualname__

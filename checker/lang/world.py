@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Generic
 
 from checker.lang.bounds import Between, Capacity, MaxLen
-from checker.lang.protocol import C, H, M, N, R, S, T, padded
+from checker.lang.protocol import C, H, M, N, R, S, T, pad_type_arguments
 from checker.lang.values import Bag, Map
 
 if TYPE_CHECKING:
@@ -114,4 +114,4 @@ class World(Generic[N, S, M, T, R, H]):
     if not TYPE_CHECKING:
 
         def __class_getitem__(cls, given: Any) -> Any:
-            return super().__class_getitem__(padded(given, cls.__parameters__))
+            return super().__class_getitem__(pad_type_arguments(given, cls.__parameters__))

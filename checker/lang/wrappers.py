@@ -15,7 +15,7 @@ from checker.lang.errors import SpecError
 
 _CACHE: type[Any] = type(functools.lru_cache(lambda: None))
 
-_INSIDE: dict[type[Any], str] = {
+_WRAPPED_ATTRIBUTES: dict[type[Any], str] = {
     staticmethod: "__func__",
     classmethod: "__func__",
     property: "fget",
@@ -28,10 +28,10 @@ _INSIDE: dict[type[Any], str] = {
 """The attribute in which each standard wrapper stores the wrapped function."""
 
 
-def inside(value: Any) -> Any:
+def strip_wrappers(value: Any) -> Any:
     """Strip all standard wrappers from a value. An unwrapped value is returned unchanged."""
-    while type(value) in _INSIDE:
-        value = getattr(value, _INSIDE[type(value)])
+    while type(value) in _WRAPPED_ATTRIBUTES:
+        value = getattr(value, _WRAPPED_ATTRIBUTES[type(value)])
     return value
 
 
@@ -41,10 +41,10 @@ def method_of(value: Any) -> FunctionType:
     A cache does not change results, so it is stripped. Raises SpecError for any other wrapper, or for a value
     that is not a function.
     """
-    function = inside(value) if type(value) is _CACHE else value
+    function = strip_wrappers(value) if type(value) is _CACHE else value
     if isinstance(function, FunctionType):
         return function
-    wrapped = inside(value)
+    wrapped = strip_wrappers(value)
     name = getattr(wrapped, "__name__", None) or repr(value)
     wrapper = type(value).__name__
     raise SpecError(

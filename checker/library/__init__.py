@@ -11,7 +11,9 @@ from typing import Any
 
 def __getattr__(name: str) -> Any:
     if not name.startswith("__"):
-        finding = import_module("checker.library.finding")  # a `from` import would recurse into this function
+        finding = import_module(
+            "checker.library.discovery"
+        )  # a `from` import would recurse into this function
         if hasattr(finding, name):
             return getattr(finding, name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -20,12 +20,12 @@ from typing import Any, cast
 
 import attrs
 
+from checker.frontend.declarations import constant_types, describe
 from checker.lang import source
-from checker.lang.declarations import constant_types, describe
 from checker.lang.errors import CallError, Location, suggestion
 from checker.lang.hints import sort_sizes
 from checker.lang.model import Model, constants_of
-from checker.lang.records import must_be_frozen
+from checker.lang.records import require_frozen_model
 from checker.lang.types import (
     BoolType,
     EnumType,
@@ -37,7 +37,7 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
-from checker.library.finding import on_command_line
+from checker.library.discovery import on_command_line
 from checker.result.codec import decode
 
 MAX_DIGITS = 100
@@ -46,10 +46,10 @@ MAX_DIGITS = 100
 MAX_SIZE = 10_000
 """Maximum number of members of a sort. All of them are created before the search starts."""
 
-_TRUTH = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
+_BOOLEANS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 
 
-class _Unreadable(ValueError):
+class _ParseError(ValueError):
     """The text from `start` to `end` is not a value of the expected type."""
 
     def __init__(self, kind: FiniteType, start: int, end: int) -> None:
@@ -64,7 +64,7 @@ def name_in(assignment: str) -> str:
     return assignment.partition("=")[0].strip()
 
 
-def left_free(model: Model[Any], assignments: Sequence[str]) -> list[str]:
+def unassigned_constants(model: Model[Any], assignments: Sequence[str]) -> list[str]:
     """Return the constants that no assignment sets. A check may raise those that are bounds."""
     assigned = set(map(name_in, assignments))
     return [name for name in constants_of(model) if name not in assigned]
@@ -72,9 +72,9 @@ def left_free(model: Model[Any], assignments: Sequence[str]) -> list[str]:
 
 def instantiate(cls: type[Model[Any]], assignments: Sequence[str] = ()) -> Model[Any]:
     """Create a model from `NAME=VALUE` assignments, with defaults for the other constants."""
-    must_be_frozen(cls)
+    require_frozen_model(cls)
     fields = {attribute.name: attribute for attribute in attrs.fields(cast(Any, cls))}
-    texts = dict(_split(cls, list(fields), text) for text in assignments)
+    texts = dict(_split_assignment(cls, list(fields), text) for text in assignments)
     provisional = {
         name: _guess(texts[name]) if name in texts else attribute.default
         for name, attribute in fields.items()
@@ -88,10 +88,10 @@ def instantiate(cls: type[Model[Any]], assignments: Sequence[str] = ()) -> Model
             instead=f"Add -c {missing[0]}=VALUE.",
         )
     types = constant_types(cls, provisional)
-    return _made(cls, {name: parse(text, types[name]) for name, text in texts.items()})
+    return _construct(cls, {name: parse(text, types[name]) for name, text in texts.items()})
 
 
-def _made(cls: type[Model[Any]], constants: Mapping[str, Any]) -> Model[Any]:
+def _construct(cls: type[Model[Any]], constants: Mapping[str, Any]) -> Model[Any]:
     """Create the model. Raises CallError if a sort is too large, or if `__attrs_post_init__` rejects the constants."""
     for sort, size in sort_sizes(
         cls, dict.fromkeys(attrs.fields_dict(cast(Any, cls)), 1) | dict(constants)
@@ -137,10 +137,10 @@ def instantiate_recorded(
     provisional = {name: data for name, data in remaining.items() if isinstance(data, bool | int)}
     types = constant_types(cls, constants | provisional)
     decoded = {name: decode(data, types[name], f"constants.{name}") for name, data in remaining.items()}
-    return _made(type(model), constants | decoded)
+    return _construct(type(model), constants | decoded)
 
 
-def _split(cls: type[Any], names: Sequence[str], text: str) -> tuple[str, str]:
+def _split_assignment(cls: type[Any], names: Sequence[str], text: str) -> tuple[str, str]:
     name, equals, _ = text.partition("=")
     name = name.strip()
     if not equals or not name:
@@ -185,7 +185,7 @@ def _guess(assignment: str) -> Any:
     text = assignment.partition("=")[2].strip()
     if re.fullmatch(r"-?\d+", text):
         return int(text)
-    return _TRUTH.get(text.lower(), 1)
+    return _BOOLEANS.get(text.lower(), 1)
 
 
 def parse(assignment: str, kind: FiniteType) -> Any:
@@ -194,8 +194,8 @@ def parse(assignment: str, kind: FiniteType) -> Any:
     offset = len(name) + 1
     _check_digits(name.strip(), text)
     try:
-        return _value(text, offset, kind)
-    except _Unreadable as error:
+        return _parse_value(text, offset, kind)
+    except _ParseError as error:
         culprit = assignment[error.start : error.end]
         raise CallError(
             "constant/bad-value",
@@ -208,18 +208,18 @@ def parse(assignment: str, kind: FiniteType) -> Any:
         ) from None
 
 
-def _value(text: str, offset: int, kind: FiniteType) -> Any:
+def _parse_value(text: str, offset: int, kind: FiniteType) -> Any:
     """Parse `text`, which starts at `offset` in the assignment, as a value of the given type."""
     word = text.strip()
     start = offset + (len(text) - len(text.lstrip()) if word else 0)
-    fail = _Unreadable(kind, start, start + len(word))
+    fail = _ParseError(kind, start, start + len(word))
     match kind:
         case IntType():
             if re.fullmatch(r"[-+]?\d+(_\d+)*", word):
                 return int(word)
         case BoolType():
-            if word.lower() in _TRUTH:
-                return _TRUTH[word.lower()]
+            if word.lower() in _BOOLEANS:
+                return _BOOLEANS[word.lower()]
         case NoneType():
             if word in ("None", "none", "null"):
                 return None
@@ -230,24 +230,26 @@ def _value(text: str, offset: int, kind: FiniteType) -> Any:
         case UnionType(options=options):
             for option in options:
                 try:
-                    return _value(text, offset, option)
-                except _Unreadable:
+                    return _parse_value(text, offset, option)
+                except _ParseError:
                     continue
         case SetType(item=item):
             if word.startswith("{") and word.endswith("}"):
-                return frozenset(_value(t, o, item) for t, o in _items(word, start, "{}"))
+                return frozenset(_parse_value(t, o, item) for t, o in _split_items(word, start, "{}"))
         case SeqType(item=item):
-            return tuple(_value(t, o, item) for t, o in _items(word, start, "()"))
+            return tuple(_parse_value(t, o, item) for t, o in _split_items(word, start, "()"))
         case TupleType(items=items):
-            parts = _items(word, start, "()")
+            parts = _split_items(word, start, "()")
             if len(parts) == len(items):
-                return tuple(_value(t, o, item_type) for (t, o), item_type in zip(parts, items, strict=True))
+                return tuple(
+                    _parse_value(t, o, item_type) for (t, o), item_type in zip(parts, items, strict=True)
+                )
         case _:
             pass
     raise fail
 
 
-def _items(word: str, start: int, brackets: str) -> list[tuple[str, int]]:
+def _split_items(word: str, start: int, brackets: str) -> list[tuple[str, int]]:
     """Split a list at its top-level commas, and return each item with its offset."""
     if word[:1] == brackets[0] and word[-1:] == brackets[1]:
         word, start = word[1:-1], start + 1

@@ -21,8 +21,8 @@ from typing import Any
 
 from attrs import define, field
 
-from checker.lang.reading import names_in, scan
-from checker.lang.spec_files import Owner, adopt, file_of, is_spec_code, location_of, owner_of
+from checker.frontend.bytecode import names_in, scan
+from checker.frontend.owners import Owner, adopt, file_of, is_spec_code, location_of, owner_of
 from checker.library.inputs import Aspect, Input
 from checker.library.interception import (
     IMPORT,

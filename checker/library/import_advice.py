@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 
 from checker import lang
+from checker.frontend.marks import KINDS
 from checker.lang.errors import nearest
-from checker.lang.marks import KINDS
 from checker.library.public_names import SOURCES
 
 _NEEDS_METHOD = re.compile(r"(\w+)\(\) missing 1 required positional argument: '(?:function|what)'")
 
-_ELSEWHERE = {
+_STANDARD_NAMES = {
     "Annotated": "typing",
     "Generic": "typing",
     "TypeVar": "typing",
@@ -24,11 +24,11 @@ _ELSEWHERE = {
 def import_advice(error: BaseException) -> str:
     """Return a suggested fix for an exception raised while importing a spec; "" if there is none."""
     if isinstance(error, ModuleNotFoundError):
-        return _no_module(error.name or "")
+        return _advise_missing_module(error.name or "")
     if isinstance(error, ImportError):
-        return _no_name(str(error), error.name or "")
+        return _advise_missing_name(str(error), error.name or "")
     if isinstance(error, NameError) and error.name:
-        return _undefined(error.name)
+        return _advise_undefined_name(error.name)
     decorator_call = _NEEDS_METHOD.match(str(error)) if isinstance(error, TypeError) else None
     if decorator_call and decorator_call[1] in KINDS:
         return f"Write @{decorator_call[1]} without parentheses."
@@ -39,14 +39,14 @@ def import_advice(error: BaseException) -> str:
     return ""
 
 
-def _no_module(name: str) -> str:
+def _advise_missing_module(name: str) -> str:
     package = name.partition(".")[0].lower()
     if "quorate" in package or package == "checker":  # Quorate, quorate_lang, pyquorate, Checker
         return "Write `from quorate import ...`: the whole public API is in that module."
     return f"Install `{name}`, or put it beside the file. Most specs import only from quorate and the standard library."
 
 
-def _no_name(message: str, module: str) -> str:
+def _advise_missing_name(message: str, module: str) -> str:
     """Suggest a fix for `from module import name` where the module has no such name."""
     quoted = re.match(r"cannot import name '(\w+)'", message)
     if quoted is None:
@@ -57,15 +57,15 @@ def _no_name(message: str, module: str) -> str:
         return f"Write `from quorate import {name}`."
     if not is_quorate:
         return ""
-    if name in _ELSEWHERE:
-        return f"Write `from {_ELSEWHERE[name]} import {name}`."
+    if name in _STANDARD_NAMES:
+        return f"Write `from {_STANDARD_NAMES[name]} import {name}`."
     return f"Quorate has no `{name}`: {nearest(name, SOURCES)}"
 
 
-def _undefined(name: str) -> str:
+def _advise_undefined_name(name: str) -> str:
     """Suggest a fix for an undefined name."""
     if name in lang.__all__:  # not all public names: an undefined `Node` is probably the spec's own sort
         return f"Write `from quorate import {name}` at the top."
-    if name in _ELSEWHERE:
-        return f"Write `from {_ELSEWHERE[name]} import {name}` at the top."
+    if name in _STANDARD_NAMES:
+        return f"Write `from {_STANDARD_NAMES[name]} import {name}` at the top."
     return f"Define `{name}` above the line shown here, or import it."

@@ -16,12 +16,12 @@ from attrs import frozen
 
 from checker.lang.errors import CallError, counted
 from checker.lang.model import Model
-from checker.library.finding import Entry, on_command_line, variant_of
+from checker.library.discovery import Entry, on_command_line, variant_of
 
-MANY = 8
+MAX_CANDIDATES = 8
 """Maximum number of similar words to try for a suggestion."""
 
-SHORTEST = 4
+MIN_WORD_LENGTH = 4
 """Minimum length of a suggested word. Shorter words are similar to almost anything."""
 
 
@@ -44,7 +44,9 @@ def matches(entries: Sequence[Entry], words: Sequence[str] = ()) -> list[Match]:
         if entry.variant_of is None:
             is_match = fits(entry, words)
             variants = tuple(
-                other for other in entries if _varies(other, entry.cls) and (is_match or fits(other, words))
+                other
+                for other in entries
+                if _is_variant_of(other, entry.cls) and (is_match or fits(other, words))
             )
             if is_match or variants:
                 results.append(Match(entry, is_match, variants))
@@ -53,8 +55,8 @@ def matches(entries: Sequence[Entry], words: Sequence[str] = ()) -> list[Match]:
 
 def fits(entry: Entry, words: Iterable[str]) -> bool:
     """True if each search word is a prefix of a word in the entry."""
-    text = f" {_plain(_text(entry))}"
-    return all(any(f" {form}" in text for form in _singular(_plain(word))) for word in words)
+    text = f" {_normalise(_searchable_text(entry))}"
+    return all(any(f" {form}" in text for form in _singular(_normalise(word))) for word in words)
 
 
 def description(entry: Entry) -> str:
@@ -62,7 +64,7 @@ def description(entry: Entry) -> str:
     return (entry.cls.__doc__ or "").strip().partition("\n")[0]
 
 
-def nothing_fits(entries: Sequence[Entry], words: Sequence[str]) -> CallError:
+def no_match_error(entries: Sequence[Entry], words: Sequence[str]) -> CallError:
     """Build the error for a search without results, which names the word at fault and suggests a fix."""
     query = " ".join(words)
     why = "Each word has to begin a word in the name, the family or the description of a spec."
@@ -71,7 +73,7 @@ def nothing_fits(entries: Sequence[Entry], words: Sequence[str]) -> CallError:
         index = counts.index(0)
         start = len(" ".join([*words[:index], ""]))
         at = on_command_line(query, start, start + len(words[index]))
-        instead = _instead(entries, words, index)
+        instead = _suggest_search(entries, words, index)
     else:
         alone = [
             f"`{word}` fits {counted(number, 'spec')}" for word, number in zip(words, counts, strict=True)
@@ -84,12 +86,14 @@ def nothing_fits(entries: Sequence[Entry], words: Sequence[str]) -> CallError:
     )
 
 
-def _instead(entries: Sequence[Entry], words: Sequence[str], index: int) -> str:
+def _suggest_search(entries: Sequence[Entry], words: Sequence[str], index: int) -> str:
     """Suggest a search that has results, by replacing or dropping the word at `index`."""
     rest = [*words[:index], *words[index + 1 :]]
-    vocabulary = {word for entry in entries for word in (entry.id, *_plain(_text(entry)).split())}
-    candidates = sorted(word for word in vocabulary if len(word) >= SHORTEST)
-    for similar in get_close_matches(words[index].casefold(), candidates, n=MANY, cutoff=0.6):
+    vocabulary = {
+        word for entry in entries for word in (entry.id, *_normalise(_searchable_text(entry)).split())
+    }
+    candidates = sorted(word for word in vocabulary if len(word) >= MIN_WORD_LENGTH)
+    for similar in get_close_matches(words[index].casefold(), candidates, n=MAX_CANDIDATES, cutoff=0.6):
         others = [*words[:index], similar, *words[index + 1 :]]
         if any(fits(entry, others) for entry in entries):
             return f"Did you mean `quorate list {' '.join(others)}`?"
@@ -99,7 +103,7 @@ def _instead(entries: Sequence[Entry], words: Sequence[str], index: int) -> str:
     return f"Try a family ({families}), or `quorate list` alone, which shows everything."
 
 
-def _varies(entry: Entry, original: type[Model[Any]]) -> bool:
+def _is_variant_of(entry: Entry, original: type[Model[Any]]) -> bool:
     """True if an entry is a direct or indirect variant of `original`."""
     cls: type[Model[Any]] | None = entry.cls
     while cls is not None:
@@ -111,12 +115,12 @@ def _varies(entry: Entry, original: type[Model[Any]]) -> bool:
     return False
 
 
-def _text(entry: Entry) -> str:
+def _searchable_text(entry: Entry) -> str:
     """Return the searchable text of an entry."""
     return f"{entry.id} {entry.family} {description(entry)}"
 
 
-def _plain(text: str) -> str:
+def _normalise(text: str) -> str:
     """Convert text to lower case, and replace each run of non-alphanumeric characters with one space."""
     return re.sub(r"[\W_]+", " ", text.casefold()).strip()
 

@@ -12,8 +12,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from types import FunctionType, ModuleType
 
-from checker.lang.spec_files import Owner, owner_of_module
-from checker.lang.wrappers import inside
+from checker.frontend.owners import Owner, owner_of_module
+from checker.lang.wrappers import strip_wrappers
 from checker.library.dependencies import Dependencies
 from checker.library.imports import PACKAGES, finder
 from checker.library.spec_imports import spec_folders
@@ -81,7 +81,7 @@ def rename_module(module: ModuleType, name: str, importers: Iterable[ModuleType]
         if isinstance(value, type):
             value.__module__ = name
             for attribute in vars(value).values():
-                function = inside(attribute)
+                function = strip_wrappers(attribute)
                 if isinstance(function, FunctionType):
                     function.__module__ = name
         elif isinstance(value, FunctionType):

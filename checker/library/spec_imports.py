@@ -15,7 +15,7 @@ from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import cache_from_source
 from types import CodeType, FrameType, ModuleType
 
-from checker.lang.spec_files import Owner, file_of, is_within, owner_of
+from checker.frontend.owners import Owner, file_of, is_within, owner_of
 from checker.library.interception import spec_frame
 
 spec_folders: set[str] = set()

@@ -9,8 +9,8 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
+from checker.frontend.declarations import Declaration
 from checker.frontend.per_class import once_per_class
-from checker.lang.declarations import Declaration
 from checker.lang.errors import Problem, Severity, SpecError
 from checker.lint.functions import functions_of
 from checker.lint.walk import findings

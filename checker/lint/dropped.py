@@ -16,22 +16,22 @@ import attrs
 
 from checker.frontend.inference.expressions import infer
 from checker.frontend.inference.hints import Uncalled, class_of, options
-from checker.frontend.inference.members import returned
-from checker.frontend.inference.scope import Names
+from checker.frontend.inference.members import declared_return_type
+from checker.frontend.inference.scope import Scope
 from checker.frontend.references import MISSING
 from checker.lang import collections, records, source
 from checker.lang.errors import Severity
 from checker.lang.model import Universe
 from checker.lang.values import Bag, Map, Sort
-from checker.lint.finding import Finding, shown
+from checker.lint.finding import Finding, quote_source
 
-_MAKERS = {
+_CONSTRUCTORS = {
     attrs.evolve, records.evolve, records.extend, collections.subsets, collections.majorities, collections.maps,
     Map, Map.fill, Bag, Bag.of_counts,
 }  # fmt: skip
 """Quorate functions whose only effect is to return a value."""
 
-_ASKERS = {
+_PURE_BUILTINS = {
     getattr(builtins, name)
     for name in (
         "abs",
@@ -54,22 +54,23 @@ _ASKERS = {
 _IMMUTABLE = (Map, Bag, frozenset, tuple, int, str, bytes, Enum, Sort, type(None))
 
 
-def dropped(node: ast.Expr, names: Names) -> Iterator[Finding]:
+def check_statement(node: ast.Expr, names: Scope) -> Iterator[Finding]:
     """Report an expression statement that has no effect."""
     value = node.value
-    if isinstance(value, ast.Constant | ast.Yield | ast.YieldFrom | ast.Await) or not _idle(value, names):
+    if isinstance(value, ast.Constant | ast.Yield | ast.YieldFrom | ast.Await) or not _is_pure(value, names):
         return
     call = next(
-        (part for part in ast.walk(value) if isinstance(part, ast.Call) and _makes(part, names)), None
+        (part for part in ast.walk(value) if isinstance(part, ast.Call) and _constructs_value(part, names)),
+        None,
     )
     if call is not None:
         why = "Values never change in place: this creates a new value, which is then discarded."
         yield Finding(
             value,
             "dropped",
-            f"the result of {shown(value)} is dropped",
+            f"the result of {quote_source(value)} is dropped",
             why,
-            _kept(value, call),
+            _suggest_fix(value, call),
             Severity.ERROR,
         )
     elif isinstance(value, ast.Compare) and isinstance(value.ops[0], ast.Eq):
@@ -80,7 +81,7 @@ def dropped(node: ast.Expr, names: Names) -> Iterator[Finding]:
         yield Finding(
             value,
             "comparison",
-            f"{shown(value)} is a comparison whose result is dropped",
+            f"{quote_source(value)} is a comparison whose result is dropped",
             "It changes nothing.",
             instead,
             Severity.ERROR,
@@ -90,9 +91,9 @@ def dropped(node: ast.Expr, names: Names) -> Iterator[Finding]:
         yield Finding(
             value,
             "dropped",
-            f"the result of {shown(value)} is dropped",
+            f"the result of {quote_source(value)} is dropped",
             why,
-            _kept(value, value),
+            _suggest_fix(value, value),
             Severity.ERROR,
         )
     else:
@@ -103,13 +104,13 @@ def dropped(node: ast.Expr, names: Names) -> Iterator[Finding]:
         yield Finding(
             value,
             "no-effect",
-            f"{shown(value)} does nothing as a statement",
+            f"{quote_source(value)} does nothing as a statement",
             "Its value is never used.",
             instead,
         )
 
 
-def _kept(value: ast.expr, call: ast.expr) -> str:
+def _suggest_fix(value: ast.expr, call: ast.expr) -> str:
     """Suggest how to keep a result: return it, or assign it back to the variable it was computed from."""
     base: ast.expr = value
     if isinstance(value, ast.BinOp):
@@ -132,37 +133,41 @@ def _is_method(call: ast.Call) -> bool:
     return isinstance(function, ast.Attribute) and function.attr not in ("evolve", "fill", "of_counts")
 
 
-def _idle(node: ast.AST, names: Names) -> bool:
+def _is_pure(node: ast.AST, names: Scope) -> bool:
     """True if evaluating an expression certainly has no side effects."""
     if isinstance(node, ast.Await | ast.Yield | ast.YieldFrom | ast.NamedExpr):
         return False
-    if isinstance(node, ast.Call) and not _makes(node, names) and not _asks(node, names):
+    if (
+        isinstance(node, ast.Call)
+        and not _constructs_value(node, names)
+        and not _is_pure_builtin(node, names)
+    ):
         return False
     if isinstance(node, ast.BinOp) and options(infer(node.left, names)) is None:
         return False  # an overloaded operator may have side effects
     if isinstance(node, ast.Lambda):
         return True
-    return all(_idle(part, names) for part in ast.iter_child_nodes(node))
+    return all(_is_pure(part, names) for part in ast.iter_child_nodes(node))
 
 
-def _makes(node: ast.Call, names: Names) -> bool:
+def _constructs_value(node: ast.Call, names: Scope) -> bool:
     """True if a call only constructs a spec value."""
     callee = names.static(node.func)
     if callee is not MISSING:
-        return _among(callee, _MAKERS) or (isinstance(callee, type) and _is_record(callee))
+        return _is_among(callee, _CONSTRUCTORS) or (isinstance(callee, type) and _is_record(callee))
     if not isinstance(node.func, ast.Attribute):
         return False
     types = options(infer(node.func.value, names))
     if not types or set(types) == {type(None)}:
         return False
-    return all(_gives(class_of(option), node.func.attr) for option in types)
+    return all(_is_pure_method(class_of(option), node.func.attr) for option in types)
 
 
-def _asks(node: ast.Call, names: Names) -> bool:
-    return _among(names.static(node.func), _ASKERS)
+def _is_pure_builtin(node: ast.Call, names: Scope) -> bool:
+    return _is_among(names.static(node.func), _PURE_BUILTINS)
 
 
-def _among(value: Any, candidates: Iterable[Any]) -> bool:
+def _is_among(value: Any, candidates: Iterable[Any]) -> bool:
     return (
         any(value is candidate or value == candidate for candidate in candidates)
         if callable(value)
@@ -170,7 +175,7 @@ def _among(value: Any, candidates: Iterable[Any]) -> bool:
     )
 
 
-def _gives(cls: type[Any], name: str) -> bool:
+def _is_pure_method(cls: type[Any], name: str) -> bool:
     """True if `name` is a built-in method of an immutable type, and so has no side effects."""
     is_python_method = isinstance(getattr(cls, name, None), FunctionType)
     if not hasattr(cls, name):
@@ -188,7 +193,7 @@ def _is_record(cls: type[Any]) -> bool:
 # -- helpers whose result is dropped --------------------------------------------------------------
 
 
-def helped(node: ast.Expr, names: Names) -> Iterator[Finding]:
+def check_helper_call(node: ast.Expr, names: Scope) -> Iterator[Finding]:
     """Report a call that discards the result of a pure helper function of the spec."""
     call = node.value
     if not isinstance(call, ast.Call):
@@ -199,18 +204,22 @@ def helped(node: ast.Expr, names: Names) -> Iterator[Finding]:
         types = options(infer(call.func.value, names)) or ()
         cls = class_of(types[0]) if len(types) == 1 else None
         function = getattr(cls, call.func.attr, None)
-    if not isinstance(function, FunctionType) or not _is_value(returned(function, cls)):
+    if not isinstance(function, FunctionType) or not _is_value(declared_return_type(function, cls)):
         return
     definition = source.function_node(function)
-    if definition is None or any(_may_matter(part) for part in ast.walk(definition[1])):
+    if definition is None or any(_may_have_effect(part) for part in ast.walk(definition[1])):
         return
     why = f"`{function.__name__}` changes nothing; it returns a value, which is discarded here."
     yield Finding(
-        call, "dropped", f"the result of {shown(call)} is dropped", why, f"Write return {ast.unparse(call)}."
+        call,
+        "dropped",
+        f"the result of {quote_source(call)} is dropped",
+        why,
+        f"Write return {ast.unparse(call)}.",
     )
 
 
-def _may_matter(node: ast.AST) -> bool:
+def _may_have_effect(node: ast.AST) -> bool:
     """True if a statement may have a side effect, which would justify calling its function without using the result."""
     if isinstance(node, ast.Expr):
         return not isinstance(node.value, ast.Constant)
@@ -225,7 +234,7 @@ def _is_value(hint: Any) -> bool:
     )
 
 
-def gives_a_generator(node: ast.FunctionDef) -> Iterator[Finding]:
+def check_yield(node: ast.FunctionDef) -> Iterator[Finding]:
     """Report `yield` in an action or property, which turns it into a generator whose body never runs."""
     expression = next((part for part in ast.walk(node) if isinstance(part, ast.Yield | ast.YieldFrom)), None)
     if expression is not None:
@@ -234,7 +243,7 @@ def gives_a_generator(node: ast.FunctionDef) -> Iterator[Finding]:
         yield Finding(
             expression,
             "generator",
-            f"{shown(expression)} does not return a result",
+            f"{quote_source(expression)} does not return a result",
             why,
             instead,
             Severity.ERROR,
@@ -244,9 +253,9 @@ def gives_a_generator(node: ast.FunctionDef) -> Iterator[Finding]:
 # -- the end of a function ------------------------------------------------------------------------
 
 
-def lost_at_end(node: ast.FunctionDef, names: Names) -> Iterator[Finding]:
+def check_missing_return(node: ast.FunctionDef, names: Scope) -> Iterator[Finding]:
     """Report a value that a function assigns last, before it ends without `return`."""
-    findings = list(_lost(node.body, names, node.name))
+    findings = list(_check_last_statement(node.body, names, node.name))
     if findings and not _closes_over(node):
         yield from findings
 
@@ -257,19 +266,19 @@ def _closes_over(node: ast.FunctionDef) -> bool:
     return any(isinstance(part, inner) for part in ast.walk(node) if part is not node)
 
 
-def _lost(body: list[ast.stmt], names: Names, function: str) -> Iterator[Finding]:
+def _check_last_statement(body: list[ast.stmt], names: Scope, function: str) -> Iterator[Finding]:
     match body[-1]:
         case ast.If(body=then, orelse=other):
-            yield from _lost(then, names, function)
+            yield from _check_last_statement(then, names, function)
             if other:
-                yield from _lost(other, names, function)
+                yield from _check_last_statement(other, names, function)
         case ast.Match(cases=cases):
             for case in cases:
-                yield from _lost(case.body, names, function)
+                yield from _check_last_statement(case.body, names, function)
         case ast.For(body=inner) as last if not any(isinstance(part, ast.Return) for part in ast.walk(last)):
-            yield from _lost(inner, names, function)
+            yield from _check_last_statement(inner, names, function)
         case ast.Assign(targets=[ast.Name(id=name)], value=value) as last if not name.startswith("_"):
-            is_pure = isinstance(value, ast.Call) and _makes(value, names)
+            is_pure = isinstance(value, ast.Call) and _constructs_value(value, names)
             why = f"`{function}` ends without `return`, so it returns None."
             what = f"the final value of `{name}` is dropped"
             yield Finding(

@@ -15,30 +15,30 @@ from typing import Any
 import attrs
 from attrs import frozen
 
+from checker.frontend.bytecode import names_in, scan
+from checker.frontend.declarations import Declaration
 from checker.frontend.inference.expressions import infer
 from checker.frontend.inference.hints import Hint
-from checker.frontend.inference.scope import Bindings, Names, Value, unknown
+from checker.frontend.inference.scope import Bindings, Scope, TypeThunk, unknown
+from checker.frontend.marks import owner_of
+from checker.frontend.owners import is_spec_file
 from checker.frontend.references import resolve
+from checker.frontend.type_parts import all_parts
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
-from checker.lang.declarations import Declaration
 from checker.lang.hints import readable_hints, substitute, type_arguments
 from checker.lang.introspection import own_annotations, own_attributes
-from checker.lang.marks import owner_of
 from checker.lang.model import ROLE, Model, Role
-from checker.lang.reading import names_in, scan
-from checker.lang.spec_files import is_spec_file
-from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType
 
 
 @frozen(eq=False)
-class Looked:
+class LintTarget:
     """A function to lint, with its syntax tree and its scope. `state` is the type of the model's state."""
 
     function: FunctionType
     node: ast.FunctionDef
-    names: Names
+    names: Scope
     state: Hint
 
     @property
@@ -58,7 +58,7 @@ class Looked:
         return role.kind if isinstance(role, Role) else None
 
 
-def functions_of(declaration: Declaration) -> Iterator[Looked]:
+def functions_of(declaration: Declaration) -> Iterator[LintTarget]:
     """Yield every function of a model that has a source, each once; methods come before the functions that they call."""
     cls = type(declaration.model)
     state = next(iter(type_arguments(cls, Model).values()), Any)
@@ -75,7 +75,7 @@ def functions_of(declaration: Declaration) -> Iterator[Looked]:
         substitutions = (
             type_arguments(owner, defining_class) if owner is not None and defining_class is not None else {}
         )
-        target = _looked(function, owner, substitutions, state, static=static)
+        target = _make_target(function, owner, substitutions, state, static=static)
         if target is not None:
             yield target
 
@@ -91,7 +91,7 @@ class _Collector(Walker):
 
     def add(self, value: Any, owner: type[Any] | None = None, home: type[Any] | None = None) -> None:
         """Collect a function or method if it is the user's."""
-        function = _plain(value)
+        function = _unwrap(value)
         if (
             function is not None
             and function not in self.functions
@@ -117,7 +117,7 @@ class _Collector(Walker):
                 self.add(value)
 
 
-def _plain(value: Any) -> FunctionType | None:
+def _unwrap(value: Any) -> FunctionType | None:
     """Return the plain function behind a method, property or cache; None for anything else."""
     if isinstance(value, property):
         value = value.fget
@@ -129,25 +129,25 @@ def _plain(value: Any) -> FunctionType | None:
 # -- scopes --
 
 
-def _looked(
+def _make_target(
     function: FunctionType,
     owner: type[Any] | None,
     substitutions: dict[Any, Any],
     state: Hint,
     *,
     static: bool,
-) -> Looked | None:
+) -> LintTarget | None:
     definition = source.function_node(function)
     if definition is None:
         return None
     node = definition[1]
-    names = Names(function, owner, substitutions)
+    names = Scope(function, owner, substitutions)
     self_type = None if owner is None or static else owner
     code = function.__code__
     scope = _with_locals(
         node, names, _hints(function, substitutions), self_type, (*code.co_varnames, *code.co_cellvars)
     )
-    return Looked(function, node, scope, state)
+    return LintTarget(function, node, scope, state)
 
 
 def _hints(function: FunctionType, substitutions: dict[Any, Any]) -> dict[str, Hint]:
@@ -156,11 +156,11 @@ def _hints(function: FunctionType, substitutions: dict[Any, Any]) -> dict[str, H
 
 def _with_locals(
     node: Any,
-    names: Names,
+    names: Scope,
     hints: dict[str, Hint],
     self_type: type[Any] | None,
     local_names: Iterable[str] | None = None,
-) -> Names:
+) -> Scope:
     """Return the scope inside a function: its parameters and locals. `local_names` lists them, if available."""
     bindings = Bindings(infer, local_names)
     arguments = node.args
@@ -170,10 +170,10 @@ def _with_locals(
     )
     for index, parameter in enumerate(positional):
         hint = self_type if index == 0 and self_type is not None else hints.get(parameter.arg, Any)
-        bindings.add(parameter.arg, _known(hint))
+        bindings.add(parameter.arg, _constant_type(hint))
         default = defaults.get(parameter.arg)
         if isinstance(default, ast.Constant | ast.Name | ast.Attribute):  # not `one_of(...)`
-            bindings.add(parameter.arg, _known(infer(default, names)))
+            bindings.add(parameter.arg, _constant_type(infer(default, names)))
     for parameter in (*arguments.kwonlyargs, arguments.vararg, arguments.kwarg):
         if parameter is not None:
             bindings.add(parameter.arg, unknown)
@@ -182,13 +182,13 @@ def _with_locals(
     return bindings.names
 
 
-def _known(hint: Hint) -> Value:
+def _constant_type(hint: Hint) -> TypeThunk:
     return lambda: hint
 
 
-def inside_function(
-    node: ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda, names: Names, first: Hint = Any
-) -> Names:
+def function_scope(
+    node: ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda, names: Scope, first: Hint = Any
+) -> Scope:
     """Return the scope inside a nested function. If it has exactly one parameter, `first` is that parameter's type."""
     positional = [*node.args.posonlyargs, *node.args.args]
     hints = {positional[0].arg: first} if len(positional) == 1 else {}

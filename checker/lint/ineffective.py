@@ -10,8 +10,8 @@ from attrs import frozen
 
 from checker.frontend.inference.expressions import infer
 from checker.frontend.inference.hints import Lazy, class_of, options
-from checker.frontend.inference.scope import Names
-from checker.lint.finding import Finding, shown
+from checker.frontend.inference.scope import Scope
+from checker.lint.finding import Finding, quote_source
 
 _EARLIER = ("before", "old", "previous", "prev", "earlier")
 _LATER = ("after", "new", "next", "later")
@@ -20,14 +20,14 @@ _LATER = ("after", "new", "next", "later")
 # -- comparisons ----------------------------------------------------------------------------------
 
 
-def with_itself(node: ast.Compare, names: Names) -> Iterator[Finding]:
+def check_self_comparison(node: ast.Compare, names: Scope) -> Iterator[Finding]:
     """Report `before.term <= before.term`. `f(s) == f(s)` is allowed, since it may test that `f` is deterministic."""
     left = node.left
     for operator, right in zip(node.ops, node.comparators, strict=True):
         if ast.dump(left) == ast.dump(right) and _only_reads(left, names):
             true = isinstance(operator, ast.Eq | ast.Is | ast.LtE | ast.GtE)
             if true or isinstance(operator, ast.NotEq | ast.IsNot | ast.Lt | ast.Gt):
-                what = f"{shown(node)} is always {'true' if true else 'false'}"
+                what = f"{quote_source(node)} is always {'true' if true else 'false'}"
                 yield Finding(
                     node,
                     "self-comparison",
@@ -38,7 +38,7 @@ def with_itself(node: ast.Compare, names: Names) -> Iterator[Finding]:
         left = right
 
 
-def of_a_length(node: ast.Compare, names: Names) -> Iterator[Finding]:
+def check_length_comparison(node: ast.Compare, names: Scope) -> Iterator[Finding]:
     """Report `len(x) >= 0` and `len(x) < 0`."""
     left, right = node.left, node.comparators[0]
     if len(node.ops) > 1 or not isinstance(left, ast.Call) or names.static(left.func) is not len:
@@ -48,26 +48,26 @@ def of_a_length(node: ast.Compare, names: Names) -> Iterator[Finding]:
         yield Finding(
             node,
             "constant-condition",
-            f"{shown(node)} is always {answer}",
+            f"{quote_source(node)} is always {answer}",
             "No length is below 0.",
             f"Write {ast.unparse(left)} {'>' if answer == 'true' else '=='} 0.",
         )
 
 
-def settled(node: ast.BoolOp) -> Iterator[Finding]:
+def check_constant_operand(node: ast.BoolOp) -> Iterator[Finding]:
     """Report `... or True` and `... and False`, which are usually left over from debugging."""
     deciding = isinstance(node.op, ast.Or)
     if any(isinstance(part, ast.Constant) and part.value is deciding for part in node.values):
         yield Finding(
             node,
             "constant-condition",
-            f"{shown(node)} is always {'true' if deciding else 'false'}",
+            f"{quote_source(node)} is always {'true' if deciding else 'false'}",
             f"`{deciding}` decides the result, whatever the other operands are.",
             f"Remove `{deciding}`.",
         )
 
 
-def one_item(node: ast.SetComp) -> Iterator[Finding]:
+def check_set_comprehension(node: ast.SetComp) -> Iterator[Finding]:
     """Report a set comprehension whose element is constant, such as `{Phase.BUSY for n in s.nodes if ...}`."""
     bound = {
         child.id
@@ -79,13 +79,13 @@ def one_item(node: ast.SetComp) -> Iterator[Finding]:
         yield Finding(
             node,
             "single-item",
-            f"{shown(node)} has one item at most",
-            f"{shown(node.elt)} is the same in every iteration, and a set holds it once.",
+            f"{quote_source(node)} has one item at most",
+            f"{quote_source(node.elt)} is the same in every iteration, and a set holds it once.",
             f"Collect a value that varies, such as `{sorted(bound)[0]}`, or use any(...).",
         )
 
 
-def _only_reads(node: ast.expr, names: Names) -> bool:
+def _only_reads(node: ast.expr, names: Scope) -> bool:
     """True if an expression is not a literal and calls only built-in functions and classes."""
     calls = [child for child in ast.walk(node) if isinstance(child, ast.Call)]
     all_builtin = all(isinstance(names.static(child.func), BuiltinFunctionType | type) for child in calls)
@@ -95,7 +95,7 @@ def _only_reads(node: ast.expr, names: Names) -> bool:
 # -- properties of steps --------------------------------------------------------------------------
 
 
-def one_state_of_a_step(node: ast.FunctionDef) -> Iterator[Finding]:
+def check_step_property(node: ast.FunctionDef) -> Iterator[Finding]:
     """Report a step property that reads only one of its two states, or takes them in the wrong order."""
     parameters = [child.arg for child in (*node.args.posonlyargs, *node.args.args)]
     if len(parameters) != 3:
@@ -124,13 +124,13 @@ def one_state_of_a_step(node: ast.FunctionDef) -> Iterator[Finding]:
 # -- loops ----------------------------------------------------------------------------------------
 
 
-def one_round(node: ast.For) -> Iterator[Finding]:
+def check_single_iteration(node: ast.For) -> Iterator[Finding]:
     """Report a loop that always returns in its first iteration."""
     descendants = [child for part in node.body for child in ast.walk(part)]
     if any(isinstance(child, ast.Continue | ast.Yield) for child in descendants):
         return
     returns = [child for child in descendants if isinstance(child, ast.Return)]
-    if len(returns) > 1 and _returns(node.body):
+    if len(returns) > 1 and _always_returns(node.body):
         yield Finding(
             node,
             "single-iteration",
@@ -140,11 +140,11 @@ def one_round(node: ast.For) -> Iterator[Finding]:
         )
 
 
-def _returns(body: list[ast.stmt]) -> bool:
+def _always_returns(body: list[ast.stmt]) -> bool:
     """True if every path through a block returns or raises."""
     last = body[-1]
     if isinstance(last, ast.If):
-        return bool(last.orelse) and _returns(last.body) and _returns(last.orelse)
+        return bool(last.orelse) and _always_returns(last.body) and _always_returns(last.orelse)
     return isinstance(last, ast.Return | ast.Raise)
 
 
@@ -156,15 +156,15 @@ class _Read:
     """One read of a variable. `branches` identifies the `if` branches that enclose it."""
 
     node: ast.Name
-    ways: tuple[tuple[int, str], ...]
+    branches: tuple[tuple[int, str], ...]
 
     def excludes(self, other: _Read) -> bool:
         """True if the two reads are in mutually exclusive branches."""
-        branches = dict(self.ways)
-        return any(branches.get(statement, branch) != branch for statement, branch in other.ways)
+        branches = dict(self.branches)
+        return any(branches.get(statement, branch) != branch for statement, branch in other.branches)
 
 
-def read_twice(node: ast.FunctionDef, names: Names) -> Iterator[Finding]:
+def check_exhausted_generators(node: ast.FunctionDef, names: Scope) -> Iterator[Finding]:
     """Report a variable that holds a generator and is read again after the generator is exhausted."""
     assignments: dict[str, list[ast.expr | None]] = {}
     for child in ast.walk(node):
@@ -178,7 +178,7 @@ def read_twice(node: ast.FunctionDef, names: Names) -> Iterator[Finding]:
             assignments.setdefault(child.targets[0].id, []).append(child.value)
     for name, values in assignments.items():
         assigned = [value for value in values if value is not None]
-        if len(values) != 2 or len(assigned) != 1 or not _gives_once(assigned[0], names):
+        if len(values) != 2 or len(assigned) != 1 or not _is_iterator(assigned[0], names):
             continue
         reads = [read for read in _reads(node.body, name, ()) if read.node.id == name]
         second_read = next((b for i, b in enumerate(reads) for a in reads[:i] if not a.excludes(b)), None)
@@ -187,12 +187,12 @@ def read_twice(node: ast.FunctionDef, names: Names) -> Iterator[Finding]:
                 second_read.node,
                 "exhausted-generator",
                 f"`{name}` is already exhausted when it is read again",
-                f"{shown(assigned[0])} yields each item only once.",
+                f"{quote_source(assigned[0])} yields each item only once.",
                 "Write tuple(...) around it.",
             )
 
 
-def _gives_once(node: ast.expr, names: Names) -> bool:
+def _is_iterator(node: ast.expr, names: Scope) -> bool:
     types = options(infer(node, names))
     return bool(types) and all(class_of(option) is Lazy for option in types or ())
 
@@ -209,7 +209,7 @@ def _reads(nodes: Sequence[ast.AST], name: str, branches: tuple[tuple[int, str],
             body = node.body if isinstance(node.body, list) else [node.body]
             orelse = node.orelse if isinstance(node.orelse, list) else [node.orelse]
             yield from _reads([*body], name, (*branches, (id(node), "then")))
-            rest = nodes[position + 1 :] if isinstance(node, ast.If) and _returns(node.body) else []
+            rest = nodes[position + 1 :] if isinstance(node, ast.If) and _always_returns(node.body) else []
             yield from _reads([*orelse, *rest], name, (*branches, (id(node), "else")))
             if rest:
                 return
@@ -220,7 +220,7 @@ def _reads(nodes: Sequence[ast.AST], name: str, branches: tuple[tuple[int, str],
 # -- patterns -------------------------------------------------------------------------------------
 
 
-def takes_everything(case: ast.match_case, names: Names) -> Iterator[Finding]:
+def check_capture_pattern(case: ast.match_case, names: Scope) -> Iterator[Finding]:
     """Report `case Ping:`, which binds the name `Ping` to any value instead of matching the class."""
     pattern = case.pattern
     if not isinstance(pattern, ast.MatchAs) or pattern.pattern is not None or pattern.name is None:

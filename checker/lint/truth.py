@@ -8,17 +8,17 @@ from enum import Enum
 
 from checker.frontend.inference.expressions import infer
 from checker.frontend.inference.hints import Lazy, Uncalled, always_true, class_of, element, options
-from checker.frontend.inference.scope import Names
+from checker.frontend.inference.scope import Scope
 from checker.lang.errors import Severity
 from checker.lang.values import Map
-from checker.lint.finding import Finding, shown
+from checker.lint.finding import Finding, quote_source
 
 
-def decided(node: ast.expr, names: Names, *, operand: bool = False) -> Iterator[Finding]:
+def check_condition(node: ast.expr, names: Scope, *, operand: bool = False) -> Iterator[Finding]:
     """Report a condition that is constant because of its type. `operand` is true inside `and` or `or`."""
     if isinstance(node, ast.Constant):
         if operand and type(node.value) in (int, str, float):
-            yield _constant(node, bool(node.value))
+            yield _constant_operand_finding(node, bool(node.value))
         return
     hint = infer(node, names)
     if not always_true(hint):
@@ -29,7 +29,7 @@ def decided(node: ast.expr, names: Names, *, operand: bool = False) -> Iterator[
         yield Finding(
             node,
             "condition",
-            f"{shown(node)} is always true",
+            f"{quote_source(node)} is always true",
             why,
             f"Write {ast.unparse(node)}(...).",
             Severity.ERROR,
@@ -39,42 +39,46 @@ def decided(node: ast.expr, names: Names, *, operand: bool = False) -> Iterator[
         yield Finding(
             node,
             "condition",
-            f"{shown(node)} is always true",
+            f"{quote_source(node)} is always true",
             why,
             "Write all(...) or any(...) around it.",
             Severity.ERROR,
         )
     elif operand and isinstance(names.static(node), Enum):
-        yield _constant(node, true=True)
+        yield _constant_operand_finding(node, true=True)
     else:
         type_names = " or ".join(f"`{cls.__name__}`" for cls in classes if cls is not Lazy) or "a generator"
         why = f"Python treats every value of {type_names} as true."
         yield Finding(
-            node, "constant-condition", f"{shown(node)} is always true", why, "Compare it with something."
+            node,
+            "constant-condition",
+            f"{quote_source(node)} is always true",
+            why,
+            "Compare it with something.",
         )
 
 
-def _constant(node: ast.expr, true: bool) -> Finding:
+def _constant_operand_finding(node: ast.expr, true: bool) -> Finding:
     """Build the finding for a constant operand, such as the `2` in `x == 0 or 2`."""
     return Finding(
         node,
         "constant-condition",
-        f"{shown(node)} is always {'true' if true else 'false'} as a condition of its own",
+        f"{quote_source(node)} is always {'true' if true else 'false'} as a condition of its own",
         "`and` and `or` join conditions, not the values that something is compared with.",
         f"Write the comparison again, or `x in (..., {ast.unparse(node)})`.",
     )
 
 
-def alternatives(node: ast.BoolOp, names: Names) -> Iterator[Finding]:
+def check_alternatives(node: ast.BoolOp, names: Scope) -> Iterator[Finding]:
     """Report `x == 0 or 2` where it is used as a value and not as a condition."""
     last = node.values[-1]
     if isinstance(node.op, ast.Or) and any(isinstance(part, ast.Compare) for part in node.values[:-1]):
         number = isinstance(last, ast.Constant) and type(last.value) in (int, str, float)
         if number or isinstance(names.static(last), Enum):
-            yield _constant(last, true=True)
+            yield _constant_operand_finding(last, true=True)
 
 
-def quantified(node: ast.Call, names: Names) -> Iterator[Finding]:
+def check_quantifier(node: ast.Call, names: Scope) -> Iterator[Finding]:
     """Report `all`, `any` or `sum` over a map, which reads its keys, and `all` over items that are always truthy."""
     function = names.static(node.func)
     if function not in (all, any, sum) or len(node.args) != 1 or node.keywords:
@@ -87,13 +91,13 @@ def quantified(node: ast.Call, names: Names) -> Iterator[Finding]:
     if types and all(class_of(option) is Map for option in types):
         why = "Iterating over a map yields its keys, and they are the same in every state."
         instead = f"Write {ast.unparse(node.func)}({ast.unparse(argument)}.values())."
-        yield Finding(node, "map-keys", f"{shown(node)} always has the same answer", why, instead)
+        yield Finding(node, "map-keys", f"{quote_source(node)} always has the same answer", why, instead)
     elif function is all and always_true(element(hint)):
         why = "Python treats each of its items as true."
         yield Finding(
             node,
             "constant-condition",
-            f"{shown(node)} is always true",
+            f"{quote_source(node)} is always true",
             why,
             "Write a condition: all(... for x in ...).",
         )

@@ -19,11 +19,11 @@ from checker.native.library import Kind, Words
 MIN_STATES, MIN_STATES_TIMEOUT_S = 20, 0.5
 """Minimum number of states to audit before a verdict, and the time limit for reaching that number."""
 
-AT_FIRST_S = 0.25
-SHARE = 0.02
+INITIAL_ALLOWANCE_S = 0.25
+TIME_SHARE = 0.02
 """Fraction of the search time that the audit may use, on top of its initial allowance."""
 
-LENGTH = 60
+MAX_WALK_LENGTH = 60
 """Maximum number of states in one random walk."""
 
 
@@ -43,18 +43,18 @@ class Audit:
             listed.words for listed in host.library.initials() if listed.bound == 0
         ]  # fmt: skip
 
-    def go_on(self, until: float, elapsed: float) -> None:
+    def run_until(self, until: float, elapsed: float) -> None:
         """Audit states until the deadline `until` (in `time.monotonic`) or until the audit's time share is used up."""
-        while time.monotonic() < until and self._spent < AT_FIRST_S + SHARE * elapsed:
-            if not self.look():
+        while time.monotonic() < until and self._spent < INITIAL_ALLOWANCE_S + TIME_SHARE * elapsed:
+            if not self.check_next():
                 return
 
     def complete(self) -> None:
         """Audit the minimum number of states that a verdict requires."""
-        while self.states < MIN_STATES and self._spent < MIN_STATES_TIMEOUT_S and self.look():
+        while self.states < MIN_STATES and self._spent < MIN_STATES_TIMEOUT_S and self.check_next():
             pass
 
-    def look(self) -> bool:
+    def check_next(self) -> bool:
         """Audit one more state. Return False if none is left."""
         began = time.monotonic()
         words = self._next()
@@ -67,7 +67,7 @@ class Audit:
 
     def _next(self) -> Words | None:
         """Walk on to a state that has not been audited yet. Return None if none is found."""
-        for _ in range(LENGTH):
+        for _ in range(MAX_WALK_LENGTH):
             words = self._step()
             if words is None or words not in self._seen:
                 if words is not None:
@@ -77,7 +77,7 @@ class Audit:
 
     def _step(self) -> Words | None:
         """Take one random step, preferring unseen states, or start a new walk."""
-        if self._walk and self._length < LENGTH:
+        if self._walk and self._length < MAX_WALK_LENGTH:
             reached = {t.words for t in self._host.library.successors(self._walk) if t.bound == 0}
             reached.discard(self._walk)
             candidates = sorted(reached - self._seen) or sorted(reached)
@@ -94,7 +94,9 @@ class Audit:
         host = self._host
         state = host.codec.decode(words)
         if host.codec.encode(state) != words:
-            raise self._differs(state, "its packed form", "the one that it was read from", "another one")
+            raise self._mismatch_error(
+                state, "its packed form", "the one that it was read from", "another one"
+            )
         successors = self._compare_transitions(state, words)
         self._compare_predicates(state, words)
         self._compare_steps(state, words, successors)
@@ -106,7 +108,9 @@ class Audit:
         host = self._host
         listed = host.library.successors(words)
         escaped = {transition.action for transition in listed if transition.bound < 0}
-        native = Counter((t.action, t.bound, _kept(t.bound, t.words, host)) for t in listed if t.bound >= 0)
+        native = Counter(
+            (t.action, t.bound, _comparable_words(t.bound, t.words, host)) for t in listed if t.bound >= 0
+        )
         python = Counter(
             (action, bound, successor)
             for action in range(len(host.system.action_names))
@@ -116,38 +120,38 @@ class Audit:
         if native != python:
             mismatches = [*(native - python), *(python - native)]
             name = host.system.action_names[mismatches[0][0]]
-            raise self._differs(state, f"the steps by `{name}`", native - python, python - native)
+            raise self._mismatch_error(state, f"the steps by `{name}`", native - python, python - native)
         return {successor for _, bound, successor in native if bound == 0}
 
     def _compare_predicates(self, state: State, words: Words) -> None:
         library = self._host.library
         for kind in (Kind.ALWAYS, Kind.SOMETIMES):
-            for number, predicate in self._host.questions.of(kind):
-                native, python = library.ask(kind, number, words), predicate.holds(state)
+            for number, predicate in self._host.predicates.of(kind):
+                native, python = library.evaluate(kind, number, words), predicate.holds(state)
                 if native is not None and native != python:
-                    raise self._differs(state, f"`{predicate.name}`", native, python)
+                    raise self._mismatch_error(state, f"`{predicate.name}`", native, python)
         for kind in (Kind.DEADLOCK, Kind.INSIDE):
-            native, python = library.ask(kind, 0, words), self._host.holds(kind, 0, [state])
+            native, python = library.evaluate(kind, 0, words), self._host.holds(kind, 0, [state])
             if native is not None and native != python:
-                raise self._differs(state, f"being {kind.name.lower()}", native, python)
+                raise self._mismatch_error(state, f"being {kind.name.lower()}", native, python)
 
     def _compare_steps(self, state: State, words: Words, successors: set[Words]) -> None:
         host = self._host
-        for number, predicate in host.questions.steps:
+        for number, predicate in host.predicates.steps:
             for successor in successors - {words}:
-                native = host.library.ask(Kind.STEP, number, words, successor)
+                native = host.library.evaluate(Kind.STEP, number, words, successor)
                 python = predicate.holds(state, host.codec.decode(successor))
                 if native is not None and native != python:
                     what = f"`{predicate.name}` of the step to {host.codec.decode(successor)!r}"
-                    raise self._differs(state, what, native, python)
+                    raise self._mismatch_error(state, what, native, python)
 
-    def _differs(self, state: State, what: str, native: object, python: object) -> InternalError:
+    def _mismatch_error(self, state: State, what: str, native: object, python: object) -> InternalError:
         return InternalError(
             f"generated code and CPython disagree on {what} in the state {state!r}: {native} against "
             f"{python}. Run with --engine python."
         )
 
 
-def _kept(bound: int, words: Words, host: Host) -> Words:
+def _comparable_words(bound: int, words: Words, host: Host) -> Words:
     """Return a successor's words, or zeros if it is out of bounds and so has no packed form."""
     return words if bound in (0, host.library.facts.bounds + 1) else (0,) * len(words)

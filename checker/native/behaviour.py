@@ -14,7 +14,7 @@ from itertools import chain
 
 from attrs import define
 
-from checker.explore.behaviour import Shows, not_repeated, uncollected
+from checker.explore.behaviour import TraceGoal, gc_paused, irreproducible_step_error
 from checker.explore.exploration import Move
 from checker.explore.system import State, Symmetry, Transition
 from checker.lang.errors import InternalError
@@ -22,7 +22,7 @@ from checker.native.host import Host
 from checker.native.library import Library, Words
 
 
-class Following:
+class TraceFollower:
     """Follows a path of stored states in generated code, recording each concrete state and its action."""
 
     def __init__(self, library: Library, stored: Sequence[Words], symmetry: bool) -> None:
@@ -30,21 +30,21 @@ class Following:
         self._library = library
         self._symmetry = int(symmetry)
         self._stored = (c_uint64 * (width * count))(*chain.from_iterable(stored))
-        self._words = library.room(count)
+        self._words = library.allocate(count)
         self._actions = (c_int64 * count)()
         self._count = count
-        self.known = 0
+        self.length = 0
 
-    def go_on(self) -> None:
+    def extend(self) -> None:
         """Extend the trace as far as generated code can."""
-        arguments = self._stored, self._count, self.known, self._words, self._actions
-        self.known = int(self._library.call("follow", self._symmetry, *arguments))
+        arguments = self._stored, self._count, self.length, self._words, self._actions
+        self.length = int(self._library.call("follow", self._symmetry, *arguments))
 
-    def put(self, words: Words) -> None:
+    def append(self, words: Words) -> None:
         """Append the next state, for a step that generated code could not find."""
         width = self._library.facts.words
-        self._words[self.known * width : (self.known + 1) * width] = words
-        self.known += 1
+        self._words[self.length * width : (self.length + 1) * width] = words
+        self.length += 1
 
     def at(self, index: int) -> tuple[Words, int]:
         """Return the state at an index of the trace, and the action that led to it."""
@@ -53,83 +53,89 @@ class Following:
 
 
 @define
-class Rebuilder:
+class TraceBuilder:
     """Rebuilds the traces of one search. `poll` is called at every step and may raise to abort."""
 
     host: Host
     symmetry: Symmetry | None
     poll: Callable[[], None]
 
-    def to(self, stored: Sequence[Words], shows: Shows) -> tuple[Move, ...]:
+    def trace_to(self, stored: Sequence[Words], shows: TraceGoal) -> tuple[Move, ...]:
         """Return a trace along `stored` whose last state, or a member of its orbit, satisfies `shows`."""
         if len(stored) > 1:
-            return self.beyond(stored[:-1], stored[-1], shows)
-        moves = self.through(stored)
+            return self.trace_with_step(stored[:-1], stored[-1], shows)
+        moves = self.trace_through(stored)
         if not shows(None, moves[0].state):
-            raise self._unshown(stored[0], moves[0].state)
+            raise self._mismatch_error(stored[0], moves[0].state)
         return tuple(moves)
 
-    def beyond(self, stored: Sequence[Words], last: Words | None, shows: Shows) -> tuple[Move, ...]:
+    def trace_with_step(
+        self, stored: Sequence[Words], last: Words | None, shows: TraceGoal
+    ) -> tuple[Move, ...]:
         """Return a trace along `stored`, plus one step to the state `last`, which need not be stored.
 
         `last` is None for a state that exceeds the bounds of its types.
         """
-        moves = self.through(stored)
+        moves = self.trace_through(stored)
         before, form = moves[-1].state, None if last is None else self._stored(last)
         steps = [step for step in self.host.system.successors(before) if self._stored_as(step[2]) == form]
         if not steps:
-            raise self._lost(stored[-1], before)
+            raise self._missing_step_error(stored[-1], before)
         last_step = next((step for step in steps if shows(before, step[2])), None)
         if last_step is None:
-            raise self._unshown(stored[-1], before) if form is None else self._unshown(form, steps[0][2])
+            raise (
+                self._mismatch_error(stored[-1], before)
+                if form is None
+                else self._mismatch_error(form, steps[0][2])
+            )
         action, arguments, successor = last_step
         return (*moves, Move(successor, action, arguments))
 
-    def through(self, stored: Sequence[Words]) -> list[Move]:
+    def trace_through(self, stored: Sequence[Words]) -> list[Move]:
         """Return a concrete trace along a path of stored states."""
-        follower = Following(self.host.library, stored, self.symmetry is not None)
-        follower.go_on()
-        if follower.known == 0:
-            raise InternalError(f"the search began with {self._decoded(stored[0])!r}, no initial state")
-        moves = [Move(self._decoded(follower.at(0)[0]))]
-        with uncollected():
-            self._go_through(stored, follower, moves)
+        follower = TraceFollower(self.host.library, stored, self.symmetry is not None)
+        follower.extend()
+        if follower.length == 0:
+            raise InternalError(f"the search began with {self._decode(stored[0])!r}, no initial state")
+        moves = [Move(self._decode(follower.at(0)[0]))]
+        with gc_paused():
+            self._append_steps(stored, follower, moves)
         return moves
 
-    def _go_through(self, stored: Sequence[Words], follower: Following, moves: list[Move]) -> None:
+    def _append_steps(self, stored: Sequence[Words], follower: TraceFollower, moves: list[Move]) -> None:
         """Append the remaining steps to `moves`, which holds the initial state."""
         for index in range(1, len(stored)):
             self.poll()
             before = moves[-1].state
-            if index < follower.known:
+            if index < follower.length:
                 moves.append(self._step(before, *follower.at(index)))
                 continue
-            action, arguments, successor = self._by_python(before, stored[index - 1], stored[index])
+            action, arguments, successor = self._find_step_in_python(before, stored[index - 1], stored[index])
             moves.append(Move(successor, action, arguments))
-            follower.put(self._packed(successor))
-            follower.go_on()
+            follower.append(self._encode(successor))
+            follower.extend()
 
     def _step(self, before: State, words: Words, action: int) -> Move:
         """Find the arguments with which `action` leads from `before` to the packed state `words`."""
-        after = self._decoded(words)
+        after = self._decode(words)
         for arguments, successor in self.host.system.transitions(action, before):
             if successor == after:
                 return Move(successor, action, arguments)
-        raise not_repeated(before)
+        raise irreproducible_step_error(before)
 
-    def _by_python(self, before: State, stored: Words, form: Words) -> Transition:
+    def _find_step_in_python(self, before: State, stored: Words, form: Words) -> Transition:
         """Find with CPython the first step from `before` to a state whose stored form is `form`."""
         for step in self.host.system.successors(before):
             if self._stored_as(step[2]) == form:
                 return step
-        raise self._lost(stored, before)
+        raise self._missing_step_error(stored, before)
 
     # -- packing --
 
-    def _decoded(self, words: Words) -> State:
+    def _decode(self, words: Words) -> State:
         return self.host.codec.decode(words)
 
-    def _packed(self, state: State) -> Words:
+    def _encode(self, state: State) -> Words:
         words = self.host.codec.encode(state)
         if words is None:
             raise InternalError(f"{state!r} has no packed form")
@@ -143,16 +149,16 @@ class Rebuilder:
         """Return the stored form of a state, or None if the state exceeds the bounds of its types."""
         if self.host.system.fault(state, None) is not None:
             return None
-        return self._stored(self._packed(state))
+        return self._stored(self._encode(state))
 
     # -- errors --
 
-    def _lost(self, stored: Words, state: State) -> Exception:
+    def _missing_step_error(self, stored: Words, state: State) -> Exception:
         if self.symmetry is None:
-            return not_repeated(state)
-        return self.symmetry.lost(self._decoded(stored), state)
+            return irreproducible_step_error(state)
+        return self.symmetry.lost(self._decode(stored), state)
 
-    def _unshown(self, stored: Words, state: State) -> Exception:
+    def _mismatch_error(self, stored: Words, state: State) -> Exception:
         if self.symmetry is None:
             return InternalError(f"generated code and CPython disagree on what is true of {state!r}")
-        return self.symmetry.lost(self._decoded(stored), state)
+        return self.symmetry.lost(self._decode(stored), state)

@@ -75,19 +75,19 @@ def library(text: str, name: str, compiler: Compiler, include: Path | None = Non
     file = f"{name}-{_key(text, compiler, include)}.so"
     with suppress(OSError):
         cached = folder() / file
-        if _is_whole(cached):
+        if _is_complete(cached):
             _touch(cached)
             return cached
-    path = _writable() / file
-    with _alone(path):
-        if not _is_whole(path):
+    path = _writable_folder() / file
+    with _build_lock(path):
+        if not _is_complete(path):
             _build(text, name, compiler, include, path)
-            _sweep(path.parent)
+            _evict(path.parent)
     return path
 
 
 @contextmanager
-def _alone(path: Path) -> Iterator[None]:
+def _build_lock(path: Path) -> Iterator[None]:
     """Wait while another process builds the same library. Without file locks, both processes build it."""
     lock = path.with_suffix(".lock")
     file = None
@@ -95,7 +95,7 @@ def _alone(path: Path) -> Iterator[None]:
         import fcntl  # which Windows lacks
 
         file = lock.open("w")
-        while not _is_whole(path):
+        while not _is_complete(path):
             try:
                 fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
@@ -119,23 +119,23 @@ def _build(text: str, name: str, compiler: Compiler, include: Path, path: Path) 
         size = Path(build_dir, "size")
         size.write_text(str(built.stat().st_size), encoding="ascii")
         built.replace(path)  # atomic: another process may be building the same library
-        size.replace(_size_of(path))
+        size.replace(_size_path(path))
 
 
-def _size_of(path: Path) -> Path:
+def _size_path(path: Path) -> Path:
     """Return the file that records a library's size, which is used to detect truncation."""
     return path.with_suffix(".size")
 
 
-def _is_whole(path: Path) -> bool:
+def _is_complete(path: Path) -> bool:
     """True if the library exists and has its recorded size."""
     try:
-        return path.stat().st_size == int(_size_of(path).read_text(encoding="ascii"))
+        return path.stat().st_size == int(_size_path(path).read_text(encoding="ascii"))
     except (OSError, ValueError):
         return False
 
 
-def content(text: str) -> str:
+def hash_source(text: str) -> str:
     """Return a machine-independent hash of a model's C source and the runtime it includes."""
     return _digest((text,), RUNTIME)
 
@@ -156,7 +156,7 @@ def _digest(texts: Sequence[str], include: Path) -> str:
 _temporary: list[Path] = []
 
 
-def _writable() -> Path:
+def _writable_folder() -> Path:
     """Create and return the cache folder, or a temporary folder if the cache is not writable."""
     try:
         preferred = folder()
@@ -179,7 +179,7 @@ def _touch(path: Path) -> None:
         return  # read-only cache
 
 
-def _sweep(cache: Path) -> None:
+def _evict(cache: Path) -> None:
     """Evict old libraries and the leftovers of interrupted builds."""
     now, day = time.time(), 24 * 3600
     for entry in (*cache.glob("*.so"), *cache.glob("building-*")):
@@ -191,6 +191,6 @@ def _sweep(cache: Path) -> None:
                 shutil.rmtree(entry, ignore_errors=True)
             else:
                 entry.unlink()
-                _size_of(entry).unlink(missing_ok=True)
+                _size_path(entry).unlink(missing_ok=True)
         except OSError:
             continue  # another process was quicker

@@ -9,18 +9,18 @@ from typing import Any
 from attrs import frozen
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.ir.passes.pipeline import optimised
-from checker.compiler.ir.program import RUNNING, Program
+from checker.compiler.ir.passes.pipeline import optimise
+from checker.compiler.ir.program import RUNNING_MUTANT, Program
 from checker.explore.system import Orbit, State, Symmetry
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 from checker.lang.errors import InternalError
 from checker.lang.types import SortType
 from checker.native import cache, flags
-from checker.native.compiler import Compiler, needed_compiler
-from checker.native.generate import generated
+from checker.native.compiler import Compiler, require_compiler
+from checker.native.generate import generate_code
 from checker.native.host import Codec
 from checker.native.library import Library
-from checker.native.loading import copied
+from checker.native.loading import copy_library
 from checker.temporal.alphabet import Letters
 from checker.temporal.refinement.program import with_refinements
 
@@ -52,38 +52,40 @@ def compiled(
     `subset/...` or `native/...` if the spec cannot be compiled, and CallError `native/...` if there is no C
     compiler.
     """
-    compiler = needed_compiler()
-    key = _family(declaration, sorts) if letters is None and declaration.first is None else None
-    if key is not None and key in _last:
-        return _given(_last[key], declaration)
+    compiler = require_compiler()
+    key = _mutant_key(declaration, sorts) if letters is None and declaration.first is None else None
+    if key is not None and key in _last_mutant:
+        return _select_mutant(_last_mutant[key], declaration)
     program = with_refinements(compile_model(declaration, letters), declaration, letters)
-    model = native_model(optimised(program), compiler, sorts, declaration.first)
+    model = native_model(optimise(program), compiler, sorts, declaration.first)
     if key is not None:
-        _last.clear()
-        _last[key] = model
+        _last_mutant.clear()
+        _last_mutant[key] = model
     return model
 
 
-_last: dict[Any, NativeModel] = {}
+_last_mutant: dict[Any, NativeModel] = {}
 """The most recent model that reads `running_mutant` at run time, kept so that the next mutant can reuse its code."""
 
 
-def _family(declaration: Declaration, sorts: Sequence[SortType]) -> Any:
+def _mutant_key(declaration: Declaration, sorts: Sequence[SortType]) -> Any:
     """Return a key shared by models that differ only in `running_mutant`, or None if the code cannot be shared."""
-    constants = tuple((item.name, item.value) for item in declaration.constants if item.name != RUNNING)
+    constants = tuple(
+        (item.name, item.value) for item in declaration.constants if item.name != RUNNING_MUTANT
+    )
     if len(constants) == len(declaration.constants) or declaration.refinements:
         return None
     actions = tuple(item.name for item in declaration.actions)
     predicates = (*declaration.properties, *declaration.lemmas, *declaration.final, *declaration.boundary)
     predicate_names = tuple(item.name for item in predicates)
-    return type(declaration.model), constants, actions, predicate_names, tuple(sorts), flags.of_effort()
+    return type(declaration.model), constants, actions, predicate_names, tuple(sorts), flags.quick_flags()
 
 
-def _given(model: NativeModel, declaration: Declaration) -> NativeModel:
+def _select_mutant(model: NativeModel, declaration: Declaration) -> NativeModel:
     """Set `running_mutant` in an already loaded model to the value in `declaration`."""
     for constant in declaration.constants:
-        if constant.name == RUNNING:
-            model.library.give(RUNNING, constant.value)
+        if constant.name == RUNNING_MUTANT:
+            model.library.set_variable(RUNNING_MUTANT, constant.value)
     return model
 
 
@@ -95,25 +97,25 @@ def native_model(
     Pass `sorts` only for a search with symmetry, since the code is faster without them. If `first` is given,
     searches start from that state instead of the initial states.
     """
-    code = generated(program, sorts)
+    code = generate_code(program, sorts)
     path = cache.library(code.text, program.name, compiler)
 
     bounds = {text: number for number, text in enumerate(code.packed.bounds, start=1)}
-    loaded = Library(path) if first is None else _beginning_with(first, path, code.codec)
+    loaded = Library(path) if first is None else _load_with_start(first, path, code.codec)
     for name, _, value in program.constants:
-        if name == RUNNING:
-            loaded.give(name, value)
-    source = cache.Source(code.text, program.name, cache.content(code.text))
+        if name == RUNNING_MUTANT:
+            loaded.set_variable(name, value)
+    source = cache.Source(code.text, program.name, cache.hash_source(code.text))
     constants = {name: repr(value) for name, _, value in program.constants}
     return NativeModel(loaded, code.codec, bounds, code.always, code.steps, code.sometimes, source, constants)
 
 
-def _beginning_with(first: State, path: Path, codec: Codec) -> Library:
+def _load_with_start(first: State, path: Path, codec: Codec) -> Library:
     """Load a private copy of a library whose searches start from `first`. Other searches may use the original."""
     words = codec.encode(first)
     if words is None:
         raise InternalError(f"{first!r} has no packed form")
-    copy = copied(path)
+    copy = copy_library(path)
     try:
         loaded = Library(copy)
     finally:

@@ -23,14 +23,14 @@ from attrs import frozen
 from checker.installation.requirements import install_command
 from checker.lang.errors import CallError
 from checker.native import flags
-from checker.native.remedies import how_to_get_one, installed, remedy
+from checker.native.remedies import format_install_hint, installed, remedy
 
 _ZIG_FLAGS = ("-fno-sanitize=undefined",)  # which its debug builds would turn on
 
 WAIT_S = 0.1
 """Polling interval while waiting for the compiler, so that Python can handle interrupts."""
 
-FIRST_ERRORS = 3
+MAX_ERROR_LINES = 3
 """Maximum number of compiler error lines to show."""
 
 _taken: dict[tuple[str, ...], tuple[str, ...]] = {}
@@ -57,7 +57,7 @@ class Compiler:
         Flags that the compiler rejects are included, so that the cache key is the same before and after
         probing.
         """
-        return (*flags.ALL, *self._own_flags, *flags.of_effort(), *flags.of_user())
+        return (*flags.ALL, *self._own_flags, *flags.quick_flags(), *flags.cflags())
 
     @property
     def _own_flags(self) -> tuple[str, ...]:
@@ -71,14 +71,14 @@ class Compiler:
 
         def compiled() -> subprocess.CompletedProcess[str]:
             arguments = (*_taken.get(self.command, flags.ALL), *self._own_flags)
-            arguments = (*arguments, *flags.of_effort(), *flags.of_user())
+            arguments = (*arguments, *flags.quick_flags(), *flags.cflags())
             return _run(
                 [*self.command, *arguments, f"-I{include}", str(source), "-o", str(library)], library.parent
             )
 
         process = compiled()
         if _has_failed(process, library) and self.command not in _taken:
-            supported = flags.taken(partial(self.compiles, library.parent))
+            supported = flags.probe_flags(partial(self.compiles, library.parent))
             if supported is not None and supported != flags.ALL:
                 _taken[self.command] = supported
                 process = compiled()
@@ -110,7 +110,7 @@ def _first_errors(output: str) -> str:
     """Return the first error lines of compiler output, or its first lines if none mentions an error."""
     lines = [line.strip() for line in output.splitlines() if line.strip()]
     errors = [line for line in lines if "error" in line.lower()]
-    return "; ".join((errors or lines)[:FIRST_ERRORS])
+    return "; ".join((errors or lines)[:MAX_ERROR_LINES])
 
 
 def _run(command: Sequence[str], folder: Path) -> subprocess.CompletedProcess[str]:
@@ -156,7 +156,7 @@ def find_compiler() -> Compiler | None:
 
     Raises CallError if CC names a command that does not exist.
     """
-    command = flags.words_of("CC")
+    command = flags.split_variable("CC")
     if command:
         binary = shutil.which(command[0])
         if binary is None:
@@ -170,7 +170,7 @@ def find_compiler() -> Compiler | None:
     return None if default is None else Compiler(default, shutil.which(default[0]) or default[0])
 
 
-def needed_compiler() -> Compiler:
+def require_compiler() -> Compiler:
     """Return the compiler to use. Raises CallError if there is none, or on Windows."""
     if sys.platform == "win32":
         raise CallError(
@@ -185,7 +185,7 @@ def needed_compiler() -> Compiler:
             "native/no-compiler",
             "there is no C compiler on this machine",
             why="The native engine compiles a spec to C.",
-            instead=f"Install one: {how_to_get_one()}, or anywhere `{install_command('compiler')}`. Or run with --engine python.",
+            instead=f"Install one: {format_install_hint()}, or anywhere `{install_command('compiler')}`. Or run with --engine python.",
         )
     return compiler
 

@@ -21,11 +21,11 @@ from checker.explore.system import OutOfBudget, Predicate, Symmetry, faults_of
 from checker.lang.errors import InternalError
 from checker.native.audit import Audit
 from checker.native.compiled_model import NativeModel, NativeSymmetry
-from checker.native.host import Definition, Host, Questions, masks
-from checker.native.library import Counts, Options, Order, Progress, Reason, Running, Status
+from checker.native.host import Definition, Host, Predicates, masks
+from checker.native.library import Counts, Options, Order, Progress, Reason, SearchHandle, Status
 from checker.native.outcome import Outcome
 
-PATIENCE_MS = 20
+POLL_MS = 20
 """Polling interval of the thread that supervises a search."""
 
 
@@ -37,7 +37,7 @@ def _c_limit(limit: float | None) -> int:
     return int(min(limit or 0, 2**62))
 
 
-def share_of_level(progress: Progress) -> float | None:
+def level_fraction(progress: Progress) -> float | None:
     """Return the fraction of the current BFS level that is expanded, or None if the search has no levels."""
     return progress.level_done / progress.level if progress.level else None
 
@@ -58,16 +58,16 @@ class NativeSearch:
     options: CheckOptions
     symmetry: Symmetry | None = None
     host: Host = field(init=False)
-    running: Running = field(init=False)
+    running: SearchHandle = field(init=False)
 
     def __enter__(self) -> NativeSearch:
-        questions = self._questions()
+        questions = self._number_predicates()
         self.host = Host(self.model.library, self.model.codec, self.model.bounds, self.system, questions)
-        self.running = self._begun(self._c_options(questions))
+        self.running = self._create_search(self._c_options(questions))
         return self
 
-    def _begun(self, c_options: Options) -> Running:
-        return Running(self.model.library, c_options)
+    def _create_search(self, c_options: Options) -> SearchHandle:
+        return SearchHandle(self.model.library, c_options)
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
@@ -83,7 +83,7 @@ class NativeSearch:
         """True if all states are in memory, so that the state graph can be built."""
         return True
 
-    def leave(self, exploration: Exploration) -> Exploration:
+    def finalise(self, exploration: Exploration) -> Exploration:
         """Finalise the search, and return its exploration with the folder to resume from, if there is one."""
         return exploration
 
@@ -98,8 +98,8 @@ class NativeSearch:
         audit = Audit(self.host, symmetry)
         began = time.monotonic()
         for action in faults_of(self.system):
-            self.running.must("fault", action)
-        stopped = self._watch(audit)
+            self.running.call_checked("fault", action)
+        stopped = self._supervise(audit)
         seconds = time.monotonic() - began
         if self._reason() in (Reason.EXHAUSTED, Reason.VIOLATED):
             audit.complete()
@@ -108,7 +108,7 @@ class NativeSearch:
     def _reason(self) -> Reason:
         return Reason(self.running.call("reason"))
 
-    def _questions(self) -> Questions:
+    def _number_predicates(self) -> Predicates:
         """Pair each predicate to check with its number in the generated code."""
 
         def numbered(
@@ -116,13 +116,13 @@ class NativeSearch:
         ) -> tuple[tuple[int, Predicate], ...]:
             return tuple((names.index(predicate.name), predicate) for predicate in predicates)
 
-        return Questions(
+        return Predicates(
             numbered(self.model.always, self.checks.always),
             numbered(self.model.steps, self.checks.steps),
             numbered(self.model.sometimes, self.checks.sometimes),
         )
 
-    def _c_options(self, questions: Questions) -> Options:
+    def _c_options(self, questions: Predicates) -> Options:
         """Translate the options to the `Options` struct of the C runtime, in which 0 means no limit."""
         options, budget, walks = self.options, self.meter.budget, self.options.walks
         order = Order.WALKS if walks else {"bfs": Order.BREADTH, "dfs": Order.DEPTH}[options.search]
@@ -147,32 +147,32 @@ class NativeSearch:
             level_states=max_states if budget.whole_levels else 0,
         )
 
-    def _watch(self, audit: Audit) -> Diagnostic | None:
+    def _supervise(self, audit: Audit) -> Diagnostic | None:
         """Start the search and supervise it until it finishes. Return the stop reason if Python stopped it."""
         running = self.running
         stopped: Diagnostic | None = None
         began = time.monotonic()
-        running.must("start")
-        while (status := running.wait(PATIENCE_MS)) is not Status.FINISHED:
+        running.call_checked("start")
+        while (status := running.wait(POLL_MS)) is not Status.FINISHED:
             if status is Status.NEEDS_HOST:
                 try:
                     self.host.answer(running)
                 except OutOfBudget as error:
-                    running.must("leave")
+                    running.call_checked("leave")
                     return stopped or error.reason
-                running.must("resume")
+                running.call_checked("resume")
             now = time.monotonic()
             if stopped is None:
-                audit.go_on(now + PATIENCE_MS / 1000, now - began)
-                stopped = self._look()
+                audit.run_until(now + POLL_MS / 1000, now - began)
+                stopped = self._poll_budgets()
         return stopped
 
-    def _look(self) -> Diagnostic | None:
+    def _poll_budgets(self) -> Diagnostic | None:
         """Report progress and check the budgets when due. If one has run out, stop the search and return why."""
         if not self.meter.due():
             return None
         progress = self.running.progress()
-        self.meter.level_done = share_of_level(progress)
+        self.meter.level_done = level_fraction(progress)
         reason = self.meter.look(progress.states, progress.generated, progress.depth, progress.queue)
         if reason is not None:
             self.running.call("stop")
@@ -183,7 +183,7 @@ class NativeSearch:
         if reason is Reason.INITIAL_ESCAPED:
             raise self._cannot_start()
         if reason is Reason.EXHAUSTED and counts.generated == 0:
-            self._must_begin()
+            self._require_initial_state()
         violations = outcome.violations(deadlock=self.checks.deadlock)
         levels, complete_depth = self.running.levels()
         return Exploration(
@@ -224,7 +224,7 @@ class NativeSearch:
             pass
         return CannotStart()
 
-    def _must_begin(self) -> None:
+    def _require_initial_state(self) -> None:
         """Raise SpecError if there is no initial state, because every property would hold vacuously."""
         for state in self.system.initial():
             raise InternalError(f"generated code does not know the initial state {state!r}")

@@ -7,7 +7,7 @@ from attrs import frozen
 from checker.explore.budget import Meter
 from checker.explore.system import State
 from checker.native.host import Host
-from checker.native.library import Library, Running, Words
+from checker.native.library import Library, SearchHandle, Words
 from checker.temporal.alphabet import Letters
 from checker.temporal.steps import steps_from
 
@@ -16,7 +16,7 @@ from checker.temporal.steps import steps_from
 class FinishedSearch:
     """A finished but still open search, with the atoms and marks that label its graph."""
 
-    running: Running
+    running: SearchHandle
     host: Host
     letters: Letters
     meter: Meter
@@ -35,7 +35,7 @@ class FinishedSearch:
         """
         steps: list[tuple[Words | None, int]] = []
         for step in steps_from(self.host.system, self.letters, state):
-            bound, words = self.host.admitted(step.after, state, step.action, step.arguments)
+            bound, words = self.host.classify_successor(step.after, state, step.action, step.arguments)
             steps.append((words if bound == 0 else None, step.marks))
         return steps
 

@@ -14,13 +14,13 @@ from contextvars import ContextVar
 
 from checker.lang.errors import CallError
 
-NEEDED = ("-O2", "-std=gnu11", "-shared", "-fPIC", "-pthread", "-w")
+REQUIRED = ("-O2", "-std=gnu11", "-shared", "-fPIC", "-pthread", "-w")
 """Required flags. -O3 takes 50% longer to compile and speeds up a search by a few per cent at most."""
 
 TUNING = (("-fpeel-loops",), ("-funswitch-loops",), ("-march=native", "-mcpu=native"))
 """Optional optimisation flags. A compiler gets the first flag of each group that it accepts."""
 
-ALL = (*NEEDED, *(group[0] for group in TUNING))
+ALL = (*REQUIRED, *(group[0] for group in TUNING))
 
 QUICK = ("-Og",)
 """Overrides the optimisation level: compiling takes a third of the time, and the search 50% longer.
@@ -30,7 +30,7 @@ This pays off below a few hundred thousand states.
 
 _quick: ContextVar[bool] = ContextVar("quick", default=False)
 
-SMALL = "int quorate_small(void) { return 0; }\n"
+PROBE_SOURCE = "int quorate_small(void) { return 0; }\n"
 """A test program that any compiler accepts if its flags are valid."""
 
 Compiles = Callable[[str, Sequence[str]], bool]
@@ -38,7 +38,7 @@ Compiles = Callable[[str, Sequence[str]], bool]
 
 
 @contextmanager
-def quickly(wanted: bool = True) -> Iterator[None]:
+def quick_builds(wanted: bool = True) -> Iterator[None]:
     """Favour compile time over search speed inside the `with` block."""
     before = _quick.set(wanted)
     try:
@@ -47,17 +47,17 @@ def quickly(wanted: bool = True) -> Iterator[None]:
         _quick.reset(before)
 
 
-def of_effort() -> tuple[str, ...]:
+def quick_flags() -> tuple[str, ...]:
     """Return the extra flags for a quick build, if one was requested."""
     return QUICK if _quick.get() else ()
 
 
-def of_user() -> tuple[str, ...]:
+def cflags() -> tuple[str, ...]:
     """Return the flags in the environment variable CFLAGS."""
-    return words_of("CFLAGS")
+    return split_variable("CFLAGS")
 
 
-def words_of(variable: str) -> tuple[str, ...]:
+def split_variable(variable: str) -> tuple[str, ...]:
     """Split an environment variable as a shell would. Raises CallError if its quoting is invalid."""
     text = os.environ.get(variable, "")
     try:
@@ -70,9 +70,11 @@ def words_of(variable: str) -> tuple[str, ...]:
         ) from error
 
 
-def taken(compiles: Compiles) -> tuple[str, ...] | None:
+def probe_flags(compiles: Compiles) -> tuple[str, ...] | None:
     """Return the flags that a compiler accepts, or None if it cannot compile anything."""
-    if not compiles(SMALL, NEEDED):
+    if not compiles(PROBE_SOURCE, REQUIRED):
         return None
-    accepted = [next((flag for flag in group if compiles(SMALL, (*NEEDED, flag))), None) for group in TUNING]
-    return (*NEEDED, *(flag for flag in accepted if flag is not None))
+    accepted = [
+        next((flag for flag in group if compiles(PROBE_SOURCE, (*REQUIRED, flag))), None) for group in TUNING
+    ]
+    return (*REQUIRED, *(flag for flag in accepted if flag is not None))

@@ -11,16 +11,16 @@ from collections.abc import Sequence
 
 from attrs import frozen
 
-from checker.compiler.ir.passes.changed_keys import try_changed_keys
-from checker.compiler.ir.passes.later import wait_for_domains
-from checker.compiler.ir.program import ASKED, Predicate, Program
+from checker.compiler.ir.passes.changed_keys import filter_changed_keys
+from checker.compiler.ir.passes.choice_order import reorder_choices
+from checker.compiler.ir.program import PROPERTY_KINDS, Predicate, Program
 from checker.lang.errors import SpecError
 from checker.lang.types import SortType
 from checker.native import graph, library
 from checker.native.emit.program import emit
 from checker.native.layout.codec import Codec
 from checker.native.layout.layouts import Layouts
-from checker.native.layout.state import PackedState, packed_state
+from checker.native.layout.state import PackedState, build_packed_state
 
 
 @frozen
@@ -40,37 +40,37 @@ class Generated:
     sometimes: tuple[str, ...]
 
 
-MOST_PROPERTIES = 64
+MAX_PROPERTIES = 64
 """Maximum number of properties of one kind, because a search tracks them in a 64-bit mask."""
 
 
-def generated(program: Program, sorts: Sequence[SortType] = ()) -> Generated:
+def generate_code(program: Program, sorts: Sequence[SortType] = ()) -> Generated:
     """Generate the C source of a program, with symmetry reduction over `sorts` if any are given.
 
     Raises SpecError if a type is too large for the native engine, or if there are too many properties.
     """
-    for kind in ASKED:
-        _few_enough(program.asked(kind))
-    program = try_changed_keys(wait_for_domains(program))
+    for kind in PROPERTY_KINDS:
+        _check_property_count(program.properties_of_kind(kind))
+    program = filter_changed_keys(reorder_choices(program))
     layouts = Layouts(program)
     mirrored = [library.STATIC_ASSERTS, *([] if program.marks is None else [graph.STATIC_ASSERTS])]
     return Generated(
         "\n".join([emit(program, layouts, sorts), *mirrored]),
         Codec(layouts, program.state),
-        packed_state(layouts, program.state),
+        build_packed_state(layouts, program.state),
         tuple(action.name for action in program.actions),
-        tuple(prop.name for prop in program.asked("always")),
-        tuple(prop.name for prop in program.asked("step")),
-        tuple(prop.name for prop in program.asked("sometimes")),
+        tuple(prop.name for prop in program.properties_of_kind("always")),
+        tuple(prop.name for prop in program.properties_of_kind("step")),
+        tuple(prop.name for prop in program.properties_of_kind("sometimes")),
     )
 
 
-def _few_enough(properties: Sequence[Predicate]) -> None:
-    if len(properties) > MOST_PROPERTIES:
-        first = properties[MOST_PROPERTIES]
+def _check_property_count(properties: Sequence[Predicate]) -> None:
+    if len(properties) > MAX_PROPERTIES:
+        first = properties[MAX_PROPERTIES]
         raise SpecError(
             "native/too-many-properties",
-            f"`{first.name}` is one more than {MOST_PROPERTIES} properties of its kind",
+            f"`{first.name}` is one more than {MAX_PROPERTIES} properties of its kind",
             why="The native engine keeps the properties that are still open as the bits of one word.",
             instead="Split the model's properties over two classes, or run with --engine python.",
             at=first.at,

@@ -24,17 +24,17 @@ from checker.native.bits import bits_of, words_for, words_of
 from checker.native.cycles.search import exists, find
 from checker.native.cycles.view import GraphView
 from checker.native.finished_search import FinishedSearch
-from checker.native.graph_audit import Seen, compare_samples
+from checker.native.graph_audit import StateSample, compare_samples
 from checker.native.library import Reason, Words
 from checker.native.static_asserts import static_asserts
 from checker.temporal.automaton import Automaton
-from checker.temporal.beyond_bounds import reading_beyond
+from checker.temporal.beyond_bounds import restrict_to_bounds
 from checker.temporal.graph import Constraint, Path
 
-PATIENCE_S = 0.02
+POLL_S = 0.02
 """Polling interval while the graph is being built."""
 
-MOST_STATES = 2**32 - 2
+MAX_STATES = 2**32 - 2
 
 _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "new": (c_void_p, (c_void_p, c_uint64)),
@@ -56,7 +56,7 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
 """Signatures of the functions in `runtime/graph.c`, which only models with temporal properties include."""
 
 
-class Ended(IntEnum):
+class BuildStatus(IntEnum):
     """Outcome of building a graph: `MADE`, or the reason for stopping early."""
 
     MADE = 0
@@ -66,7 +66,7 @@ class Ended(IntEnum):
     NO_START = 4
 
 
-STATIC_ASSERTS = static_asserts({"GraphView": GraphView}, {"GRAPH_": Ended})
+STATIC_ASSERTS = static_asserts({"GraphView": GraphView}, {"GRAPH_": BuildStatus})
 
 
 @frozen
@@ -112,28 +112,28 @@ class NativeGraph:
         """
         self._begin()
         limit = self.search.meter.memory_left() if memory_bytes is None else memory_bytes
-        self._must_be_made(self._run("expand", limit))
+        self._check_status(self._run("expand", limit))
         self.escapes = int(self.call("escapes"))
         self._answer_escapes()
-        self._must_be_made(self._run("finish"))
+        self._check_status(self._run("finish"))
         self.view = self.call("view").contents
         self.beyond = int(self.call("beyond"))
-        compare_samples(self.search, self.states, self._seen)
+        compare_samples(self.search, self.states, self._sample)
 
     def _answer_escapes(self) -> None:
         """Compute in CPython the steps and atoms that generated code could not."""
         search, widths = self.search, self.widths
         for number in range(self.escapes):
             search.meter.poll()
-            buffer = search.library.room()
-            action = self.must("answer", number, buffer)
+            buffer = search.library.allocate()
+            action = self.call_checked("answer", number, buffer)
             state = search.host.codec.decode(tuple(buffer))
             if action == search.library.facts.actions:
-                self.must("atoms", words_of(search.letters.atoms_of(state), widths.atom_words))
+                self.call_checked("atoms", words_of(search.letters.atoms_of(state), widths.atom_words))
                 continue
             for words, marks in search.steps_of(state):
                 packed = None if words is None else search.library.packed(words)
-                self.must("offer", packed, words_of(marks, widths.mark_words))
+                self.call_checked("offer", packed, words_of(marks, widths.mark_words))
 
     def _begin(self) -> None:
         if self._graph:
@@ -149,7 +149,7 @@ class NativeGraph:
         """Call a C function on this graph."""
         return self.search.library.call(f"graph_{name}", self._graph, *arguments)
 
-    def must(self, name: str, *arguments: Any) -> int:
+    def call_checked(self, name: str, *arguments: Any) -> int:
         """Call a C function that returns an error code. Raises OutOfBudget or InternalError on failure."""
         code = int(self.call(name, *arguments))
         if code == -1:
@@ -158,23 +158,23 @@ class NativeGraph:
             raise InternalError(f"the runtime's graph_{name} failed ({code})")
         return code
 
-    def _run(self, name: str, *arguments: Any) -> Ended:
+    def _run(self, name: str, *arguments: Any) -> BuildStatus:
         """Run a slow C function in another thread while enforcing the budgets, and return its outcome."""
         results: list[int] = []
         thread = Thread(target=lambda: results.append(self.call(name, *arguments)), daemon=True)
         thread.start()
         try:
             while thread.is_alive():
-                thread.join(PATIENCE_S)
-                self._look()
+                thread.join(POLL_S)
+                self._poll_budgets()
         except BaseException:
             self.call("stop")
             raise
         finally:
             thread.join()
-        return Ended(results[0])
+        return BuildStatus(results[0])
 
-    def _look(self) -> None:
+    def _poll_budgets(self) -> None:
         meter = self.search.meter
         if meter.due():
             progress = self.search.running.progress()
@@ -183,14 +183,14 @@ class NativeGraph:
             if reason is not None:
                 raise OutOfBudget(reason)
 
-    def _must_be_made(self, ended: Ended) -> None:
+    def _check_status(self, ended: BuildStatus) -> None:
         match ended:
-            case Ended.MADE:
+            case BuildStatus.MADE:
                 return
-            case Ended.NO_ROOM:
+            case BuildStatus.NO_ROOM:
                 raise OutOfBudget(out_of_memory(self.search.meter.limit_bytes))
-            case Ended.TOO_LARGE:
-                text = f"a graph of more than {MOST_STATES} states or labels is too large"
+            case BuildStatus.TOO_LARGE:
+                text = f"a graph of more than {MAX_STATES} states or labels is too large"
                 raise OutOfBudget(Diagnostic(StopReason.TOO_LARGE, text))
             case _:
                 raise InternalError(f"making the graph ended for no reason ({ended.name})")
@@ -229,8 +229,8 @@ class NativeGraph:
 
     def words(self, number: int) -> Words:
         """Return the packed state with the given number."""
-        buffer = self.search.library.room()
-        self.must("state", number, buffer)
+        buffer = self.search.library.allocate()
+        self.call_checked("state", number, buffer)
         return tuple(buffer)
 
     def state(self, number: int) -> State:
@@ -268,25 +268,25 @@ class NativeGraph:
         self.call("ever", some, every)
         return bits_of(some[:]), bits_of(every[:]) & (1 << len(self.search.letters.atoms)) - 1
 
-    def _seen(self, number: int) -> Seen:
+    def _sample(self, number: int) -> StateSample:
         """Return a state's label and edges for the audit."""
         steps = frozenset((self.words(target), marks) for target, marks in self.all_steps(number))
         complete = Reason(self.search.running.call("reason")) is Reason.EXHAUSTED
-        return Seen(self.words(number), *self.letter(number), steps, complete)
+        return StateSample(self.words(number), *self.letter(number), steps, complete)
 
     def has(self, automaton: Automaton, fair: Sequence[Constraint]) -> bool:
         """True if the automaton accepts some fair lasso of the graph."""
-        return exists(*self._asked(automaton, fair), **self._budget())
+        return exists(*self._lasso_arguments(automaton, fair), **self._budget())
 
     def find(self, automaton: Automaton, fair: Sequence[Constraint], *, beyond: bool = False) -> Path | None:
         """Return a short fair lasso that the automaton accepts, or None. Raises OutOfBudget."""
-        return find(*self._asked(automaton, fair, beyond=beyond), **self._budget())
+        return find(*self._lasso_arguments(automaton, fair, beyond=beyond), **self._budget())
 
-    def _asked(
+    def _lasso_arguments(
         self, automaton: Automaton, fair: Sequence[Constraint], *, beyond: bool = False
     ) -> tuple[GraphView, Automaton, Sequence[Constraint]]:
         """Return the arguments of a lasso search in this graph."""
-        return self.view, reading_beyond(automaton, self.search.letters, beyond), fair
+        return self.view, restrict_to_bounds(automaton, self.search.letters, beyond), fair
 
     def _budget(self) -> Any:
         """Return the budget arguments of a lasso search."""

@@ -18,7 +18,7 @@ SAMPLES_S = 0.25
 
 
 @frozen
-class Seen:
+class StateSample:
     """A state as generated code sees it: its label, and the stored successor and marks of each step.
 
     An out-of-bounds step is a self-loop. `complete` is False if the search was incomplete, so that steps may be
@@ -29,10 +29,10 @@ class Seen:
     atoms: int
     enabled: int
     steps: frozenset[tuple[Words, int]]
-    whole: bool
+    complete: bool
 
 
-def compare_samples(search: FinishedSearch, states: int, seen: Callable[[int], Seen]) -> None:
+def compare_samples(search: FinishedSearch, states: int, seen: Callable[[int], StateSample]) -> None:
     """Audit states spread evenly over a graph with `states` states. Raises InternalError on a mismatch."""
     began, stride = time.monotonic(), max(1, states // SAMPLES)
     for number in range(0, states, stride):
@@ -41,21 +41,21 @@ def compare_samples(search: FinishedSearch, states: int, seen: Callable[[int], S
             return
 
 
-def _compare(search: FinishedSearch, native: Seen) -> None:
+def _compare(search: FinishedSearch, native: StateSample) -> None:
     state = search.host.codec.decode(native.words)
     steps, marks = search.steps_of(state), 0
     for _, mark in steps:
         marks |= mark
-    _same(state, "atoms", native.atoms, search.letters.atoms_of(state))
-    _same(state, "enabled steps", native.enabled, marks)
+    _require_equal(state, "atoms", native.atoms, search.letters.atoms_of(state))
+    _require_equal(state, "enabled steps", native.enabled, marks)
     python = {(native.words if words is None else search.stored(words), mark) for words, mark in steps}
-    if native.whole:
-        _same(state, "steps", sorted(native.steps), sorted(python))
+    if native.complete:
+        _require_equal(state, "steps", sorted(native.steps), sorted(python))
     else:
-        _same(state, "steps", sorted(native.steps - python), [])
+        _require_equal(state, "steps", sorted(native.steps - python), [])
 
 
-def _same(state: State, what: str, native: object, python: object) -> None:
+def _require_equal(state: State, what: str, native: object, python: object) -> None:
     if native != python:
         raise InternalError(
             f"generated code and CPython disagree on the {what} of the state {state!r}: {native} against "

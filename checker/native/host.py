@@ -17,9 +17,9 @@ from checker.explore.bounds import bound_text, holds_out_of_bounds
 from checker.explore.system import Arguments, Predicate, State, System
 from checker.lang.errors import SpecError
 from checker.lang.types import Fault
-from checker.native.library import Kind, Library, Offer, Running, Words
+from checker.native.library import Kind, Library, Offer, SearchHandle, Words
 
-__all__ = ["Codec", "Definition", "Host", "Questions"]
+__all__ = ["Codec", "Definition", "Host", "Predicates"]
 
 
 class Codec(Protocol):
@@ -40,7 +40,7 @@ class Definition(System, Protocol):
 
 
 @frozen
-class Questions:
+class Predicates:
     """The predicates that a search checks, each with its number in the generated code."""
 
     always: tuple[tuple[int, Predicate], ...]
@@ -60,20 +60,22 @@ class Host:
     codec: Codec
     bounds: dict[str, int]
     system: Definition
-    questions: Questions
-    known: Callable[[Kind, int], bool] = lambda _kind, _number: False
+    predicates: Predicates
+    is_known_violated: Callable[[Kind, int], bool] = lambda _kind, _number: False
     """Tests whether a property is already known to be violated outside the running search."""
     escaped: Counter[str] = Factory(Counter)
     """Number of times that each action ran in CPython instead of generated code."""
 
-    def answer(self, running: Running) -> None:
+    def answer(self, running: SearchHandle) -> None:
         """Resolve all pending escapes and queries of a search. Raises SpecError for an error in the spec."""
         for number, (words, action) in enumerate(running.escapes()):
             running.offer(number, action, self.steps(words, action, running))
-        for number, (kind, prop, states) in enumerate(running.questions()):
-            running.must("answer", number, int(self.says(kind, prop, states, running)))
+        for number, (kind, prop, states) in enumerate(running.queries()):
+            running.call_checked("answer", number, int(self.evaluate(kind, prop, states, running)))
 
-    def says(self, kind: Kind, prop: int, states: Sequence[Words], running: Running | None = None) -> bool:
+    def evaluate(
+        self, kind: Kind, prop: int, states: Sequence[Words], running: SearchHandle | None = None
+    ) -> bool:
         """Evaluate a predicate on packed states. Errors are ignored if the property is already violated."""
         try:
             return self.holds(kind, prop, [self.codec.decode(words) for words in states])
@@ -82,26 +84,30 @@ class Host:
                 return True
             raise
 
-    def _is_violated(self, kind: Kind, prop: int, running: Running | None) -> bool:
+    def _is_violated(self, kind: Kind, prop: int, running: SearchHandle | None) -> bool:
         if kind not in (Kind.ALWAYS, Kind.STEP):
             return False
-        return self.known(kind, prop) or (running is not None and running.witness(kind, prop) is not None)
+        return self.is_known_violated(kind, prop) or (
+            running is not None and running.witness(kind, prop) is not None
+        )
 
-    def steps(self, words: Words, action: int, running: Running | None = None) -> Iterator[Offer]:
+    def steps(self, words: Words, action: int, running: SearchHandle | None = None) -> Iterator[Offer]:
         """Run an escaped action in CPython, yield its transitions, and count the escape."""
         state = self.codec.decode(words)
         for arguments, successor in self.system.transitions(action, state):
-            bound, packed = self.admitted(successor, state, action, arguments)
+            bound, packed = self.classify_successor(successor, state, action, arguments)
             overflows = 0 < bound <= self.library.facts.bounds
             yield Offer(bound, packed, tuple(self._violated(state, successor, running)) if overflows else ())
         self.escaped[self.system.action_names[action]] += 1
 
-    def _violated(self, before: State, after: State, running: Running | None) -> Iterator[tuple[Kind, int]]:
+    def _violated(
+        self, before: State, after: State, running: SearchHandle | None
+    ) -> Iterator[tuple[Kind, int]]:
         """Yield the properties that a step to an out-of-bounds state violates."""
         fault = self.system.fault(after, before)
         assert fault is not None
         for kind, states in ((Kind.ALWAYS, (after,)), (Kind.STEP, (before, after))):
-            for number, predicate in self.questions.of(kind):
+            for number, predicate in self.predicates.of(kind):
                 try:
                     if not predicate.is_refinement and not holds_out_of_bounds(predicate, fault, *states):
                         yield kind, number
@@ -113,9 +119,9 @@ class Host:
         """Run an action in CPython, and yield the exceeded bound (0 for none) and packed form of each successor."""
         state = self.codec.decode(words)
         for arguments, successor in self.system.transitions(action, state):
-            yield self.admitted(successor, state, action, arguments)
+            yield self.classify_successor(successor, state, action, arguments)
 
-    def admitted(
+    def classify_successor(
         self, successor: State, state: State | None, action: int, arguments: Arguments
     ) -> tuple[int, Words]:
         """Return the number of the bound that a successor exceeds (0 for none), and its packed form.
@@ -143,7 +149,7 @@ class Host:
             return self.system.final(states[0])
         if kind is Kind.INSIDE:
             return self.system.inside(states[0])
-        predicate = next(candidate for index, candidate in self.questions.of(kind) if index == number)
+        predicate = next(candidate for index, candidate in self.predicates.of(kind) if index == number)
         return predicate.holds(*states)
 
 

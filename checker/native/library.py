@@ -103,20 +103,20 @@ class Counts(ctypes.Structure):
         return int(self.represented_low) | int(self.represented_high) << 64
 
 
-class Facts(ctypes.Structure):
+class ModelInfo(ctypes.Structure):
     """Properties of a compiled model: state size, numbers of actions, bounds and properties, and symmetry support."""
 
     _fields_ = _numbers("words bits actions bounds always steps sometimes symmetry")
 
 
 STATIC_ASSERTS = static_asserts(
-    {"Options": Options, "Progress": Progress, "Counts": Counts, "Facts": Facts},
+    {"Options": Options, "Progress": Progress, "Counts": Counts, "Facts": ModelInfo},
     {"ORDER_": Order, "KIND_": Kind, "STATUS_": Status, "REASON_": Reason},
 )
 
 
 @frozen
-class Listed:
+class NativeTransition:
     """One transition from a state: its action and the successor.
 
     `bound` is 0 for an in-bounds successor, the number of the exceeded bound, the number of bounds plus one
@@ -130,7 +130,7 @@ class Listed:
 
 @frozen
 class Offer:
-    """A transition that CPython computed for an escaped action. `bound` is as in `Listed`.
+    """A transition that CPython computed for an escaped action. `bound` is as in `NativeTransition`.
 
     A successor that exceeds a type's bound has no packed form, so `violated` lists the properties that it
     violates.
@@ -142,7 +142,7 @@ class Offer:
 
 
 @frozen
-class BoundMet:
+class BoundHit:
     """How often a bound was exceeded, with the depth, action and source state of the first occurrence."""
 
     times: int
@@ -171,7 +171,7 @@ _SIGNATURES: dict[str, tuple[Any, tuple[Any, ...]]] = {
     "fault": (c_int, (c_void_p, c_uint64)),
     "levels": (c_uint64, (c_void_p, c_void_p)),
     "stuttering": (c_uint64, (c_void_p, c_void_p)),
-    "facts": (None, (POINTER(Facts),)),
+    "facts": (None, (POINTER(ModelInfo),)),
     "escapes": (c_uint64, (c_void_p,)),
     "escape": (c_int64, (c_void_p, c_uint64, c_void_p)),
     "answering": (c_int, (c_void_p, c_uint64)),
@@ -199,7 +199,7 @@ class Library:
         self._loaded = load(path)
         for name, (result, arguments) in _SIGNATURES.items():
             self.declare(name, result, arguments)
-        self.facts = Facts()
+        self.facts = ModelInfo()
         self.call("facts", byref(self.facts))
 
     def call(self, name: str, *arguments: Any) -> Any:
@@ -212,7 +212,7 @@ class Library:
         function.restype = result
         function.argtypes = arguments
 
-    def give(self, name: str, value: int) -> None:
+    def set_variable(self, name: str, value: int) -> None:
         """Set a global variable of the model, if the generated code has it."""
         with suppress(ValueError):
             c_int.in_dll(self._loaded, name).value = value
@@ -221,7 +221,7 @@ class Library:
         """Convert a packed state to a C array."""
         return (c_uint64 * self.facts.words)(*words)
 
-    def room(self, states: int = 1) -> Any:
+    def allocate(self, states: int = 1) -> Any:
         """Allocate a C buffer for `states` packed states."""
         return (c_uint64 * (self.facts.words * states))()
 
@@ -234,15 +234,15 @@ class Library:
         """Make every search start from one state. The caller must have a private copy of the library."""
         self.call("begin_with", self.packed(words))
 
-    def initials(self) -> list[Listed]:
+    def initials(self) -> list[NativeTransition]:
         """Return the initial states, one for each choice of arguments."""
-        return self._listed("initials", 64)
+        return self._list_transitions("initials", 64)
 
-    def successors(self, words: Words) -> list[Listed]:
+    def successors(self, words: Words) -> list[NativeTransition]:
         """Return every transition from a state. An escaped action appears as a single entry."""
-        return self._listed("successors", 256, self.packed(words))
+        return self._list_transitions("successors", 256, self.packed(words))
 
-    def _listed(self, name: str, capacity: int, *arguments: Any) -> list[Listed]:
+    def _list_transitions(self, name: str, capacity: int, *arguments: Any) -> list[NativeTransition]:
         width = self.facts.words + 2
         while True:
             rows = (c_int64 * (width * capacity))()
@@ -255,10 +255,12 @@ class Library:
         transitions = []
         for row in range(count):
             action, bound, *words = rows[row * width : (row + 1) * width]
-            transitions.append(Listed(action, bound, tuple(word & 0xFFFFFFFFFFFFFFFF for word in words)))
+            transitions.append(
+                NativeTransition(action, bound, tuple(word & 0xFFFFFFFFFFFFFFFF for word in words))
+            )
         return transitions
 
-    def ask(self, kind: Kind, number: int, words: Words, after: Words | None = None) -> bool | None:
+    def evaluate(self, kind: Kind, number: int, words: Words, after: Words | None = None) -> bool | None:
         """Evaluate a predicate in generated code. Return None if it escapes."""
         second = None if after is None else self.packed(after)
         answer = int(self.call("ask", kind, number, self.packed(words), second))
@@ -268,12 +270,12 @@ class Library:
 
     def canonical(self, words: Words) -> tuple[Words, int]:
         """Return the canonical form of a state and the size of its orbit."""
-        buffer = self.room()
+        buffer = self.allocate()
         size = int(self.call("canonical", self.packed(words), buffer))
         return self.split(buffer, 1)[0], size
 
 
-class Running:
+class SearchHandle:
     """A handle to one search in the C runtime. Call `close` to free it."""
 
     def __init__(self, library: Library, options: Options) -> None:
@@ -300,7 +302,7 @@ class Running:
         """Call a C function on this search."""
         return self.library.call(name, self._search, *arguments)
 
-    def must(self, name: str, *arguments: Any) -> None:
+    def call_checked(self, name: str, *arguments: Any) -> None:
         """Call a C function that returns an error code. Raises MemoryError or InternalError on failure."""
         code = int(self.call(name, *arguments))
         if code == -1:
@@ -343,17 +345,17 @@ class Running:
         states = int(self.call("stuttering", actions))
         return states, [number for number, loops in enumerate(actions) if loops]
 
-    def bound(self, number: int) -> BoundMet | None:
+    def bound(self, number: int) -> BoundHit | None:
         """Return how a bound was exceeded, or None if it never was."""
-        depth, action, parent = c_uint64(), c_int64(), self.library.room()
+        depth, action, parent = c_uint64(), c_int64(), self.library.allocate()
         times = int(self.call("bound", number, byref(depth), byref(action), parent))
         if times == 0:
             return None
-        return BoundMet(times, depth.value, action.value, self.library.split(parent, 1)[0])
+        return BoundHit(times, depth.value, action.value, self.library.split(parent, 1)[0])
 
     def witness(self, kind: Kind, number: int) -> tuple[int, list[Words]] | None:
         """Return the depth and state of a property's witness (two states for a step property), or None."""
-        buffer = self.library.room(2)
+        buffer = self.library.allocate(2)
         depth = int(self.call("witness", kind, number, buffer))
         if depth == 0:
             return None
@@ -368,7 +370,7 @@ class Running:
 
         Return None if that takes longer than `seconds`.
         """
-        buffer = self.library.room(depth)
+        buffer = self.library.allocate(depth)
         timeout_ms = 0 if seconds is None else max(1, int(seconds * 1000))
         length = int(self.call("trace", self.library.packed(words), depth, timeout_ms, buffer))
         if length == _TIME:
@@ -379,20 +381,20 @@ class Running:
 
     def states(self, at_once: int = 65536) -> Iterator[Words]:
         """Yield every stored state in breadth-first order."""
-        first, buffer = 0, self.library.room(at_once)
+        first, buffer = 0, self.library.allocate(at_once)
         while count := int(self.call("states", first, at_once, buffer)):
             yield from self.library.split(buffer, count)
             first += count
 
     def state(self, number: int) -> Words:
         """Return the stored state with the given number."""
-        buffer = self.library.room()
+        buffer = self.library.allocate()
         self.call("states", number, 1, buffer)
         return self.library.split(buffer, 1)[0]
 
     def escapes(self) -> list[tuple[Words, int]]:
         """Return the (state, action) pairs that generated code could not run."""
-        escapes, buffer = [], self.library.room()
+        escapes, buffer = [], self.library.allocate()
         for number in range(int(self.call("escapes"))):
             action = int(self.call("escape", number, buffer))
             escapes.append((self.library.split(buffer, 1)[0], action))
@@ -400,15 +402,15 @@ class Running:
 
     def offer(self, number: int, action: int, steps: Iterable[Offer]) -> None:
         """Resolve an escape by passing the action's transitions to the runtime."""
-        self.must("answering", number)
+        self.call_checked("answering", number)
         for step in steps:
-            self.must("offer", action, self.library.packed(step.words), step.bound)
+            self.call_checked("offer", action, self.library.packed(step.words), step.bound)
             for kind, prop in step.violated:
-                self.must("refute", kind, prop)
+                self.call_checked("refute", kind, prop)
 
-    def questions(self) -> list[tuple[Kind, int, list[Words]]]:
+    def queries(self) -> list[tuple[Kind, int, list[Words]]]:
         """Return the predicates that generated code could not evaluate, with the states to evaluate them on."""
-        queries, buffer = [], self.library.room(2)
+        queries, buffer = [], self.library.allocate(2)
         for number in range(int(self.call("questions"))):
             kind, prop = divmod(int(self.call("question", number, buffer)), 64)
             queries.append((Kind(kind), prop, self.library.split(buffer, 2 if kind == Kind.STEP else 1)))

@@ -12,7 +12,7 @@ from pathlib import Path
 from checker.lang.errors import CallError
 
 
-def copied(path: Path) -> Path:
+def copy_library(path: Path) -> Path:
     """Copy a library so that it gets its own global variables. The caller may delete the copy after loading it."""
     handle, name = tempfile.mkstemp(suffix=path.suffix, dir=path.parent)
     os.close(handle)

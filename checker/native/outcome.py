@@ -11,18 +11,18 @@ from functools import partial
 
 from attrs import define
 
-from checker.explore.behaviour import Shows, refutes, refutes_step, satisfies
+from checker.explore.behaviour import TraceGoal, refutes, refutes_step, satisfies
 from checker.explore.bounds import BOUNDARY, bound_text, general_path
 from checker.explore.budget import Meter
+from checker.explore.deadlocks import is_deadlock, only_stutters
 from checker.explore.exploration import ActionCount, BoundReached, Move, Stuttering, Violation
 from checker.explore.search import DEADLOCK
-from checker.explore.stuttering import StatesThatStutter
+from checker.explore.stuttering import StutteringRecorder
 from checker.explore.system import OutOfBudget, Predicate, Symmetry
-from checker.explore.ways_out import is_deadlock, only_stutters
 from checker.lang.errors import InternalError
-from checker.native.behaviour import Rebuilder
-from checker.native.host import Codec, Definition, Host, Questions
-from checker.native.library import STUCK, STUTTERING, BoundMet, Kind, Running, Words
+from checker.native.behaviour import TraceBuilder
+from checker.native.host import Codec, Definition, Host, Predicates
+from checker.native.library import STUCK, STUTTERING, BoundHit, Kind, SearchHandle, Words
 
 GRACE_S = 1.0
 """Time allowed for rebuilding `sometimes` witnesses after the time budget has run out."""
@@ -32,7 +32,7 @@ GRACE_S = 1.0
 class Outcome:
     """Reads the results of one finished search."""
 
-    running: Running
+    running: SearchHandle
     host: Host
     symmetry: Symmetry | None
     meter: Meter
@@ -48,9 +48,9 @@ class Outcome:
         return self.host.system
 
     @property
-    def questions(self) -> Questions:
+    def predicates(self) -> Predicates:
         """The predicates that the search checked."""
-        return self.host.questions
+        return self.host.predicates
 
     # -- counts --
 
@@ -72,7 +72,7 @@ class Outcome:
             reached.append(self._bound_reached(beyond, None))
         return tuple(sorted(reached, key=lambda bound: bound.first_depth))
 
-    def _bound_reached(self, hit: BoundMet, text: str | None) -> BoundReached:
+    def _bound_reached(self, hit: BoundHit, text: str | None) -> BoundReached:
         """Describe a bound and the first step that exceeded it; `text` is None for the boundary."""
         kind, bound = ("boundary", BOUNDARY) if text is None else ("type", text)
         if hit.depth <= 1:
@@ -91,12 +91,12 @@ class Outcome:
 
     def violations(self, *, deadlock: bool) -> tuple[Violation, ...]:
         """Return a counterexample for each violated property, shortest first, regardless of the time budget."""
-        with self.meter.patient():
-            violations = [*self._refuted(), *self._steps()]
+        with self.meter.grace_period():
+            violations = [*self._invariant_violations(), *self._step_violations()]
             if deadlock:
                 predicate = Predicate(DEADLOCK, lambda state: not is_deadlock(self.system, state))
-                deadlocks = self._of(Kind.DEADLOCK, STUCK, predicate, refutes)
-                violations += self._known(Kind.DEADLOCK, STUCK, predicate, deadlocks)
+                deadlocks = self._rebuild_witness(Kind.DEADLOCK, STUCK, predicate, refutes)
+                violations += self._with_fallback(Kind.DEADLOCK, STUCK, predicate, deadlocks)
         return tuple(sorted(violations, key=lambda violation: violation.depth))
 
     def reached(self) -> tuple[Violation, ...]:
@@ -106,10 +106,10 @@ class Outcome:
         reserved for that.
         """
         witnesses: list[Violation] = []
-        with self.meter.patient(GRACE_S), self.meter.keeping_half():
-            for number, predicate in self.questions.of(Kind.SOMETIMES):
+        with self.meter.grace_period(GRACE_S), self.meter.reserving_half():
+            for number, predicate in self.predicates.of(Kind.SOMETIMES):
                 try:
-                    witnesses += self._of(Kind.SOMETIMES, number, predicate, satisfies)
+                    witnesses += self._rebuild_witness(Kind.SOMETIMES, number, predicate, satisfies)
                 except OutOfBudget as error:
                     depth = self._witness(Kind.SOMETIMES, number)[0]
                     witnesses.append(Violation(predicate.name, (), error.reason, depth))
@@ -122,16 +122,16 @@ class Outcome:
 
         def behaviour() -> tuple[Move, ...]:
             shows = satisfies(Predicate("stuttering", partial(only_stutters, self.system)))
-            return self.rebuilder.to(self._trace(first[0], depth), shows)
+            return self.rebuilder.trace_to(self._trace(first[0], depth), shows)
 
-        return StatesThatStutter(states, set(actions), depth).found(self.system, self.meter, behaviour)
+        return StutteringRecorder(states, set(actions), depth).summarise(self.system, self.meter, behaviour)
 
-    def _refuted(self) -> Iterable[Violation]:
-        for number, predicate in self.questions.of(Kind.ALWAYS):
-            violations = self._of(Kind.ALWAYS, number, predicate, refutes)
-            yield from self._known(Kind.ALWAYS, number, predicate, violations)
+    def _invariant_violations(self) -> Iterable[Violation]:
+        for number, predicate in self.predicates.of(Kind.ALWAYS):
+            violations = self._rebuild_witness(Kind.ALWAYS, number, predicate, refutes)
+            yield from self._with_fallback(Kind.ALWAYS, number, predicate, violations)
 
-    def _known(
+    def _with_fallback(
         self, kind: Kind, number: int, predicate: Predicate, violations: Iterable[Violation]
     ) -> Iterable[Violation]:
         """Yield the violation in `violations`, or one without a trace if the trace cannot be rebuilt."""
@@ -140,24 +140,31 @@ class Outcome:
         except OutOfBudget as error:
             yield Violation(predicate.name, (), error.reason, self._witness(kind, number)[0])
 
-    def _of(
-        self, kind: Kind, number: int, predicate: Predicate, shows: Callable[[Predicate], Shows]
+    def _rebuild_witness(
+        self, kind: Kind, number: int, predicate: Predicate, shows: Callable[[Predicate], TraceGoal]
     ) -> Iterable[Violation]:
         depth, states = self._witness(kind, number)
         if not depth:
             return
         if self.running.overflows(kind, number):
-            behaviour = self.rebuilder.beyond(self._trace(states[0], depth - 1), None, shows(predicate))
+            behaviour = self.rebuilder.trace_with_step(
+                self._trace(states[0], depth - 1), None, shows(predicate)
+            )
         elif kind is Kind.STEP:
-            behaviour = self.rebuilder.beyond(self._trace(states[0], depth - 1), states[1], shows(predicate))
+            behaviour = self.rebuilder.trace_with_step(
+                self._trace(states[0], depth - 1), states[1], shows(predicate)
+            )
         else:
-            behaviour = self.rebuilder.to(self._trace(states[0], depth), shows(predicate))
+            behaviour = self.rebuilder.trace_to(self._trace(states[0], depth), shows(predicate))
         yield Violation(predicate.name, behaviour)
 
-    def _steps(self) -> Iterable[Violation]:
-        for number, predicate in self.questions.steps:
-            yield from self._known(
-                Kind.STEP, number, predicate, self._of(Kind.STEP, number, predicate, refutes_step)
+    def _step_violations(self) -> Iterable[Violation]:
+        for number, predicate in self.predicates.steps:
+            yield from self._with_fallback(
+                Kind.STEP,
+                number,
+                predicate,
+                self._rebuild_witness(Kind.STEP, number, predicate, refutes_step),
             )
 
     def _witness(self, kind: Kind, number: int) -> tuple[int, list[Words]]:
@@ -172,6 +179,6 @@ class Outcome:
         return stored
 
     @property
-    def rebuilder(self) -> Rebuilder:
+    def rebuilder(self) -> TraceBuilder:
         """The builder of concrete traces for this search."""
-        return Rebuilder(self.host, self.symmetry, self.meter.poll)
+        return TraceBuilder(self.host, self.symmetry, self.meter.poll)

@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterator
 
 from checker.installation.requirements import install_command
 from checker.native import flags
-from checker.native.flags import SMALL, Compiles
+from checker.native.flags import PROBE_SOURCE, Compiles
 
 HEADERS = """\
 #include <pthread.h>
@@ -24,7 +24,7 @@ HEADERS = """\
 """
 """The C library headers that generated code needs."""
 
-OF_PYTHON = (sys.executable, "-P", "-m", "ziglang", "cc")
+ZIG_COMMAND = (sys.executable, "-P", "-m", "ziglang", "cc")
 """Command for the compiler in the `ziglang` wheel."""
 
 PACKAGES = {
@@ -37,12 +37,12 @@ PACKAGES = {
 """Command that installs a compiler and its headers, for each Linux package manager."""
 
 
-def how_to_get_one() -> str:
+def format_install_hint() -> str:
     """Return the command that installs a C compiler and its headers on this machine."""
-    return f"`{_by_system() or install_command('compiler')}`"
+    return f"`{_system_install_command() or install_command('compiler')}`"
 
 
-def _by_system() -> str | None:
+def _system_install_command() -> str | None:
     if sys.platform == "darwin":
         return "xcode-select --install"
     return next((command for tool, command in PACKAGES.items() if shutil.which(tool)), None)
@@ -54,28 +54,28 @@ def installed() -> Iterator[tuple[str, ...]]:
         if shutil.which(name):
             yield (name,)
     if importlib.util.find_spec("ziglang") is not None:
-        yield OF_PYTHON
+        yield ZIG_COMMAND
 
 
 def remedy(failed: tuple[str, ...], works: Callable[[tuple[str, ...]], Compiles]) -> str:
     """Suggest a fix for a compiler that failed on generated code. `works` returns a probe for a compiler."""
-    compiles, user_flags = works(failed), flags.of_user()
-    if compiles(HEADERS + SMALL, flags.NEEDED):
-        if user_flags and not compiles(HEADERS + SMALL, (*flags.NEEDED, *user_flags)):
+    compiles, user_flags = works(failed), flags.cflags()
+    if compiles(HEADERS + PROBE_SOURCE, flags.REQUIRED):
+        if user_flags and not compiles(HEADERS + PROBE_SOURCE, (*flags.REQUIRED, *user_flags)):
             return f"CFLAGS is `{shlex.join(user_flags)}`, and with that not even a small program compiles: unset or correct it."
-        return f"{_another(failed, works)} Small programs compile here, so please report this one."
-    if compiles(SMALL, flags.NEEDED):
-        return f"The headers of the C library are missing. Install them: {how_to_get_one()}."
-    return f"It compiles no program at all. {_another(failed, works)}"
+        return f"{_suggest_other_compiler(failed, works)} Small programs compile here, so please report this one."
+    if compiles(PROBE_SOURCE, flags.REQUIRED):
+        return f"The headers of the C library are missing. Install them: {format_install_hint()}."
+    return f"It compiles no program at all. {_suggest_other_compiler(failed, works)}"
 
 
-def _another(failed: tuple[str, ...], works: Callable[[tuple[str, ...]], Compiles]) -> str:
+def _suggest_other_compiler(failed: tuple[str, ...], works: Callable[[tuple[str, ...]], Compiles]) -> str:
     """Suggest a working compiler or how to install one, with the reference engine as a fallback."""
     for command in installed():
         if shutil.which(command[0]) != shutil.which(failed[0]) and works(command)(
-            HEADERS + SMALL, flags.NEEDED
+            HEADERS + PROBE_SOURCE, flags.REQUIRED
         ):
             return f"Use the other compiler of this machine: set CC to `{shlex.join(command)}`. Or run with --engine python."
     if "ziglang" in failed:
-        return f"Install another: {how_to_get_one()}. Or run with --engine python."
-    return f"Install another, `{install_command('compiler')}`, and set CC to `{shlex.join(OF_PYTHON)}`. Or run with --engine python."
+        return f"Install another: {format_install_hint()}. Or run with --engine python."
+    return f"Install another, `{install_command('compiler')}`, and set CC to `{shlex.join(ZIG_COMMAND)}`. Or run with --engine python."

@@ -21,27 +21,27 @@ from attrs import evolve, frozen
 from checker.compiler.compile_model import compile_model
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.search import DEADLOCK
-from checker.lang.declarations import FAIRNESS, Declaration
+from checker.frontend.declarations import FAIRNESS, Declaration
 from checker.lang.errors import InternalError
-from checker.proofs.api import RECURSION, ProofRequest, attempted_proof, proof_of
+from checker.proofs.api import RECURSION_LIMIT, ProofRequest, attempt_proof, proof_of
 from checker.proofs.attempt import Plan
 from checker.proofs.cross_check import cross_check
 from checker.proofs.first_order.claims import Claims
-from checker.proofs.first_order.evidence import ask_again, write
+from checker.proofs.first_order.errors import Unsupported
+from checker.proofs.first_order.evidence import recheck_conditions, write_conditions
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants, with_unread
-from checker.proofs.first_order.induction import Induction, Inductor
+from checker.proofs.first_order.induction import InductionProver, InductionResult
 from checker.proofs.first_order.instances import small_instances
-from checker.proofs.first_order.outside import Outside
-from checker.proofs.first_order.refinements import Refined
+from checker.proofs.first_order.refinements import RefinementFormulas
 from checker.proofs.first_order.transition_formulas import FormulaModel
-from checker.proofs.first_order.uniform import require_uniform
+from checker.proofs.first_order.uniformity import require_uniform
 from checker.proofs.session import Session
 from checker.proofs.solvers.z3_library import version
 from checker.proofs.verdicts import overall
 from checker.result.proof import WELL_DEFINED, Obligation
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
-KNOWN = (Evidence.PROVED, Evidence.EXHAUSTIVE)
+CONCLUSIVE = (Evidence.PROVED, Evidence.EXHAUSTIVE)
 """The verdicts that establish a property for one instance."""
 
 RECHECK_S = 10.0
@@ -56,13 +56,13 @@ ONE_SIZE = Plan("induction", None, find_lemmas=False)
 def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
     """Run a proof for any size within the session's budgets and return its result."""
     limit = sys.getrecursionlimit()
-    sys.setrecursionlimit(max(limit, RECURSION))
+    sys.setrecursionlimit(max(limit, RECURSION_LIMIT))
     try:
         session.begin("formulas for any size")
         claims, free = claims_of(request)
         plan = evolve(ONE_SIZE, find_lemmas=bool(request.plan.find_lemmas))
-        small, attempt = attempted_proof(evolve(request, plan=plan, emit=None, recheck=False), session)
-        if _real(small):
+        small, attempt = attempt_proof(evolve(request, plan=plan, emit=None, recheck=False), session)
+        if _has_violation(small):
             return small
         for lemma in attempt.lemmas.found:  # inferred lemmas must be proved for any size too
             claims.add(lemma.predicate)
@@ -71,7 +71,7 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         sys.setrecursionlimit(limit)
 
 
-def _real(result: Result) -> bool:
+def _has_violation(result: Result) -> bool:
     """True if a property other than a lemma is violated."""
     return any(prop.kind != "lemma" for prop in result.violated)
 
@@ -91,16 +91,16 @@ def claims_of(request: ProofRequest) -> tuple[Claims, FreeConstants]:
         refinements, without = [], {}
         for item in refined:
             try:
-                refinements.append(Refined(declaration, item.refinement, model))
-            except Outside as outside:
+                refinements.append(RefinementFormulas(declaration, item.refinement, model))
+            except Unsupported as outside:
                 without[item.name] = outside
         claims = Claims(model, [item for item in program.properties if item.kind != "sometimes"], refinements)
-        claims.outside.update(without)
+        claims.unsupported.update(without)
         for transition in (*program.initial, *program.actions):
             subject = transition.name
             model.steps(transition, None if transition.state is None else model.state)
-    except Outside as outside:
-        raise outside.error(subject) from outside
+    except Unsupported as outside:
+        raise outside.to_spec_error(subject) from outside
     return claims, free
 
 
@@ -122,28 +122,28 @@ class _AnySize:
         self.session.obligations = []
         names = self._candidates(self.small.proof.invariant)
         goals = [prop.name for prop in self.small.properties if prop.name in names and prop.kind != "lemma"]
-        inductor = Inductor(self.claims, self.session, guesses=self.rests_on)
-        induction = inductor.largest(names, [*goals, WELL_DEFINED])
+        inductor = InductionProver(self.claims, self.session, guesses=self.rests_on)
+        induction = inductor.find_inductive_subset(names, [*goals, WELL_DEFINED])
         if self._proves(induction):
             self.session.begin("bounds that steps can leave")
-            induction.bounds = inductor.bounds_left(induction)
+            induction.bounds = inductor.find_exceeded_bounds(induction)
         undecided = [prop.name for prop in self.small.properties if self._is_open(prop, induction)]
         tried: list[tuple[int, Result | None]] = []
         for instance in small_instances(self.request.declaration, self.free) if undecided else ():
-            other = self._at(instance.declaration, undecided)
-            if other is not None and _real(other):
+            other = self._prove_instance(instance.declaration, undecided)
+            if other is not None and _has_violation(other):
                 return other
             if instance.size is not None:
                 tried.append((instance.size, other))
         held = {name: self._holds_for(name, tried) for name in undecided}
         reported = [prop for prop in self.small.properties if prop.name not in induction.unneeded]
-        results = tuple(self._judged(prop, induction, held) for prop in reported)
-        notes = self._cross_checked(
+        results = tuple(self._decide(prop, induction, held) for prop in reported)
+        notes = self._run_cross_check(
             [prop.name for prop in results if prop.verdict.evidence is Evidence.PROVED_ANY]
         )
-        return evolve(self._composed(results, induction), notes=(*self.small.notes, *notes))
+        return evolve(self._build_result(results, induction), notes=(*self.small.notes, *notes))
 
-    def _cross_checked(self, proved: Sequence[str]) -> list[Diagnostic]:
+    def _run_cross_check(self, proved: Sequence[str]) -> list[Diagnostic]:
         """Cross-check the proved properties, and return a note on the extent of the check."""
         if not proved:
             return []
@@ -164,31 +164,31 @@ class _AnySize:
             return ""
         settings = ["all sorts of that size"] if len(self.free.sizes) > 1 else []
         settings += [f"each admissible {constant} from 0 to that size" for constant in self.free.quorums]
-        settings += [f"{constant}={self.free.values[constant]}" for constant in self.free.highest]
+        settings += [f"{constant}={self.free.values[constant]}" for constant in self.free.upper_bounds]
         if any(result is not None and result.limits for size, result in tried if size in sizes):
             settings.append("within the bounds")
-        return f"holds for {_sizes(sizes)}" + (f" ({', '.join(settings)})" if settings else "")
+        return f"holds for {_format_sizes(sizes)}" + (f" ({', '.join(settings)})" if settings else "")
 
     def _candidates(self, invariant: Sequence[str]) -> list[str]:
         """Return the conjuncts that are inductive in the finite instance and can be encoded. No others can be
         proved.
         """
         encoded = {*self.claims.predicates, *self.claims.refinements, WELL_DEFINED, DEADLOCK}
-        return [name for name in invariant if name in encoded and name not in self.claims.outside]
+        return [name for name in invariant if name in encoded and name not in self.claims.unsupported]
 
-    def _proves(self, induction: Induction) -> bool:
+    def _proves(self, induction: InductionResult) -> bool:
         """True if at least one requested property is proved."""
-        return any(self._proved(prop, induction) for prop in self.small.properties)
+        return any(self._is_proved(prop, induction) for prop in self.small.properties)
 
     @staticmethod
-    def _proved(prop: PropertyResult, induction: Induction) -> bool:
+    def _is_proved(prop: PropertyResult, induction: InductionResult) -> bool:
         return prop.name in induction.invariant and WELL_DEFINED in induction.invariant
 
-    def _is_open(self, prop: PropertyResult, induction: Induction) -> bool:
-        return prop.kind != "lemma" and not self._settled(prop) and not self._proved(prop, induction)
+    def _is_open(self, prop: PropertyResult, induction: InductionResult) -> bool:
+        return prop.kind != "lemma" and not self._is_final(prop) and not self._is_proved(prop, induction)
 
     @staticmethod
-    def _settled(prop: PropertyResult) -> bool:
+    def _is_final(prop: PropertyResult) -> bool:
         """True if a result is final: a violation, or a reachability or fairness property, which induction
         cannot prove.
         """
@@ -198,15 +198,17 @@ class _AnySize:
             or prop.name.endswith(FAIRNESS)
         )
 
-    def _judged(self, prop: PropertyResult, induction: Induction, held: Mapping[str, str]) -> PropertyResult:
-        if self._settled(prop):
+    def _decide(
+        self, prop: PropertyResult, induction: InductionResult, held: Mapping[str, str]
+    ) -> PropertyResult:
+        if self._is_final(prop):
             return prop
-        if self._proved(prop, induction):
+        if self._is_proved(prop, induction):
             if prop.verdict.evidence is not Evidence.PROVED:
                 raise InternalError(
                     f"`{prop.name}` is proved for any size, and for this one it is {prop.verdict}"
                 )
-            others = sum(name in self.claims.here and name != prop.name for name in induction.invariant)
+            others = sum(name in self.claims.pre_state and name != prop.name for name in induction.invariant)
             evidence = (
                 f"inductive together with {others} other{'s' * (others != 1)}" if others else "inductive"
             )
@@ -216,17 +218,17 @@ class _AnySize:
         evidence = f"{held.get(prop.name, '')}; not proved for any size: {self._why_not(prop, induction)}"
         return evolve(prop, verdict=Verdict(Evidence.UNKNOWN), evidence=evidence.removeprefix("; "))
 
-    def _why_not(self, prop: PropertyResult, induction: Induction) -> str:
+    def _why_not(self, prop: PropertyResult, induction: InductionResult) -> str:
         """Explain why a property is not proved for any size."""
-        if prop.name in self.claims.outside:
-            return str(self.claims.outside[prop.name].error(prop.name).problem.what)
+        if prop.name in self.claims.unsupported:
+            return str(self.claims.unsupported[prop.name].to_spec_error(prop.name).problem.what)
         if prop.name in induction.undecided:
             return induction.undecided[prop.name]
         if WELL_DEFINED in induction.undecided:
             return f"an error could not be ruled out in {induction.undecided[WELL_DEFINED]}"
         return f"for the constants of the model it is {prop.verdict} ({prop.evidence})"
 
-    def _at(self, declaration: Declaration, names: Sequence[str]) -> Result | None:
+    def _prove_instance(self, declaration: Declaration, names: Sequence[str]) -> Result | None:
         """Run the finite-instance prover on one instance; None if it has nothing to prove or time has run out."""
         if self.session.out_of_budget():
             return None
@@ -243,10 +245,10 @@ class _AnySize:
         )
         if not selected and not request.deadlock:
             return None
-        with self.session.within(INSTANCE_S, "looking at one instance"):
+        with self.session.time_limit(INSTANCE_S, "looking at one instance"):
             return proof_of(request, self.session)
 
-    def _evidence(self, induction: Induction) -> tuple[str, frozenset[tuple[str, str]]] | None:
+    def _emit_and_recheck(self, induction: InductionResult) -> tuple[str, frozenset[tuple[str, str]]] | None:
         """Write the verification conditions and recheck them with the second solver, if requested."""
         request, signature = self.request, self.claims.model.signature
         folder = None if request.emit is None else Path(request.emit)
@@ -257,13 +259,15 @@ class _AnySize:
                 self.session.query_timeout_s or RECHECK_S,
                 lambda: bool(self.session.out_of_budget()),
             )
-            return ask_again(induction.proofs, signature, folder, title, timeout_s=limit, stopped=stopped)
+            return recheck_conditions(
+                induction.proofs, signature, folder, title, timeout_s=limit, stopped=stopped
+            )
         if folder is not None:
-            write(induction.proofs, signature, folder, title)
+            write_conditions(induction.proofs, signature, folder, title)
         return None
 
     @staticmethod
-    def _agreed(
+    def _agreeing_solvers(
         obligation: Obligation, first: str, second: tuple[str, frozenset[tuple[str, str]]] | None
     ) -> tuple[str, ...]:
         if not obligation.solvers:
@@ -275,12 +279,13 @@ class _AnySize:
         )
         return (first, second[0]) if agrees and second is not None else (first,)
 
-    def _composed(self, results: tuple[PropertyResult, ...], induction: Induction) -> Result:
+    def _build_result(self, results: tuple[PropertyResult, ...], induction: InductionResult) -> Result:
         assert self.small.proof is not None
         solver = f"Z3 {version()}"
-        second = self._evidence(induction)
+        second = self._emit_and_recheck(induction)
         obligations = [
-            evolve(item, solvers=self._agreed(item, solver, second)) for item in induction.obligations
+            evolve(item, solvers=self._agreeing_solvers(item, solver, second))
+            for item in induction.obligations
         ]
         proof = evolve(
             self.small.proof,
@@ -293,7 +298,7 @@ class _AnySize:
             solvers=(solver,) if second is None else (solver, second[0]),
             emitted=self.request.emit if induction.proofs else None,
             any_size=tuple(self.free.sizes),
-            any_bound=(*self.free.quorums, *self.free.highest),
+            any_bound=(*self.free.quorums, *self.free.upper_bounds),
             provided=self.free.conditions,
         )
         seconds, verdict = self.session.seconds, overall(results)
@@ -302,10 +307,10 @@ class _AnySize:
 
 def _holds(name: str, result: Result | None) -> bool:
     properties = () if result is None else result.properties
-    return any(prop.name == name and prop.verdict.evidence in KNOWN for prop in properties)
+    return any(prop.name == name and prop.verdict.evidence in CONCLUSIVE for prop in properties)
 
 
-def _sizes(sizes: Sequence[int]) -> str:
+def _format_sizes(sizes: Sequence[int]) -> str:
     """Format a list of sizes, as a range if they are consecutive."""
     if len(sizes) > 1 and list(sizes) == list(range(sizes[0], sizes[-1] + 1)):
         return f"sizes {sizes[0]} to {sizes[-1]}"

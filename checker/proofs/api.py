@@ -9,20 +9,20 @@ from pathlib import Path
 from attrs import evolve, frozen
 
 from checker.checking.caveats import declaration_warnings
-from checker.checking.judge import trace_of
+from checker.checking.verdicts import trace_of
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.explore.options import CheckOptions
 from checker.explore.search import DEADLOCK
+from checker.frontend.declarations import Declaration, Property
 from checker.lang import source
-from checker.lang.declarations import Declaration, Property
 from checker.lang.errors import InternalError, SpecError
 from checker.proofs.attempt import Attempt, Plan
 from checker.proofs.bounded import AT_DEPTH
 from checker.proofs.candidates import Candidate
-from checker.proofs.evidence import Second, ask_again, write
-from checker.proofs.lemmas.scope import imports
+from checker.proofs.evidence import RecheckResults, recheck_conditions, write_conditions
+from checker.proofs.lemmas.scope import missing_imports
 from checker.proofs.prover import Prover
 from checker.proofs.session import DEFAULT_QUERY_S, Session
 from checker.proofs.solvers.z3_library import version
@@ -33,9 +33,9 @@ from checker.result.proof import WELL_DEFINED, FoundLemma, Obligation, Proof
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.temporal.refinement.explain import explain_refinement
 from checker.temporal.refinement.program import with_refinements
-from checker.temporal.refinement.step_property import Proving
+from checker.temporal.refinement.step_property import RefinementProof
 
-RECURSION = 20_000
+RECURSION_LIMIT = 20_000
 """Python's recursion limit while formulas are built. Specs nest deeper than the default allows."""
 
 
@@ -56,21 +56,21 @@ class ProofRequest:
     search: CheckOptions
     emit: str | None = None
     recheck: bool = False
-    refined: Proving | None = None
+    refined: RefinementProof | None = None
 
 
 def proof_of(request: ProofRequest, session: Session) -> Result:
     """Run a proof within the session's budgets and return its result."""
-    return attempted_proof(request, session)[0]
+    return attempt_proof(request, session)[0]
 
 
-def attempted_proof(request: ProofRequest, session: Session) -> tuple[Result, Attempt]:
+def attempt_proof(request: ProofRequest, session: Session) -> tuple[Result, Attempt]:
     """Run a proof and return its result, together with the prover's intermediate findings."""
     session.begin("compiling")
-    _require_free_names(request.declaration)
+    _reject_reserved_names(request.declaration)
     program = _program(request)
     limit = sys.getrecursionlimit()
-    sys.setrecursionlimit(max(limit, RECURSION))
+    sys.setrecursionlimit(max(limit, RECURSION_LIMIT))
     try:
         prover = Prover(
             request.declaration,
@@ -82,13 +82,13 @@ def attempted_proof(request: ProofRequest, session: Session) -> tuple[Result, At
             request.search,
         )
         attempt = prover.run()
-        second = _evidence(request, attempt, session)
+        second = _emit_and_recheck(request, attempt, session)
     finally:
         sys.setrecursionlimit(limit)
     return _result(request, attempt, session, second), attempt
 
 
-def _require_free_names(declaration: Declaration) -> None:
+def _reject_reserved_names(declaration: Declaration) -> None:
     """Raise SpecError for a property named like a built-in proof goal, which would shadow it and leave it unchecked."""
     for prop in (*declaration.properties, *declaration.lemmas):
         if prop.name in (WELL_DEFINED, DEADLOCK):
@@ -112,7 +112,7 @@ def _program(request: ProofRequest) -> Program:
     return with_refinements(compile_model(own), own)
 
 
-def _evidence(request: ProofRequest, attempt: Attempt, session: Session) -> Second | None:
+def _emit_and_recheck(request: ProofRequest, attempt: Attempt, session: Session) -> RecheckResults | None:
     """Write the verification conditions and recheck them with the second solver, if requested."""
     total = sum(len(part.questions) for part in attempt.conditions)
     if total == 0:
@@ -124,7 +124,7 @@ def _evidence(request: ProofRequest, attempt: Attempt, session: Session) -> Seco
     folder = None if request.emit is None else Path(request.emit)
     if request.recheck:
         session.begin("asking cvc5")
-        return ask_again(
+        return recheck_conditions(
             attempt.conditions,
             folder,
             title,
@@ -133,11 +133,11 @@ def _evidence(request: ProofRequest, attempt: Attempt, session: Session) -> Seco
             told=lambda done: session.begin(f"asking cvc5: {done} of {total}"),
         )
     if folder is not None:
-        write(attempt.conditions, folder, title)
+        write_conditions(attempt.conditions, folder, title)
     return None
 
 
-def _agreed(attempt: Attempt, first: str, second: Second | None) -> tuple[Obligation, ...]:
+def _annotate_solvers(attempt: Attempt, first: str, second: RecheckResults | None) -> tuple[Obligation, ...]:
     """Annotate each obligation with the solvers that agreed on it.
 
     The base case is one query per depth, covering several conjuncts. The second solver confirms a conjunct's
@@ -162,13 +162,13 @@ def _agreed(attempt: Attempt, first: str, second: Second | None) -> tuple[Obliga
     return tuple(obligations)
 
 
-def _pasteable(declaration: Declaration, lemma: Candidate) -> FoundLemma:
+def _format_lemma(declaration: Declaration, lemma: Candidate) -> FoundLemma:
     """Format an inferred lemma as source, preceded by the imports that the spec's module lacks."""
-    needed = [f"# {statement}" for statement in imports(type(declaration.model), lemma.source)]
+    needed = [f"# {statement}" for statement in missing_imports(type(declaration.model), lemma.source)]
     return FoundLemma(lemma.name, "\n".join([*needed, lemma.source]), lemma.text)
 
 
-def _notes(request: ProofRequest, attempt: Attempt, second: Second | None) -> Iterator[Diagnostic]:
+def _notes(request: ProofRequest, attempt: Attempt, second: RecheckResults | None) -> Iterator[Diagnostic]:
     """Yield the notes of a proof: methods that failed, and what the emitted verification conditions cover."""
     if attempt.lemmas.stopped:
         text = f"not all candidates for lemmas were tried: {attempt.lemmas.stopped}."
@@ -201,7 +201,9 @@ def _warnings(attempt: Attempt) -> tuple[Diagnostic, ...]:
     return (*attempt.warnings, Diagnostic(WarningCode.ACTION_NOT_TAKEN, text))
 
 
-def _begun(refined: Proving, declaration: Declaration, result: PropertyResult) -> PropertyResult:
+def _apply_initial_violation(
+    refined: RefinementProof, declaration: Declaration, result: PropertyResult
+) -> PropertyResult:
     """Return a violation if an initial state violates this refinement; otherwise the result unchanged."""
     violation = refined.refuted.get(result.name)
     if violation is None or result.verdict.evidence is Evidence.VIOLATED:
@@ -214,7 +216,9 @@ def _begun(refined: Proving, declaration: Declaration, result: PropertyResult) -
     return evolve(result, verdict=Verdict(Evidence.VIOLATED), evidence=evidence, why=why, trace=trace)
 
 
-def _result(request: ProofRequest, attempt: Attempt, session: Session, second: Second | None) -> Result:
+def _result(
+    request: ProofRequest, attempt: Attempt, session: Session, second: RecheckResults | None
+) -> Result:
     declaration = request.declaration
     lemmas = tuple(
         lemma for lemma in declaration.lemmas if request.all_lemmas or lemma.name in attempt.invariant
@@ -224,19 +228,19 @@ def _result(request: ProofRequest, attempt: Attempt, session: Session, second: S
     results = Verdicts(declaration, attempt, lemmas).all(request.selected, request.deadlock)
     failures = tuple(attempt.failures)
     if request.refined is not None:
-        results = request.refined.judged(
-            tuple(_begun(request.refined, declaration, item) for item in results)
+        results = request.refined.convert_results(
+            tuple(_apply_initial_violation(request.refined, declaration, item) for item in results)
         )
-        failures = tuple(map(request.refined.shown, failures))
+        failures = tuple(map(request.refined.add_abstract_trace, failures))
     places = places_of(declaration, (prop.name for prop in results))
     warnings = locate((*declaration_warnings(declaration), *_warnings(attempt)), places)
     first = f"Z3 {version()}"
     proof = Proof(
         method=attempt.method,
         invariant=attempt.invariant,
-        obligations=_agreed(attempt, first, second),
+        obligations=_annotate_solvers(attempt, first, second),
         failures=failures,
-        found=tuple(_pasteable(declaration, item) for item in attempt.lemmas.found),
+        found=tuple(_format_lemma(declaration, item) for item in attempt.lemmas.found),
         depth=attempt.k,
         bounds=attempt.bounds,
         solvers=(first,) if second is None else (first, second.name),

@@ -11,7 +11,7 @@ from typing import Literal
 from attrs import define, evolve, field, frozen
 
 from checker.diagnostics import Diagnostic
-from checker.proofs.bounded import Bounded
+from checker.proofs.bounded import BoundedResult
 from checker.proofs.candidates import Candidate
 from checker.proofs.session import Conditions
 from checker.result.proof import InductionFailure, Obligation
@@ -52,7 +52,7 @@ class Plan:
         return self.depth or DEPTH[self.method]
 
     @property
-    def finds(self) -> bool:
+    def infers_lemmas(self) -> bool:
         """True if lemma inference is enabled."""
         return self.method == "auto" if self.find_lemmas is None else self.find_lemmas
 
@@ -83,7 +83,7 @@ class Attempt:
     why_not: dict[str, str] = field(factory=dict)
     lemmas: LemmaSearch = field(factory=LemmaSearch)
     searched: Result | None = None
-    bounded: Bounded | None = None
+    bounded: BoundedResult | None = None
     bounds: tuple[str, ...] = ()
     conditions: list[Conditions] = field(factory=list)
     stopped: str = ""
@@ -96,7 +96,7 @@ class Attempt:
     tried_k: int = 1
     """The largest k tried for k-induction."""
 
-    def kept(self) -> Attempt:
+    def snapshot(self) -> Attempt:
         """Return a snapshot that later stages do not modify."""
         return evolve(
             self,
@@ -107,13 +107,13 @@ class Attempt:
         )
 
 
-def settled(failure: InductionFailure, searched: Result) -> InductionFailure:
+def classify_failure(failure: InductionFailure, searched: Result) -> InductionFailure:
     """Use a search result to decide whether a counterexample to induction is reachable."""
     if failure.reachable:
         return failure
     checked = next((prop for prop in searched.properties if prop.name == failure.conjunct), None)
     if checked is not None and checked.verdict.evidence is Evidence.VIOLATED and checked.trace:
-        return _real(failure, checked)
+        return _use_real_trace(failure, checked)
     if searched.stopped is not None:
         why = f"The search of the reachable states did not finish: {searched.stopped}"
         return evolve(failure, explanation=why)
@@ -122,7 +122,7 @@ def settled(failure: InductionFailure, searched: Result) -> InductionFailure:
     return evolve(failure, reachable=False, explanation=f"{why}excludes this one")
 
 
-def _real(failure: InductionFailure, violated: PropertyResult) -> InductionFailure:
+def _use_real_trace(failure: InductionFailure, violated: PropertyResult) -> InductionFailure:
     """Replace a counterexample to induction with the last step of a real counterexample."""
     assert violated.trace is not None
     steps = violated.trace.steps

@@ -14,13 +14,13 @@ from typing import Any
 from attrs import define, field, frozen
 
 from checker.compiler.ir.program import Predicate, Program
+from checker.explore.deadlocks import outgoing_steps
 from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
-from checker.explore.ways_out import ways_out
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 from checker.lang.errors import InternalError
-from checker.proofs.session import Question, Session
+from checker.proofs.session import Session, VerificationCondition
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, TooLarge
 from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
@@ -51,7 +51,7 @@ class Target:
 
 
 @define
-class Bounded:
+class BoundedResult:
     """The result of bounded model checking: the traces found, and the depth searched for the other targets.
 
     `depth` counts states, so the initial states are at depth 1.
@@ -59,11 +59,11 @@ class Bounded:
 
     names: tuple[str, ...] = ()
     depth: int = 0
-    behaviours: dict[str, tuple[Move, ...]] = field(factory=dict)
+    traces: dict[str, tuple[Move, ...]] = field(factory=dict)
     stopped: str = ""
-    questions: list[Question] = field(factory=list)
+    queries: list[VerificationCondition] = field(factory=list)
 
-    def looked_for(self, name: str) -> bool:
+    def has_target(self, name: str) -> bool:
         """True if the named property was one of the targets."""
         return name in self.names
 
@@ -82,7 +82,7 @@ class BoundedChecker:
         self._known: list[Lit] = []
         self._untried = ""
 
-    def look(self, targets: Sequence[Target], depth: int, *, every: bool = False) -> Bounded:
+    def search(self, targets: Sequence[Target], depth: int, *, every: bool = False) -> BoundedResult:
         """Search for all targets up to `depth`, and stop at the first depth that has a violation.
 
         With `every`, the search continues for the remaining targets. Reaching a `sometimes` property does not
@@ -90,22 +90,22 @@ class BoundedChecker:
         and replaying it in CPython gives the error.
         """
         next(iter(self.system.initial()))  # raises if there is no initial state, to rule out a vacuous pass
-        result = Bounded(tuple(target.name for target in targets), stopped=self._begins())
+        result = BoundedResult(tuple(target.name for target in targets), stopped=self._check_initial_states())
         open_targets = list(targets)
         with self.session.solver(self.circuit) as solver:
             while result.depth < depth and not result.stopped:
                 self.session.begin(f"unrolling: depth {result.depth + 1}")
                 try:
-                    self._level(solver, open_targets, result)
+                    self._search_next_depth(solver, open_targets, result)
                 except TooLarge as error:
                     result.stopped = error.args[0]
-                violated = [t for t in targets if t.name in result.behaviours and t.kind != "sometimes"]
+                violated = [t for t in targets if t.name in result.traces and t.kind != "sometimes"]
                 if not every and (violated or not open_targets):
                     break
         self._report(targets, result)
         return result
 
-    def _begins(self) -> str:
+    def _check_initial_states(self) -> str:
         """Check that every initial state evaluates without error and fits its types; CPython raises the error
         if not.
 
@@ -119,25 +119,25 @@ class BoundedChecker:
         with self.session.solver(self.circuit) as solver:
             answer = self.session.ask(solver, [invalid])
         if answer.status == "sat":
-            self.system.begin()
+            self.system.validate_initial()
             raise InternalError("Z3 finds an invalid initial state, and CPython does not")
         return answer.reason
 
-    def _level(self, solver: Z3Solver, targets: list[Target], bounded: Bounded) -> None:
+    def _search_next_depth(self, solver: Z3Solver, targets: list[Target], bounded: BoundedResult) -> None:
         if bounded.depth:  # before a next state is required: there may be none within the bounds
-            self._out_of_bounds(solver, targets, bounded)
+            self._search_out_of_bounds(solver, targets, bounded)
             if bounded.stopped:
                 return
         frame = self.unrolling.frames[0] if bounded.depth == 0 else self.unrolling.extend()
         solver.require(frame.reached)
         self._known.append(frame.reached)
-        conditions = {target.name: self._shown(target, frame) for target in targets}
-        conditions[WELL_DEFINED] = self._raising(frame)
+        conditions = {target.name: self._encode_target(target, frame) for target in targets}
+        conditions[WELL_DEFINED] = self._encode_errors(frame)
         self._decide(solver, targets, conditions, bounded, {})
         if not bounded.stopped:
             bounded.depth += 1
 
-    def _out_of_bounds(self, solver: Z3Solver, targets: list[Target], bounded: Bounded) -> None:
+    def _search_out_of_bounds(self, solver: Z3Solver, targets: list[Target], bounded: BoundedResult) -> None:
         """Search for violations in successors of the last state that exceed the bounds of their types."""
         c, last = self.circuit, self.unrolling.frames[-1]
         steps: LastSteps = {
@@ -148,7 +148,7 @@ class BoundedChecker:
             for target in targets
             if target.out_of_bounds and target.predicate is not None
         }
-        inside = self.model.inside(last.value)
+        inside = self.model.within_boundary(last.value)
         conditions = {
             candidate.name: c.both(inside, c.any(lit for _, lit in steps.get(candidate.name, ())))
             for candidate in targets
@@ -160,7 +160,7 @@ class BoundedChecker:
         solver: Z3Solver,
         targets: list[Target],
         conditions: dict[str, Lit],
-        bounded: Bounded,
+        bounded: BoundedResult,
         steps: LastSteps,
     ) -> None:
         """Find a trace for each satisfiable condition, until the rest are unsatisfiable or the solver gives up."""
@@ -170,72 +170,72 @@ class BoundedChecker:
                 bounded.stopped = answer.reason
                 return
             if answer.status == "unsat":
-                self._settled(conditions, any_condition, bounded)
+                self._record_unsat_query(conditions, any_condition, bounded)
                 return
-            self._take(answer.assignment, targets, conditions, bounded, steps)
+            self._record_trace(answer.assignment, targets, conditions, bounded, steps)
 
-    def _take(
+    def _record_trace(
         self,
         assignment: Mapping[int, bool],
         targets: list[Target],
         conditions: dict[str, Lit],
-        bounded: Bounded,
+        bounded: BoundedResult,
         steps: LastSteps,
     ) -> None:
         """Record the trace in a satisfying assignment for every target whose condition it satisfies."""
-        moves = self._behaviour(assignment)
-        hits = [name for name, lit in conditions.items() if self.model.true(assignment, lit)]
+        moves = self._decode_trace(assignment)
+        hits = [name for name, lit in conditions.items() if self.model.is_true(assignment, lit)]
         if WELL_DEFINED in hits:
             if self.system.inside(moves[-1].state):
                 list(self.system.successors(moves[-1].state))  # raises the spec's own error
             raise InternalError(f"Z3 finds that a step from {moves[-1].state!r} raises, and CPython does not")
         for name in hits:
             target = next(each for each in targets if each.name == name)
-            if name == DEADLOCK and self._untried and self._goes_on(moves[-1].state):
+            if name == DEADLOCK and self._untried and self._has_successor(moves[-1].state):
                 raise TooLarge(f"{DEADLOCK}: {self._untried}")
             trace = moves
             if name in steps:
-                step = next(step for step, lit in steps[name] if self.model.true(assignment, lit))
+                step = next(step for step, lit in steps[name] if self.model.is_true(assignment, lit))
                 after = self.model.state(assignment, step.outcome)
                 trace = (
                     *moves,
-                    self._move(self.unrolling.frames[-1], moves[-1].state, after, assignment),
+                    self._replay_step(self.unrolling.frames[-1], moves[-1].state, after, assignment),
                 )
-            self._check(target, trace)
-            bounded.behaviours[name] = trace
+            self._confirm(target, trace)
+            bounded.traces[name] = trace
             targets.remove(target)
             del conditions[name]
 
-    def _settled(self, conditions: Mapping[str, Lit], lit: Lit, bounded: Bounded) -> None:
+    def _record_unsat_query(self, conditions: Mapping[str, Lit], lit: Lit, bounded: BoundedResult) -> None:
         names = tuple(f"state {index}" for index in range(1, len(self._known) + 1))
         properties = ", ".join(name for name in conditions if name != WELL_DEFINED)
         label = f"{AT_DEPTH}{bounded.depth + 1}"
-        bounded.questions.append(
-            Question(properties, label, (*self._known, lit), (*names, "some property fails"))
+        bounded.queries.append(
+            VerificationCondition(properties, label, (*self._known, lit), (*names, "some property fails"))
         )
 
     # -- targets --
 
-    def _shown(self, target: Target, frame: Frame) -> Lit:
+    def _encode_target(self, target: Target, frame: Frame) -> Lit:
         """Return the condition that the last state or step violates the target, or reaches it for `sometimes`."""
         if target.name == DEADLOCK:
             stopped, self._untried = self.model.deadlock(frame.value)
-            return self.circuit.both(stopped, self.model.inside(frame.value))
+            return self.circuit.both(stopped, self.model.within_boundary(frame.value))
         assert target.predicate is not None
         if target.kind == "step":
             if len(self.unrolling.frames) < 2:
                 return FALSE
             before = self.unrolling.frames[-2].value
-            holds = self.model.ask(target.predicate, before, frame.value).holds
+            holds = self.model.encode(target.predicate, before, frame.value).holds
             return self.circuit.both(-self.model.same(before, frame.value), -holds)
-        holds = self.model.ask(target.predicate, frame.value).holds
+        holds = self.model.encode(target.predicate, frame.value).holds
         return holds if target.kind == "sometimes" else -holds
 
-    def _raising(self, frame: Frame) -> Lit:
+    def _encode_errors(self, frame: Frame) -> Lit:
         """Return the condition that the boundary raises, or that an action raises in a state within the boundary."""
         raising, inside = FALSE, TRUE
         for predicate in self.program.boundary:
-            evaluation = self.model.ask(predicate, frame.value)
+            evaluation = self.model.encode(predicate, frame.value)
             raising = self.circuit.either(raising, self.circuit.both(inside, evaluation.stuck))
             inside = self.circuit.both(inside, evaluation.holds)
         stuck = self.circuit.any(step.stuck for step in frame.steps)
@@ -243,20 +243,20 @@ class BoundedChecker:
 
     # -- traces --
 
-    def _behaviour(self, assignment: Mapping[int, bool]) -> tuple[Move, ...]:
+    def _decode_trace(self, assignment: Mapping[int, bool]) -> tuple[Move, ...]:
         """Decode the trace in a satisfying assignment, replaying each step in CPython."""
         states = [self.model.state(assignment, frame.value) for frame in self.unrolling.frames]
         if all(state != states[0] for state in self.system.initial()):
             raise InternalError(f"Z3 begins in {states[0]!r}, and CPython does not")
         moves = [Move(states[0])]
         for frame, (before, after) in zip(self.unrolling.frames, itertools.pairwise(states), strict=False):
-            moves.append(self._move(frame, before, after, assignment))
+            moves.append(self._replay_step(frame, before, after, assignment))
         return tuple(moves)
 
-    def _move(self, frame: Frame, before: Any, after: Any, assignment: Mapping[int, bool]) -> Move:
+    def _replay_step(self, frame: Frame, before: Any, after: Any, assignment: Mapping[int, bool]) -> Move:
         """Find the step in CPython, trying the solver's arguments first and then all others."""
         for index, step in enumerate(frame.steps):
-            if not self.model.true(assignment, step.taken):
+            if not self.model.is_true(assignment, step.taken):
                 continue
             solver_arguments = self.model.arguments(assignment, step)
             if self.system.apply(index, before, solver_arguments) == after:
@@ -266,10 +266,10 @@ class BoundedChecker:
                 return Move(after, action, arguments)
         raise InternalError(f"Z3 steps from {before!r} to {after!r}, and CPython does not")
 
-    def _check(self, target: Target, moves: tuple[Move, ...]) -> None:
+    def _confirm(self, target: Target, moves: tuple[Move, ...]) -> None:
         states = [move.state for move in moves]
         if target.name == DEADLOCK:
-            confirmed = not self._goes_on(states[-1])
+            confirmed = not self._has_successor(states[-1])
         elif target.name not in self.declared:  # an inferred lemma, which exists only in the IR
             return
         else:
@@ -281,18 +281,18 @@ class BoundedChecker:
                 f"Z3 finds a witness for `{target.name}` in {states[-1]!r}, and CPython does not"
             )
 
-    def _goes_on(self, state: Any) -> bool:
-        return next(ways_out(self.system, state), None) is not None
+    def _has_successor(self, state: Any) -> bool:
+        return next(outgoing_steps(self.system, state), None) is not None
 
-    def _report(self, targets: Sequence[Target], bounded: Bounded) -> None:
+    def _report(self, targets: Sequence[Target], bounded: BoundedResult) -> None:
         for target in targets:
             outcome, reason = _outcome(target, bounded)
             self.session.settle(Obligation(target.name, INITIAL, outcome, 0.0, ("z3",), reason))
 
 
-def _outcome(target: Target, bounded: Bounded) -> tuple[Outcome, str]:
+def _outcome(target: Target, bounded: BoundedResult) -> tuple[Outcome, str]:
     """Return the outcome for a target, with the reason if the outcome is unknown."""
-    if target.name in bounded.behaviours:
+    if target.name in bounded.traces:
         return ("proved" if target.kind == "sometimes" else "refuted"), ""
     if bounded.stopped:
         return "unknown", bounded.stopped

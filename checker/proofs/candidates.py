@@ -16,13 +16,13 @@ from attrs import frozen
 
 from checker.compiler.ir.nodes import BOOL, Expr, For, Or, Quantifier
 from checker.compiler.ir.program import Predicate, Program
-from checker.lang.declarations import Declaration
-from checker.proofs.lemmas.atoms import SignedAtom, apart
+from checker.frontend.declarations import Declaration
+from checker.proofs.lemmas.atoms import SignedAtom, rename_bound
 from checker.proofs.lemmas.clauses import ClauseSearch, FrameClause
-from checker.proofs.lemmas.evaluating import Frame
+from checker.proofs.lemmas.evaluator import Frame
+from checker.proofs.lemmas.formatting import format_formula, format_method, premises_first, suggest_name
 from checker.proofs.lemmas.instances import Instance
 from checker.proofs.lemmas.scope import Scope, scope_of
-from checker.proofs.lemmas.writing import formula, in_order, method, name_of
 
 
 @frozen
@@ -45,7 +45,8 @@ class Candidate:
     def body(self) -> Expr:
         """The body of the predicate, in which the state has the name that the scope gives it."""
         parts = tuple(
-            apart(literal.expr, str(index)) for index, literal in enumerate(in_order(self.literals))
+            rename_bound(literal.expr, str(index))
+            for index, literal in enumerate(premises_first(self.literals))
         )
         clause: Expr = parts[0] if len(parts) == 1 else Or(parts, type=BOOL)
         if not self.frame.variables:
@@ -56,15 +57,15 @@ class Candidate:
     @property
     def source(self) -> str:
         """Python source of a `@lemma` method, ready to paste into the model class."""
-        return method(self.scope, self.name, self.frame, self.literals)
+        return format_method(self.scope, self.name, self.frame, self.literals)
 
     @property
     def text(self) -> str:
         """The candidate as a one-line Python expression."""
-        return formula(self.frame, self.literals)
+        return format_formula(self.frame, self.literals)
 
 
-def candidates(
+def generate_candidates(
     program: Program,
     declaration: Declaration,
     instance: Instance,
@@ -80,30 +81,30 @@ def candidates(
     deadline = time.monotonic() + seconds
     scope = scope_of(program, declaration)
     search = ClauseSearch(scope, instance, deadline, stopped or (lambda: False))
-    names = _Names(set(dir(scope.cls)))
+    names = _NameAllocator(set(dir(scope.cls)))
     return [_candidate(scope, clause, names) for clause in search.simplest(limit)]
 
 
-def _candidate(scope: Scope, clause: FrameClause, names: _Names) -> Candidate:
-    return Candidate(scope, names.of(clause.literals), clause.frame, clause.literals, clause.cost)
+def _candidate(scope: Scope, clause: FrameClause, names: _NameAllocator) -> Candidate:
+    return Candidate(scope, names.allocate(clause.literals), clause.frame, clause.literals, clause.cost)
 
 
-class _Names:
+class _NameAllocator:
     """Allocates unique names for candidates, avoiding the model's existing attributes."""
 
     def __init__(self, taken: set[str]) -> None:
         self._taken = taken
         self._given: Counter[str] = Counter()
 
-    def of(self, literals: tuple[SignedAtom, ...]) -> str:
+    def allocate(self, literals: tuple[SignedAtom, ...]) -> str:
         """Return a name derived from the literals (or "lemma"), with a numeric suffix if needed."""
-        preferred = name_of(literals)
-        name = preferred or self._numbered("lemma")
+        preferred = suggest_name(literals)
+        name = preferred or self._add_number("lemma")
         while name in self._taken:
-            name = self._numbered(preferred or "lemma")
+            name = self._add_number(preferred or "lemma")
         self._taken.add(name)
         return name
 
-    def _numbered(self, stem: str) -> str:
+    def _add_number(self, stem: str) -> str:
         self._given[stem] += 1
         return f"{stem}_{self._given[stem] + (stem != 'lemma')}"

@@ -10,19 +10,19 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from checker.explore.search import DEADLOCK
+from checker.proofs.candidate_formulas import CandidateFormulas
 from checker.proofs.candidates import Candidate
-from checker.proofs.formulas import Formulas
 from checker.proofs.session import Session
 from checker.proofs.solvers.solver import Answer
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, Lit
 from checker.proofs.theory import Claim, Theory
 
-MOST_SHRINKS = 4
+MAX_SHRINKS = 4
 """Maximum number of times that a query is repeated on its own unsat core, while the core keeps shrinking."""
 
 
-class Unanswered(Exception):
+class Undecided(Exception):
     """Raised when the solver answers "unknown". The message names the exhausted resource."""
 
 
@@ -31,7 +31,7 @@ class Consecution:
 
     def __init__(self, theory: Theory, session: Session, candidates: Sequence[Candidate] = ()) -> None:
         self.theory = theory
-        self.formulas = Formulas(theory, candidates)
+        self.formulas = CandidateFormulas(theory, candidates)
         self.session = session
         self._solvers: dict[tuple[Lit, ...], Z3Solver] = {}
         self._claims: dict[str, tuple[Claim, ...]] = {}
@@ -46,7 +46,7 @@ class Consecution:
             solver.close()
         self._solvers.clear()
 
-    def ask(self, context: tuple[Lit, ...], assumed: Iterable[Lit]) -> Answer:
+    def check(self, context: tuple[Lit, ...], assumed: Iterable[Lit]) -> Answer:
         """Check whether the assumptions are satisfiable in a context. Raises `Undecided` on "unknown"."""
         if context not in self._solvers:
             self._solvers[context] = self.session.solver(self.theory.circuit)
@@ -54,7 +54,7 @@ class Consecution:
                 self._solvers[context].require(lit)
         answer = self.session.ask(self._solvers[context], list(assumed))
         if answer.status == "unknown":
-            raise Unanswered(answer.reason)
+            raise Undecided(answer.reason)
         return answer
 
     def claims(self, name: str) -> tuple[Claim, ...]:
@@ -66,11 +66,11 @@ class Consecution:
             else:
                 claims = [self.formulas.preserved(name, action) for action in theory.actions]
             self._claims[name] = tuple(
-                claim for claim in claims if claim.wrong != FALSE and FALSE not in claim.context
+                claim for claim in claims if claim.violation != FALSE and FALSE not in claim.context
             )
         return self._claims[name]
 
-    def rests_on(self, claim: Claim, assumed: frozenset[str]) -> frozenset[str] | None:
+    def find_core(self, claim: Claim, assumed: frozenset[str]) -> frozenset[str] | None:
         """Return a small subset of `assumed` that implies the claim, or None if `assumed` does not imply it."""
         key = (claim.conjunct, claim.action)
         cached = [core for core in self._cores.get(key, ()) if core <= assumed]
@@ -78,24 +78,24 @@ class Consecution:
             return min(cached, key=len)
         if any(assumed <= insufficient for insufficient in self._insufficient.get(key, ())):
             return None
-        core = self._asked(claim, assumed)
+        core = self._query_core(claim, assumed)
         if core is None:
             self._insufficient.setdefault(key, []).append(assumed)
             return None
-        for _ in range(MOST_SHRINKS):
-            smaller = self._asked(claim, core)
+        for _ in range(MAX_SHRINKS):
+            smaller = self._query_core(claim, core)
             if smaller is None or len(smaller) >= len(core):
                 break
             core = smaller
         self._cores.setdefault(key, []).append(core)
         return core
 
-    def _asked(self, claim: Claim, assumed: frozenset[str]) -> frozenset[str] | None:
-        name_by_lit = {self.formulas.here(name): name for name in sorted(assumed)}
-        unchanged = name_by_lit.get(-claim.wrong)
+    def _query_core(self, claim: Claim, assumed: frozenset[str]) -> frozenset[str] | None:
+        name_by_lit = {self.formulas.hypothesis(name): name for name in sorted(assumed)}
+        unchanged = name_by_lit.get(-claim.violation)
         if unchanged is not None:
             return frozenset({unchanged})
-        answer = self.ask(claim.context, [*name_by_lit, claim.wrong])
+        answer = self.check(claim.context, [*name_by_lit, claim.violation])
         if answer.status == "sat":
             return None
         return frozenset(name_by_lit[lit] for lit in answer.core if lit in name_by_lit)

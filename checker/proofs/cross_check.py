@@ -16,7 +16,7 @@ from attrs import frozen
 from checker.explore.budget import Budget
 from checker.explore.options import CheckOptions, Order
 from checker.explore.search import DEADLOCK
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 from checker.lang.errors import InternalError, SpecError, counted
 from checker.proofs.first_order.free_constants import FreeConstants
 from checker.proofs.first_order.instances import larger_instances
@@ -69,7 +69,7 @@ def cross_check(
         )
         try:
             result = search_reachable_states(
-                instance.model, proved, options, timeout_s=session.left(), stopped=session.stopped
+                instance.model, proved, options, timeout_s=session.seconds_left(), stopped=session.stopped
             )
         except SpecError as error:
             if error.problem.code == "run/unfinished":

@@ -15,19 +15,19 @@ from pathlib import Path
 from attrs import frozen
 
 from checker.lang.errors import InternalError
-from checker.proofs.session import Conditions, Question
-from checker.proofs.solvers.recheck import Rechecked, recheck, require_solver
-from checker.proofs.solvers.smtlib import smtlib
+from checker.proofs.session import Conditions, VerificationCondition
+from checker.proofs.solvers.recheck import RecheckAnswer, recheck, require_solver
+from checker.proofs.solvers.smtlib import format_smtlib
 
-AT_ONCE = 2
+PARALLEL_SOLVERS = 2
 """Number of second-solver processes that run in parallel."""
 
 
 @frozen
-class Second:
+class RecheckResults:
     """The second solver's answer to each query, in query order."""
 
-    answers: tuple[tuple[Question, Rechecked], ...]
+    answers: tuple[tuple[VerificationCondition, RecheckAnswer], ...]
 
     @property
     def name(self) -> str:
@@ -40,7 +40,7 @@ class Second:
         return next((answer.unlimited for _, answer in self.answers if answer.unlimited), "")
 
 
-def write(conditions: Sequence[Conditions], folder: Path, about: str) -> list[Path]:
+def write_conditions(conditions: Sequence[Conditions], folder: Path, about: str) -> list[Path]:
     """Write each verification condition to its own file. Raises OSError on failure."""
     folder.mkdir(parents=True, exist_ok=True)
     queries = [(group, query) for group in conditions for query in group.questions]
@@ -50,12 +50,12 @@ def write(conditions: Sequence[Conditions], folder: Path, about: str) -> list[Pa
         label = f"{query.conjunct}-{query.action or 'initial'}"
         stem = re.sub(r"[^A-Za-z0-9_]+", "-", label).strip("-")[:80]
         path = folder / f"{number:0{digits}}-{stem}.smt2"
-        path.write_text(text(group, query, about))
+        path.write_text(format_condition(group, query, about))
         paths.append(path)
     return paths
 
 
-def text(group: Conditions, query: Question, about: str) -> str:
+def format_condition(group: Conditions, query: VerificationCondition, about: str) -> str:
     """Format a verification condition as SMT-LIB 2, with a header comment that describes the claim."""
     where = f"action {query.action}" if query.action else "initial states"
     comments = [
@@ -64,10 +64,10 @@ def text(group: Conditions, query: Question, about: str) -> str:
         "The assertions are unsatisfiable. In order, they state that:",
         *(f"  {index}. {name}" for index, name in enumerate(query.names, 1)),
     ]
-    return smtlib(group.circuit, query.lits, comments=comments, expected="unsat", names=group.names)
+    return format_smtlib(group.circuit, query.lits, comments=comments, expected="unsat", names=group.names)
 
 
-def ask_again(
+def recheck_conditions(
     conditions: Sequence[Conditions],
     folder: Path | None,
     about: str,
@@ -75,7 +75,7 @@ def ask_again(
     timeout_s: float | None,
     stopped: Callable[[], bool] | None,
     told: Callable[[int], None],
-) -> Second:
+) -> RecheckResults:
     """Recheck every query with cvc5.
 
     Raises InternalError if a query is satisfiable, and CallError if cvc5 is not installed.
@@ -83,13 +83,13 @@ def ask_again(
     require_solver("cvc5")
     queries = [query for group in conditions for query in group.questions]
     with tempfile.TemporaryDirectory() as scratch:
-        paths = write(conditions, folder or Path(scratch), about)
+        paths = write_conditions(conditions, folder or Path(scratch), about)
 
-        def recheck_file(path: Path) -> Rechecked:
+        def recheck_file(path: Path) -> RecheckAnswer:
             return recheck(path, timeout_s=timeout_s, stopped=stopped)
 
         answers = []
-        with ThreadPoolExecutor(AT_ONCE) as pool:
+        with ThreadPoolExecutor(PARALLEL_SOLVERS) as pool:
             for answer in pool.map(recheck_file, paths):
                 answers.append(answer)
                 told(len(answers))
@@ -99,4 +99,4 @@ def ask_again(
                 f"Z3 proves `{query.conjunct}` for `{query.action or 'the initial states'}`, and "
                 f"{answer.solver} {answer.version} has a counterexample"
             )
-    return Second(tuple(zip(queries, answers, strict=True)))
+    return RecheckResults(tuple(zip(queries, answers, strict=True)))

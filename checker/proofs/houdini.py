@@ -15,8 +15,8 @@ from collections.abc import Sequence
 from attrs import define, frozen
 
 from checker.proofs.candidates import Candidate
-from checker.proofs.consecution import Consecution, Unanswered
-from checker.proofs.minimal_lemmas import Support, fewer
+from checker.proofs.consecution import Consecution, Undecided
+from checker.proofs.minimal_lemmas import Support, minimise_lemmas
 from checker.proofs.session import Session
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, holds
@@ -45,7 +45,7 @@ class Houdini:
     """Computes the largest inductive subset of a set of conjuncts, treating declared and inferred ones alike."""
 
     def __init__(self, consecution: Consecution) -> None:
-        self.steps = consecution
+        self.consecution = consecution
         self.theory = consecution.theory
         self.formulas = consecution.formulas
         self.circuit = consecution.theory.circuit
@@ -54,7 +54,7 @@ class Houdini:
         self._holds_initially: dict[str, bool] = {}
         """Cache of whether each conjunct holds in all initial states."""
 
-    def largest(self, names: Sequence[str]) -> InductiveSubset:
+    def find_inductive_subset(self, names: Sequence[str]) -> InductiveSubset:
         """Return the largest inductive subset of the named state predicates.
 
         If `names` includes the subset that the previous call found, that subset is not checked again.
@@ -63,21 +63,21 @@ class Houdini:
         if not self._inductive <= set(names):
             self._inductive = frozenset()
         try:
-            self._begun(kept)
+            self._check_initiation(kept)
             before = -1
             while len(kept.names) != before:
                 before = len(kept.names)
                 for action in self.theory.actions:
-                    self._preserved(action, kept)
+                    self._check_consecution(action, kept)
                 self.session.begin(
                     f"looking for lemmas: {len(kept.names)} of {len(names)} candidates are left"
                 )
             self._inductive = frozenset(kept.names)
-        except Unanswered as error:
+        except Undecided as error:
             kept.stopped = error.args[0]
         return kept
 
-    def _begun(self, kept: InductiveSubset) -> None:
+    def _check_initiation(self, kept: InductiveSubset) -> None:
         new = InductiveSubset([name for name in kept.names if name not in self._holds_initially])
         for source in self.theory.initial:
             after = {name: self.formulas.holds(name, source.successor) for name in new.names}
@@ -88,9 +88,9 @@ class Houdini:
         }
         kept.names = [name for name in kept.names if self._holds_initially[name]]
 
-    def _preserved(self, action: str, kept: InductiveSubset) -> None:
+    def _check_consecution(self, action: str, kept: InductiveSubset) -> None:
         step = self.theory.step(action)
-        context = (*self.theory.somewhere, step.taken, step.within)
+        context = (*self.theory.path_constraints, step.taken, step.within)
         if FALSE in context:
             return
         after = {
@@ -98,7 +98,7 @@ class Houdini:
             for name in kept.names
             if name not in self._inductive
         }
-        hypotheses = {name: self.formulas.here(name) for name in kept.names}
+        hypotheses = {name: self.formulas.hypothesis(name) for name in kept.names}
         self._drop(kept, after, context, hypotheses)
 
     def _drop(
@@ -116,9 +116,9 @@ class Houdini:
         with self.session.solver(self.circuit) as solver:
             for lit in context:
                 solver.require(lit)
-            self._refuted(solver, kept, unproved, hypotheses)
+            self._drop_falsified(solver, kept, unproved, hypotheses)
 
-    def _refuted(
+    def _drop_falsified(
         self, solver: Z3Solver, kept: InductiveSubset, unproved: dict[str, Lit], hypotheses: dict[str, Lit]
     ) -> None:
         while unproved:
@@ -126,7 +126,7 @@ class Houdini:
             assumptions = [hypotheses[name] for name in kept.names if name in hypotheses]
             answer = self.session.ask(solver, [*assumptions, some_fails])
             if answer.status == "unknown":
-                raise Unanswered(answer.reason)
+                raise Undecided(answer.reason)
             if answer.status == "unsat":
                 return
             values = self.circuit.evaluate(answer.assignment, unproved.values())
@@ -149,28 +149,28 @@ def useful_lemmas(
         houdini = Houdini(consecution)
         for max_literals in sorted({len(candidate.literals) for candidate in candidates}):
             short = [candidate for candidate in candidates if len(candidate.literals) <= max_literals]
-            proved = _won(houdini, goals, short)
+            proved = _prove_goals(houdini, goals, short)
             stopped = stopped or proved.stopped
             if len(proved.goals) > len(best.goals):
                 best = proved
             if proved.every or session.out_of_budget():
                 break
-        lemmas = fewer(consecution, best.goals, best.kept, candidates) if best.goals else []
+        lemmas = minimise_lemmas(consecution, best.goals, best.kept, candidates) if best.goals else []
     return lemmas, stopped or session.out_of_budget()
 
 
-def _won(houdini: Houdini, goals: Sequence[str], candidates: Sequence[Candidate]) -> ProvedGoals:
+def _prove_goals(houdini: Houdini, goals: Sequence[str], candidates: Sequence[Candidate]) -> ProvedGoals:
     """Run Houdini on the candidates, and return the goals that the inductive subset proves."""
     theory = houdini.theory
     declared = [
         name for name, predicate in theory.invariants.items() if predicate in theory.program.properties
     ]
-    kept = houdini.largest([*declared, *(candidate.name for candidate in candidates)])
+    kept = houdini.find_inductive_subset([*declared, *(candidate.name for candidate in candidates)])
     if kept.stopped:
         return ProvedGoals(stopped=kept.stopped)
-    support, everything = Support(houdini.steps), frozenset(kept.names)
+    support, everything = Support(houdini.consecution), frozenset(kept.names)
     try:
-        proved = tuple(goal for goal in goals if support.of([goal], everything) is not None)
-    except Unanswered as error:
+        proved = tuple(goal for goal in goals if support.find([goal], everything) is not None)
+    except Undecided as error:
         return ProvedGoals(stopped=error.args[0])
     return ProvedGoals(proved, tuple(kept.names), len(proved) == len(goals))

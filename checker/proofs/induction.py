@@ -15,7 +15,7 @@ from collections.abc import Mapping, Sequence
 from attrs import define, evolve, field, frozen
 
 from checker.explore.search import DEADLOCK
-from checker.proofs.session import Question, Session
+from checker.proofs.session import Session, VerificationCondition
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, TooLarge
 from checker.proofs.theory import EVERY_STATE, INITIAL, Claim, Theory
@@ -32,18 +32,18 @@ class Failure:
 
 
 @define
-class Induction:
+class InductionResult:
     """The result of induction: the conjuncts of the inductive invariant, and why the others were dropped."""
 
     invariant: list[str]
     failures: dict[str, Failure] = field(factory=dict)
     undecided: dict[str, str] = field(factory=dict)
     """The conjuncts that were dropped because the solver could not decide a query, each with the reason."""
-    questions: list[Question] = field(factory=list)
+    queries: list[VerificationCondition] = field(factory=list)
     """The verification conditions that prove the invariant inductive."""
 
 
-class Inductor:
+class InductionProver:
     """Finds the largest inductive subset of a theory's conjuncts."""
 
     def __init__(self, theory: Theory, session: Session) -> None:
@@ -59,56 +59,60 @@ class Inductor:
             solver.close()
         self._solvers.clear()
 
-    def __enter__(self) -> Inductor:
+    def __enter__(self) -> InductionProver:
         return self
 
     def __exit__(self, *exc_info: object) -> None:
         self.close()
 
-    def largest(self, names: Sequence[str]) -> Induction:
+    def find_inductive_subset(self, names: Sequence[str]) -> InductionResult:
         """Return the largest inductive subset. `names` may include step properties, `well_defined` and
         `deadlock_freedom`.
         """
-        result = Induction(list(names))
+        result = InductionResult(list(names))
         self.session.begin("induction", names, (INITIAL, *self.theory.actions))
-        self._initially(result)
-        while self._round(result):
+        self._check_initiation(result)
+        while self._run_round(result):
             pass
-        result.questions = self._questions(result.invariant)
+        result.queries = self._verification_conditions(result.invariant)
         return result
 
     # -- one round --
 
-    def _initially(self, result: Induction) -> None:
+    def _check_initiation(self, result: InductionResult) -> None:
         names = list(result.invariant)
         for claim in self.theory.initially(names):
             if claim.conjunct in result.invariant:
-                self._settle(claim, (), result)
+                self._check_claim(claim, (), result)
 
-    def _round(self, result: Induction) -> bool:
+    def _run_round(self, result: InductionResult) -> bool:
         """Check every claim that has no valid proof yet. Return True if a conjunct was dropped."""
         before = list(result.invariant)
         assumed = tuple(name for name in before if name in self.theory.invariants)
         for action in self.theory.actions:
             for name in before:
-                if name != DEADLOCK and name in result.invariant and not self._known(name, action, assumed):
-                    self._settle(self.theory.preserved(name, action), assumed, result)
-        if DEADLOCK in result.invariant and not self._known(DEADLOCK, EVERY_STATE, assumed):
-            self._settle(self.theory.no_deadlock(), assumed, result)
+                if (
+                    name != DEADLOCK
+                    and name in result.invariant
+                    and not self._is_proved(name, action, assumed)
+                ):
+                    self._check_claim(self.theory.preserved(name, action), assumed, result)
+        if DEADLOCK in result.invariant and not self._is_proved(DEADLOCK, EVERY_STATE, assumed):
+            self._check_claim(self.theory.no_deadlock(), assumed, result)
         return result.invariant != before
 
-    def rests_on(self) -> dict[tuple[str, str], frozenset[str]]:
+    def unsat_cores(self) -> dict[tuple[str, str], frozenset[str]]:
         """Return the unsat core for each (conjunct, action) pair. Other sets of conjuncts may also suffice."""
         return dict(self._cores)
 
-    def _known(self, name: str, action: str, assumed: Sequence[str]) -> bool:
+    def _is_proved(self, name: str, action: str, assumed: Sequence[str]) -> bool:
         core = self._cores.get((name, action))
         return core is not None and core <= set(assumed)
 
-    def _settle(self, claim: Claim, assumed: tuple[str, ...], result: Induction) -> None:
+    def _check_claim(self, claim: Claim, assumed: tuple[str, ...], result: InductionResult) -> None:
         """Check a claim, and drop its conjunct unless the claim is proved."""
         key = (claim.conjunct, claim.action)
-        status, core, assignment, reason, seconds = self._asked(claim, assumed)
+        status, core, assignment, reason, seconds = self._query(claim, assumed)
         self._seconds[key] = self._seconds.get(key, 0.0) + seconds
         seconds = self._seconds[key]
         if status == "unknown" or (status == "sat" and claim.inexact):
@@ -121,15 +125,15 @@ class Inductor:
             result.failures.setdefault(claim.conjunct, Failure(claim, assumed, assignment))
             self._report(*key, "refuted", seconds)
 
-    def _asked(
+    def _query(
         self, claim: Claim, assumed: tuple[str, ...]
     ) -> tuple[str, frozenset[str], Mapping[int, bool], str, float]:
-        if claim.wrong == FALSE or FALSE in claim.context:
+        if claim.violation == FALSE or FALSE in claim.context:
             return "unsat", frozenset(), {}, "", 0.0
         lits: dict[Lit, str] = {}
         if claim.action != INITIAL:
-            lits = {self.theory.here(name): name for name in assumed}
-        answer = self.session.ask(self._solver(claim), [*lits, *claim.context, claim.wrong])
+            lits = {self.theory.hypothesis(name): name for name in assumed}
+        answer = self.session.ask(self._solver(claim), [*lits, *claim.context, claim.violation])
         core = frozenset(lits[lit] for lit in answer.core if lit in lits)
         return answer.status, core, answer.assignment, answer.reason, answer.seconds
 
@@ -139,7 +143,7 @@ class Inductor:
             self._solvers[claim.action] = self.session.solver(self.theory.circuit)
         return self._solvers[claim.action]
 
-    def _give_up(self, name: str, action: str, reason: str, seconds: float, result: Induction) -> None:
+    def _give_up(self, name: str, action: str, reason: str, seconds: float, result: InductionResult) -> None:
         result.invariant.remove(name)
         result.undecided[name] = reason
         self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
@@ -150,7 +154,7 @@ class Inductor:
 
     # -- results --
 
-    def _questions(self, invariant: Sequence[str]) -> list[Question]:
+    def _verification_conditions(self, invariant: Sequence[str]) -> list[VerificationCondition]:
         """Return all verification conditions of the proof that the invariant is inductive."""
         theory = self.theory
         assumed = [name for name in invariant if name in theory.invariants]
@@ -159,9 +163,9 @@ class Inductor:
             claims += [theory.preserved(name, action) for name in invariant if name != DEADLOCK]
         if DEADLOCK in invariant:
             claims.append(theory.no_deadlock())
-        return [theory.question(claim, assumed) for claim in claims]
+        return [theory.build_query(claim, assumed) for claim in claims]
 
-    def bounds_left(self, invariant: Sequence[str]) -> list[Failure]:
+    def find_exceeded_bounds(self, invariant: Sequence[str]) -> list[Failure]:
         """Return the initial states and steps that exceed a bound, with at most one step per action.
 
         Steps start in states that satisfy the invariant. An undecided query counts as exceeding a bound, and
@@ -171,8 +175,8 @@ class Inductor:
         failures = []
         for action in (INITIAL, *self.theory.actions):
             try:
-                for claim in self._beyond(action):
-                    status, _, assignment, _, _ = self._asked(claim, assumed)
+                for claim in self._bound_claims(action):
+                    status, _, assignment, _, _ = self._query(claim, assumed)
                     if status != "unsat":
                         reported = claim if status == "sat" else evolve(claim, step=None)
                         failures.append(Failure(reported, assumed, assignment))
@@ -180,18 +184,18 @@ class Inductor:
                 failures.append(Failure(Claim("bounds", action, (), TRUE, None), assumed, {}))
         return failures
 
-    def idle(self, invariant: Sequence[str]) -> tuple[str, ...]:
+    def find_disabled_actions(self, invariant: Sequence[str]) -> tuple[str, ...]:
         """Return the actions that are provably disabled in every state that satisfies the invariant."""
         assumed = tuple(name for name in invariant if name in self.theory.invariants)
         disabled = []
         for action in self.theory.actions:
             step = self.theory.step(action)
-            claim = Claim("taken", action, self.theory.somewhere, step.taken, step)
-            if self._asked(claim, assumed)[0] == "unsat":
+            claim = Claim("taken", action, self.theory.path_constraints, step.taken, step)
+            if self._query(claim, assumed)[0] == "unsat":
                 disabled.append(action)
         return tuple(disabled)
 
-    def _beyond(self, action: str) -> list[Claim]:
+    def _bound_claims(self, action: str) -> list[Claim]:
         if action == INITIAL:
-            return list(self.theory.begins_beyond())
-        return [self.theory.leaves_bounds(action)]
+            return list(self.theory.starts_within_boundary())
+        return [self.theory.stays_in_bounds(action)]

@@ -14,9 +14,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 
 from checker.proofs.candidates import Candidate
-from checker.proofs.consecution import Consecution, Unanswered
+from checker.proofs.consecution import Consecution, Undecided
 
-SHARE = 0.6
+TIME_SHARE = 0.6
 """Fraction of the remaining time that minimisation may use. The rest is needed to rerun the proof with the lemmas."""
 
 
@@ -26,7 +26,7 @@ class Support:
     def __init__(self, consecution: Consecution) -> None:
         self._consecution = consecution
 
-    def of(self, goals: Sequence[str], among: frozenset[str]) -> frozenset[str] | None:
+    def find(self, goals: Sequence[str], among: frozenset[str]) -> frozenset[str] | None:
         """Return an inductive subset of `among` that proves the goals, or None if there is none.
 
         A goal that is a state predicate must itself be in `among`.
@@ -35,23 +35,23 @@ class Support:
         if any(goal in self._consecution.theory.invariants and goal not in remaining for goal in goals):
             return None
         while True:
-            reached, failed = self._reached(goals, remaining)
+            reached, failed = self._follow_cores(goals, remaining)
             if failed is None:
                 return reached
             if failed in goals:
                 return None
             remaining -= {failed}
 
-    def _reached(self, goals: Sequence[str], among: frozenset[str]) -> tuple[frozenset[str], str | None]:
+    def _follow_cores(self, goals: Sequence[str], among: frozenset[str]) -> tuple[frozenset[str], str | None]:
         """Return the conjuncts that the goals depend on, and the first of them that is not preserved (or None)."""
         reached = frozenset(goals) & among
         worklist, seen = list(goals), set(goals)
         while worklist:
             name = worklist.pop()
             for claim in self._consecution.claims(name):
-                core = self._consecution.rests_on(claim, reached)
+                core = self._consecution.find_core(claim, reached)
                 if core is None:
-                    core = self._consecution.rests_on(claim, among)
+                    core = self._consecution.find_core(claim, among)
                 if core is None:
                     return reached, name
                 reached |= core
@@ -60,7 +60,7 @@ class Support:
         return reached, None
 
 
-def fewer(
+def minimise_lemmas(
     consecution: Consecution, goals: Sequence[str], kept: Sequence[str], candidates: Sequence[Candidate]
 ) -> list[Candidate]:
     """Return a minimal subset of the kept candidates that still proves the goals.
@@ -71,26 +71,26 @@ def fewer(
     by_name = {candidate.name: candidate for candidate in candidates if candidate.name in set(kept)}
     everything, support = frozenset(kept), Support(consecution)
     results = [everything, everything]
-    time_left = session.left()
-    with session.within(None if time_left is None else time_left * SHARE, "minimising the lemmas"):
+    time_left = session.seconds_left()
+    with session.time_limit(None if time_left is None else time_left * TIME_SHARE, "minimising the lemmas"):
         try:
-            for index, start in enumerate((_needed, _cheapest)):
-                for subset in _dropped(support, goals, everything, by_name, start):
+            for index, start in enumerate((_start_from_cores, _start_from_cheapest)):
+                for subset in _shrink(support, goals, everything, by_name, start):
                     results[index] = subset
                     needed = sum(name in subset for name in by_name)
                     session.begin(f"looking for lemmas: {needed} of {len(by_name)} suffice")
-        except Unanswered:
+        except Undecided:
             pass
     alternatives = [[candidate for name, candidate in by_name.items() if name in names] for names in results]
-    return min(alternatives, key=_effort)
+    return min(alternatives, key=_reading_cost)
 
 
-def _effort(lemmas: Sequence[Candidate]) -> tuple[int, int]:
+def _reading_cost(lemmas: Sequence[Candidate]) -> tuple[int, int]:
     """Return a sort key that measures how long the lemmas are to read."""
     return sum(len(lemma.literals) + 1 for lemma in lemmas), sum(lemma.cost[1] for lemma in lemmas)
 
 
-def _dropped(
+def _shrink(
     support: Support,
     goals: Sequence[str],
     kept: frozenset[str],
@@ -106,7 +106,7 @@ def _dropped(
     worklist = [order]
     while worklist:
         batch = [name for name in worklist.pop(0) if name in remaining]
-        without = support.of(goals, remaining - frozenset(batch)) if batch else None
+        without = support.find(goals, remaining - frozenset(batch)) if batch else None
         if without is not None:
             remaining = without
             yield remaining
@@ -115,26 +115,26 @@ def _dropped(
             worklist[:0] = [batch[:middle], batch[middle:]]
 
 
-def _needed(
+def _start_from_cores(
     support: Support, goals: Sequence[str], kept: frozenset[str], order: Sequence[str]
 ) -> Iterator[frozenset[str]]:
     """Yield the support of the goals when every kept conjunct is available."""
-    subset = support.of(goals, kept)
+    subset = support.find(goals, kept)
     if subset is not None:
         yield subset
 
 
-def _cheapest(
+def _start_from_cheapest(
     support: Support, goals: Sequence[str], kept: frozenset[str], order: Sequence[str]
 ) -> Iterator[frozenset[str]]:
     """Yield the support of the goals, excluding ever more of the costliest lemmas while a proof remains."""
     low, high = 0, len(order)
-    subset = support.of(goals, kept)
+    subset = support.find(goals, kept)
     while subset is not None:
         yield subset
         while low < high:
             middle = (low + high + 1) // 2
-            subset = support.of(goals, kept - frozenset(order[:middle]))
+            subset = support.find(goals, kept - frozenset(order[:middle]))
             if subset is not None:
                 low = middle
                 break

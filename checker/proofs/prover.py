@@ -25,7 +25,7 @@ from checker.diagnostics import Diagnostic, StopReason, WarningCode, with_code
 from checker.explore.options import CheckOptions
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
-from checker.lang.declarations import Declaration, Property
+from checker.frontend.declarations import Declaration, Property
 from checker.lang.errors import SpecError
 from checker.proofs.attempt import (
     AUTO_K,
@@ -36,19 +36,19 @@ from checker.proofs.attempt import (
     Attempt,
     LemmaSearch,
     Plan,
-    settled,
+    classify_failure,
 )
 from checker.proofs.bounded import BoundedChecker, Target
-from checker.proofs.candidates import Candidate, candidates
-from checker.proofs.emptiness import beginning
-from checker.proofs.failures import Failures
+from checker.proofs.candidates import Candidate, generate_candidates
+from checker.proofs.counterexamples import CounterexampleBuilder
 from checker.proofs.houdini import useful_lemmas
-from checker.proofs.induction import Induction, Inductor
+from checker.proofs.induction import InductionProver, InductionResult
 from checker.proofs.lemmas.instances import small_instance
 from checker.proofs.reachable_states import search_reachable_states
 from checker.proofs.session import Conditions, Session
 from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.theory import Theory, checked_out_of_bounds
+from checker.proofs.vacuity import check_vacuity
 from checker.result.proof import WELL_DEFINED
 from checker.result.result import Evidence
 from checker.temporal.refinement.program import initially
@@ -87,31 +87,31 @@ class Prover:
 
     def run(self) -> Attempt:
         """Run the methods of the plan."""
-        vacuity = beginning(self.declaration, self.session)
+        vacuity = check_vacuity(self.declaration, self.session)
         self.attempt.warnings = (with_code(WarningCode.NO_STEPS, vacuity.warning),) if vacuity.warning else ()
         if vacuity.empty:
-            self._nothing(vacuity.empty)
+            self._handle_no_behaviours(vacuity.empty)
         elif self.plan.method == "bmc":
-            self._stage(self._bounded)
+            self._run_stage(self._bounded)
         else:
             self._unbounded()
         if self.missing and not self.attempt.stopped:
             self.attempt.stopped = self.session.out_of_budget()
         return self.attempt
 
-    def _nothing(self, why: str) -> None:
+    def _handle_no_behaviours(self, why: str) -> None:
         """Handle a model with no behaviours: nothing is proved, but an initial state may still violate a property."""
         self.attempt.why_not = dict.fromkeys([*self.goals, *self.reachable], why)
-        self._searched()
+        self._search_reachable()
 
-    def _stage(self, work: Callable[[], None], seconds: float | None = None, what: str = "") -> None:
+    def _run_stage(self, work: Callable[[], None], seconds: float | None = None, what: str = "") -> None:
         """Run one method. A formula that is too large, or too slow to build, ends only this method.
 
         If time runs out in the middle of it, the attempt is rolled back to its previous state.
         """
-        before = self.attempt.kept()
+        before = self.attempt.snapshot()
         try:
-            with self.session.within(seconds, what):
+            with self.session.time_limit(seconds, what):
                 work()
         except OutOfBudget as spent:
             before.lemmas = self.attempt.lemmas
@@ -130,28 +130,28 @@ class Prover:
 
     def _unbounded(self) -> None:
         plan, auto = self.plan, self.plan.method == "auto"
-        self._stage(lambda: self._induction(1, ()))
+        self._run_stage(lambda: self._induction(1, ()))
         if self.missing or self.reachable:
-            self._searched()
+            self._search_reachable()
         if auto and self._violated() & set(self.goals) and not plan.find_lemmas:
             return
-        if plan.finds and self._more():
-            self._stage(self._lemmas, None if plan.find_lemmas else LEMMAS_S, "looking for lemmas")
-        elif plan.finds and self._open():
+        if plan.infers_lemmas and self._should_continue():
+            self._run_stage(self._infer_lemmas, None if plan.find_lemmas else LEMMAS_S, "looking for lemmas")
+        elif plan.infers_lemmas and self._undecided_goals():
             self.attempt.lemmas = LemmaSearch(stopped=self.session.out_of_budget())
         if plan.method in ("auto", "k-induction"):
             for k in range(2, (min(AUTO_K, plan.limit) if auto else plan.limit) + 1):
-                if self._more():
+                if self._should_continue():
                     again = partial(self._induction, k, self.attempt.lemmas.found)
-                    self._stage(again, K_S if auto else None, f"k = {k}")
-        if auto and self._more() and not self._exhausted():
-            self._stage(self._bounded, BOUNDED_S, "unrolling")
+                    self._run_stage(again, K_S if auto else None, f"k = {k}")
+        if auto and self._should_continue() and not self._is_search_complete():
+            self._run_stage(self._bounded, BOUNDED_S, "unrolling")
 
-    def _more(self) -> bool:
+    def _should_continue(self) -> bool:
         """True if some goal is undecided and budget remains."""
-        return bool(self._open()) and not self.session.out_of_budget()
+        return bool(self._undecided_goals()) and not self.session.out_of_budget()
 
-    def _over(self) -> bool:
+    def _is_out_of_budget(self) -> bool:
         return bool(self.session.out_of_budget())
 
     def _violated(self) -> set[str]:
@@ -160,47 +160,54 @@ class Prover:
         violated = {prop.name for prop in searched.violated} if searched is not None else set()
         return violated | {failure.conjunct for failure in self.attempt.failures if failure.reachable}
 
-    def _open(self) -> list[str]:
+    def _undecided_goals(self) -> list[str]:
         """Return the goals that are neither proved nor known to be violated."""
         violated = self._violated()
         return [name for name in self.missing if name not in violated]
 
-    def _exhausted(self) -> bool:
+    def _is_search_complete(self) -> bool:
         searched = self.attempt.searched
         ends = (Evidence.EXHAUSTIVE, Evidence.WITHIN_BOUNDS)
         return searched is not None and all(
-            searched[name].verdict.evidence in ends for name in self._open() if name != WELL_DEFINED
+            searched[name].verdict.evidence in ends
+            for name in self._undecided_goals()
+            if name != WELL_DEFINED
         )
 
     # -- induction --
 
     def _names(self, theory: Theory) -> list[str]:
         """Return the conjuncts to try: the goals and every invariant that might support them."""
-        of_steps = [name for name in self.goals if name in theory.of_steps]
+        of_steps = [name for name in self.goals if name in theory.step_properties]
         rest = [name for name in self.goals if name == DEADLOCK]
         return [*theory.invariants, *of_steps, WELL_DEFINED, *rest]
 
     def _induction(self, k: int, lemmas: Sequence[Candidate]) -> None:
         theory = self._theory(lemmas, k)
         names = self._names(theory)
-        base = self._base(k, names, lemmas) if k > 1 else []
+        base = self._check_base_case(k, names, lemmas) if k > 1 else []
         before, self.session.obligations = self.session.obligations, []
-        with Inductor(theory, self.session) as inductor:
-            outcome = inductor.largest([name for name in names if name not in base])
+        with InductionProver(theory, self.session) as inductor:
+            outcome = inductor.find_inductive_subset([name for name in names if name not in base])
             if not self.session.out_of_budget():
                 self.attempt.tried_k = max(self.attempt.tried_k, k)
             if k == 1 and not lemmas:
-                self._failed(theory, outcome)
+                self._record_failures(theory, outcome)
             proved = [name for name in outcome.invariant if name in self.goals]
             if WELL_DEFINED not in outcome.invariant:
                 proved = []
             if k > 1 and len(proved) <= len(self.attempt.proved):
                 self.session.obligations = before
                 return
-            self._won(theory, inductor, outcome, k, proved)
+            self._record_proof(theory, inductor, outcome, k, proved)
 
-    def _won(
-        self, theory: Theory, inductor: Inductor, outcome: Induction, k: int, proved: Sequence[str]
+    def _record_proof(
+        self,
+        theory: Theory,
+        inductor: InductionProver,
+        outcome: InductionResult,
+        k: int,
+        proved: Sequence[str],
     ) -> None:
         """Record the proved goals and their evidence."""
         bounds = self._bounds(theory, inductor, outcome)
@@ -215,61 +222,65 @@ class Prover:
             how = f"{how}; for states within the bounds only"
         attempt.proved = dict.fromkeys(proved, how)
         attempt.bounds = bounds
-        attempt.idle = inductor.idle(outcome.invariant) if proved and not attempt.warnings else ()
+        attempt.idle = (
+            inductor.find_disabled_actions(outcome.invariant) if proved and not attempt.warnings else ()
+        )
         attempt.invariant = tuple(outcome.invariant)
-        attempt.rests_on = inductor.rests_on()
+        attempt.rests_on = inductor.unsat_cores()
         attempt.failures = [
             failure for failure in attempt.failures if failure.conjunct not in outcome.invariant
         ]
-        named = {theory.here(name): name for name in outcome.invariant if name in theory.invariants}
+        named = {theory.hypothesis(name): name for name in outcome.invariant if name in theory.invariants}
         attempt.conditions = [
             *self._base_conditions,
-            Conditions(theory.circuit, tuple(outcome.questions), named),
+            Conditions(theory.circuit, tuple(outcome.queries), named),
         ]
         attempt.obligations = tuple(self.session.obligations)
         attempt.why_not = {**attempt.why_not, **outcome.undecided}
 
-    def _bounds(self, theory: Theory, inductor: Inductor, outcome: Induction) -> tuple[str, ...]:
+    def _bounds(self, theory: Theory, inductor: InductionProver, outcome: InductionResult) -> tuple[str, ...]:
         """Describe the bounds that the proof assumes; empty if nothing is proved."""
         if WELL_DEFINED not in outcome.invariant or len(outcome.invariant) == 1:
             return ()
         self.session.begin("bounds that steps can leave")
-        failures = Failures(self.declaration, theory, self.session)
-        return tuple(failures.bound(bound) for bound in inductor.bounds_left(outcome.invariant))
+        failures = CounterexampleBuilder(self.declaration, theory, self.session)
+        return tuple(
+            failures.describe_bound(bound) for bound in inductor.find_exceeded_bounds(outcome.invariant)
+        )
 
-    def _base(self, k: int, names: Sequence[str], lemmas: Sequence[Candidate]) -> list[str]:
+    def _check_base_case(self, k: int, names: Sequence[str], lemmas: Sequence[Candidate]) -> list[str]:
         """Check the base case of k-induction. Return the names that are violated within k states or could not
         be checked.
         """
         hopeless = [name for name in names if name == DEADLOCK and name in self.attempt.why_not]
         targets = self._targets([name for name in names if name not in hopeless], lemmas)
         checker = BoundedChecker(self.declaration, self.program, self.session)
-        bounded = checker.look(targets, k, every=True)
+        bounded = checker.search(targets, k, every=True)
         if bounded.stopped:
             return list(names)
-        self._base_conditions = [Conditions(checker.circuit, tuple(bounded.questions), {})]
-        return [*hopeless, *bounded.behaviours]
+        self._base_conditions = [Conditions(checker.circuit, tuple(bounded.queries), {})]
+        return [*hopeless, *bounded.traces]
 
-    def _failed(self, theory: Theory, outcome: Induction) -> None:
+    def _record_failures(self, theory: Theory, outcome: InductionResult) -> None:
         """Record counterexamples to induction for the goals and lemmas that are not inductive."""
         wanted = {*self.goals, WELL_DEFINED, *(lemma.name for lemma in self.declaration.lemmas)}
-        failures = Failures(self.declaration, theory, self.session)
+        failures = CounterexampleBuilder(self.declaration, theory, self.session)
         self.session.begin("making counterexamples to induction small")
         for name, failure in outcome.failures.items():
             if name in wanted and not self.session.out_of_budget():
                 try:
-                    self.attempt.failures.append(failures.shown(failure))
+                    self.attempt.failures.append(failures.build(failure))
                 except (OutOfBudget, TooLarge) as error:
                     self.attempt.why_not[name] = f"Z3 finds a counterexample to induction, but {error}"
 
     # -- search --
 
-    def _searched(self) -> None:
+    def _search_reachable(self) -> None:
         """Search the reachable states for violations of unproved goals, and classify the counterexamples to
         induction.
         """
         self.session.begin("searching reachable states")
-        remaining_s = self.session.left(SEARCH_S)
+        remaining_s = self.session.seconds_left(SEARCH_S)
         lemmas = [failure.conjunct for failure in self.attempt.failures if failure.conjunct != WELL_DEFINED]
         names = dict.fromkeys([*self.missing, *lemmas, *self.reachable])
         if not names or self.session.out_of_budget():
@@ -283,15 +294,15 @@ class Prover:
             if error.problem.code != "run/unfinished":  # that code means the search had no result
                 raise
             return
-        self.attempt.failures = [settled(failure, searched) for failure in self.attempt.failures]
+        self.attempt.failures = [classify_failure(failure, searched) for failure in self.attempt.failures]
 
     # -- lemmas --
 
-    def _lemmas(self) -> None:
+    def _infer_lemmas(self) -> None:
         """Infer lemmas that make the undecided goals inductive, and retry induction with them."""
         before = self.attempt
         try:
-            useful, search = self._useful()
+            useful, search = self._find_useful_lemmas()
             if useful:
                 self.attempt = evolve(before)
                 self._induction(1, useful)
@@ -306,14 +317,16 @@ class Prover:
         stopped = search.stopped or self.session.out_of_budget()
         before.lemmas = LemmaSearch(stopped=stopped) if stopped else search
 
-    def _useful(self) -> tuple[list[Candidate], LemmaSearch]:
+    def _find_useful_lemmas(self) -> tuple[list[Candidate], LemmaSearch]:
         """Return a small set of useful candidate lemmas, and the statistics of the search for them."""
         session = self.session
         session.begin("looking for lemmas: enumerating a small instance")
-        instance = small_instance(self.declaration, stopped=self._over)
-        generated = candidates(self.program, self.declaration, instance, stopped=self._over)
+        instance = small_instance(self.declaration, stopped=self._is_out_of_budget)
+        generated = generate_candidates(
+            self.program, self.declaration, instance, stopped=self._is_out_of_budget
+        )
         session.begin(f"looking for lemmas: {len(generated)} candidates")
-        useful, stopped = useful_lemmas(self._theory(generated, 1), session, self._wanted(), generated)
+        useful, stopped = useful_lemmas(self._theory(generated, 1), session, self._lemma_goals(), generated)
         return useful, LemmaSearch(tried=len(generated), stopped=stopped)
 
     def _theory(self, lemmas: Sequence[Candidate], k: int) -> Theory:
@@ -321,10 +334,10 @@ class Prover:
         poll = self.session.out_of_budget
         return Theory(self.program, extra=extra, begins=self._begins, goals=self.goals, k=k, poll=poll)
 
-    def _wanted(self) -> list[str]:
+    def _lemma_goals(self) -> list[str]:
         """Return the goals that inferred lemmas should help to prove."""
         defined = WELL_DEFINED in self.attempt.invariant
-        return [*self._open(), *([] if defined else [WELL_DEFINED])]
+        return [*self._undecided_goals(), *([] if defined else [WELL_DEFINED])]
 
     # -- bounded --
 
@@ -342,17 +355,17 @@ class Prover:
 
     def _bounded(self) -> None:
         attempt = self.attempt
-        names = self._open() if self.plan.method == "auto" else [*self.goals, *self.reachable]
+        names = self._undecided_goals() if self.plan.method == "auto" else [*self.goals, *self.reachable]
         alone = self.plan.method == "bmc"
         if alone:
             attempt.method = "bmc"
         before = self.session.obligations
         checker = BoundedChecker(self.declaration, self.program, self.session)
-        attempt.bounded = checker.look(self._targets(names), self.plan.limit)
+        attempt.bounded = checker.search(self._targets(names), self.plan.limit)
         if alone:
             attempt.k = attempt.bounded.depth
             attempt.obligations = tuple(self.session.obligations)
-            attempt.conditions = [Conditions(checker.circuit, tuple(attempt.bounded.questions), {})]
+            attempt.conditions = [Conditions(checker.circuit, tuple(attempt.bounded.queries), {})]
         else:
             self.session.obligations = before
 

@@ -9,12 +9,12 @@ from attrs import evolve
 
 from checker.checking.one_check import run_check
 from checker.explore.options import CheckOptions
-from checker.explore.reference.watchdog import in_time
+from checker.explore.reference.watchdog import with_watchdog
 from checker.lang.model import Model
 from checker.result.result import Result
 
 
-@in_time
+@with_watchdog
 def search_reachable_states(
     model: Model[Any],
     names: Sequence[str],

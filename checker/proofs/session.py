@@ -35,7 +35,7 @@ def memory_of(gib: float | None) -> int:
 
 
 @frozen
-class Question:
+class VerificationCondition:
     """A verification condition: the conjunction of `lits` must be unsatisfiable. `names` labels each literal."""
 
     conjunct: str
@@ -49,7 +49,7 @@ class Conditions:
     """Verification conditions over one circuit, with names for some of its gates."""
 
     circuit: Circuit
-    questions: tuple[Question, ...]
+    questions: tuple[VerificationCondition, ...]
     names: dict[Lit, str]
 
 
@@ -87,7 +87,7 @@ class Session:
         return ""
 
     @contextmanager
-    def within(self, seconds: float | None, what: str) -> Iterator[None]:
+    def time_limit(self, seconds: float | None, what: str) -> Iterator[None]:
         """Limit the block to `seconds`. `what` names the phase in the stop reason."""
         before = self._until
         if seconds is not None:
@@ -98,7 +98,7 @@ class Session:
         finally:
             self._until = before
 
-    def left(self, most: float | None = None) -> float | None:
+    def seconds_left(self, most: float | None = None) -> float | None:
         """Return the remaining seconds, capped at `most`; None if there is no limit."""
         limits = [] if most is None else [most]
         if self.timeout_s is not None:
@@ -119,7 +119,7 @@ class Session:
         self.queries += 1
         default = DEFAULT_QUERY_S if self.timeout_s is None else None
         limits = [seconds for seconds in (most_s, self.query_timeout_s or default) if seconds is not None]
-        limit = self.left(min(limits, default=None))
+        limit = self.seconds_left(min(limits, default=None))
         answer = solver.check(assumptions, limit)
         if answer.status == "unknown" and limit is not None and answer.seconds >= limit:
             too_slow = Diagnostic(
@@ -135,16 +135,16 @@ class Session:
         """Start a proof phase, and register the conjuncts and actions of its expected obligations."""
         self.phase = phase
         self.expected = (tuple(conjuncts), tuple(actions))
-        self.tell()
+        self.report_progress()
 
     def settle(self, obligation: Obligation) -> None:
         """Record the outcome of an obligation, replacing any earlier outcome."""
         key = (obligation.conjunct, obligation.action)
         self.obligations = [o for o in self.obligations if (o.conjunct, o.action) != key]
         self.obligations.append(obligation)
-        self.tell()
+        self.report_progress()
 
-    def tell(self) -> None:
+    def report_progress(self) -> None:
         """Report progress."""
         if self.sink is not None:
             self.sink(

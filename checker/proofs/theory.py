@@ -17,7 +17,7 @@ from attrs import frozen
 
 from checker.compiler.ir.program import Predicate, Program
 from checker.explore.search import DEADLOCK
-from checker.proofs.session import Question
+from checker.proofs.session import VerificationCondition
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit
 from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
 from checker.proofs.symbolic.values import Value
@@ -41,7 +41,7 @@ class Claim:
     conjunct: str
     action: str
     context: tuple[Lit, ...]
-    wrong: Lit
+    violation: Lit
     step: Step | None
     inexact: str = ""
 
@@ -84,9 +84,9 @@ class Theory:
         self.state = self.path.frames[-1].value
         predicates = (*program.properties, *extra)
         self.invariants = {p.name: p for p in predicates if p.kind in ("always", "lemma")}
-        self.of_steps = {p.name: p for p in predicates if p.kind == "step"}
-        self.of_beginnings = {p.name: p for p in begins}
-        self._out_of_bounds = checked_out_of_bounds(program, goals, self.of_beginnings)
+        self.step_properties = {p.name: p for p in predicates if p.kind == "step"}
+        self.initial_predicates = {p.name: p for p in begins}
+        self._out_of_bounds = checked_out_of_bounds(program, goals, self.initial_predicates)
         self._holds: dict[tuple[str, Value], Lit] = {}
         self._initial: list[Step] | None = None
         self._deadlock: Claim | None = None
@@ -96,10 +96,10 @@ class Theory:
         key = (name, state)
         lit = self._holds.get(key)
         if lit is None:
-            lit = self._holds[key] = self.model.ask(self.invariants[name], state).holds
+            lit = self._holds[key] = self.model.encode(self.invariants[name], state).holds
         return lit
 
-    def here(self, name: str) -> Lit:
+    def hypothesis(self, name: str) -> Lit:
         """Return the induction hypothesis for a conjunct: it holds in `s` and, for k-induction, in the states
         before `s`.
         """
@@ -122,12 +122,12 @@ class Theory:
         return self._initial
 
     @cached_property
-    def somewhere(self) -> tuple[Lit, ...]:
+    def path_constraints(self) -> tuple[Lit, ...]:
         """The constraints on `s` other than the invariant: it ends a valid, loop-free path and is within the
         boundary.
         """
         reached = [frame.reached for frame in self.path.frames]
-        return (*reached, *self.path.all_new(), self.model.inside(self.state))
+        return (*reached, *self.path.distinct_states(), self.model.within_boundary(self.state))
 
     # -- claims --
 
@@ -145,33 +145,33 @@ class Theory:
                 if name in self.invariants:
                     context = (source.taken, source.within)
                     yield Claim(name, INITIAL, context, -self.holds(name, source.successor), source)
-                elif name in self.of_beginnings:
-                    holds = self.model.ask(self.of_beginnings[name], source.successor).holds
+                elif name in self.initial_predicates:
+                    holds = self.model.encode(self.initial_predicates[name], source.successor).holds
                     yield Claim(name, INITIAL, (source.taken, source.within), -holds, source)
 
     def preserved(self, name: str, action: str) -> Claim:
         """Return the claim that an action preserves an invariant, or satisfies a step property."""
         step = self.step(action)
         if name in self._out_of_bounds and step.within != TRUE:
-            c, predicate = self.circuit, {**self.invariants, **self.of_steps}[name]
+            c, predicate = self.circuit, {**self.invariants, **self.step_properties}[name]
             in_bounds = c.both(step.within, self.model.violates(predicate, self.state, step.successor))
             violation = c.either(in_bounds, self.model.violates_out_of_bounds(predicate, self.state, step))
-            return Claim(name, action, (*self.somewhere, step.taken), violation, step)
-        taken = (*self.somewhere, step.taken, step.within)
-        if name in self.of_steps:
-            holds = self.model.ask(self.of_steps[name], self.state, step.successor).holds
+            return Claim(name, action, (*self.path_constraints, step.taken), violation, step)
+        taken = (*self.path_constraints, step.taken, step.within)
+        if name in self.step_properties:
+            holds = self.model.encode(self.step_properties[name], self.state, step.successor).holds
             changed = -self.model.same(self.state, step.successor)
             return Claim(name, action, (*taken, changed), -holds, step)
         if name == WELL_DEFINED:
             violation = self.circuit.either(step.stuck, self._boundary_raises(step, taken))
-            return Claim(name, action, self.somewhere, violation, step)
+            return Claim(name, action, self.path_constraints, violation, step)
         return Claim(name, action, taken, -self.holds(name, step.successor), step)
 
     def _boundary_raises(self, step: Step, taken: Sequence[Lit]) -> Lit:
         """Return the condition that the step is taken and the boundary raises in its successor."""
         if FALSE in taken:
             return FALSE
-        raising = [self.model.ask(part, step.successor).stuck for part in self.program.boundary]
+        raising = [self.model.encode(part, step.successor).stuck for part in self.program.boundary]
         return self.circuit.both(self.circuit.all(taken), self.circuit.any(raising))
 
     def no_deadlock(self) -> Claim:
@@ -180,31 +180,35 @@ class Theory:
         """
         if self._deadlock is None:
             stopped, untried = self.model.deadlock(self.state)
-            self._deadlock = Claim(DEADLOCK, EVERY_STATE, self.somewhere, stopped, None, untried)
+            self._deadlock = Claim(DEADLOCK, EVERY_STATE, self.path_constraints, stopped, None, untried)
         return self._deadlock
 
-    def begins_beyond(self) -> Iterator[Claim]:
+    def starts_within_boundary(self) -> Iterator[Claim]:
         """Yield the claims that the initial states lie within the boundary."""
         for source in self.initial:
             context = (source.taken, source.within)
-            yield Claim("bounds", INITIAL, context, -self.model.inside(source.successor), source)
+            yield Claim("bounds", INITIAL, context, -self.model.within_boundary(source.successor), source)
 
-    def leaves_bounds(self, action: str) -> Claim:
+    def stays_in_bounds(self, action: str) -> Claim:
         """Return the claim that an action stays within the boundary and the bounds of the state's types."""
         step = self.step(action)
-        outside = -self.circuit.both(step.within, self.model.inside(step.successor))
-        return Claim("bounds", action, (*self.somewhere, step.taken), outside, step)
+        outside = -self.circuit.both(step.within, self.model.within_boundary(step.successor))
+        return Claim("bounds", action, (*self.path_constraints, step.taken), outside, step)
 
-    def question(self, claim: Claim, invariant: Sequence[str]) -> Question:
+    def build_query(self, claim: Claim, invariant: Sequence[str]) -> VerificationCondition:
         """Return the verification condition for a claim under an invariant, as a query that must be unsatisfiable."""
         if claim.action == INITIAL:
             invariant = ()
-        hypotheses = [self.here(name) for name in invariant]
-        lits = (*claim.context, *hypotheses, claim.wrong)
-        names = (*self._said(claim), *(f"`{name}` holds before" for name in invariant), "the claim fails")
-        return Question(claim.conjunct, claim.action, lits, names)
+        hypotheses = [self.hypothesis(name) for name in invariant]
+        lits = (*claim.context, *hypotheses, claim.violation)
+        names = (
+            *self._describe_context(claim),
+            *(f"`{name}` holds before" for name in invariant),
+            "the claim fails",
+        )
+        return VerificationCondition(claim.conjunct, claim.action, lits, names)
 
-    def _said(self, claim: Claim) -> list[str]:
+    def _describe_context(self, claim: Claim) -> list[str]:
         """Return a description of each literal in the claim's context."""
         taken = [
             "a step leads to a state",

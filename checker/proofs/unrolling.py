@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from checker.proofs.symbolic.choosing import select
 from checker.proofs.symbolic.circuit import FALSE, Lit
 from checker.proofs.symbolic.fresh import one_of
+from checker.proofs.symbolic.selection import select
 from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
-from checker.proofs.symbolic.values import Nowhere, Value
+from checker.proofs.symbolic.values import Undefined, Value
 
 
 @frozen
@@ -34,17 +34,17 @@ class Unrolling:
         self.model = model
         self.circuit = model.circuit
         self.frames: list[Frame] = []
-        self.frames.append(self._first(initial))
+        self.frames.append(self._first_frame(initial))
 
-    def _first(self, initial: bool) -> Frame:
-        state = self.model.unknown("s0")
+    def _first_frame(self, initial: bool) -> Frame:
+        state = self.model.fresh_state("s0")
         reached = [state.valid]
         if initial:
             sources = list(self.model.initial("s0 "))
-            reached.append(self._one_of(sources, state.value))
-        return self._frame(state.value, self.circuit.all(reached))
+            reached.append(self._encode_transition(sources, state.value))
+        return self._make_frame(state.value, self.circuit.all(reached))
 
-    def _one_of(self, steps: list[Step] | tuple[Step, ...], value: Value) -> Lit:
+    def _encode_transition(self, steps: list[Step] | tuple[Step, ...], value: Value) -> Lit:
         """Return the condition that one of the steps leads to `value`. Fresh selector variables choose the step."""
         depth = len(self.frames)
         selector, valid = one_of(self.circuit, [step.name for step in steps], f"into s{depth}")
@@ -53,24 +53,24 @@ class Unrolling:
             self.circuit.implies(lit, self.circuit.both(step.taken, step.within)) for lit, step in pairs
         ]
         successor = select(self.circuit, [(lit, step.successor) for lit, step in pairs])
-        if isinstance(successor, Nowhere):
+        if isinstance(successor, Undefined):
             return FALSE
-        return self.circuit.all((valid, *allowed, self.model.becomes(value, successor)))
+        return self.circuit.all((valid, *allowed, self.model.bind_state(value, successor)))
 
-    def _frame(self, value: Value, reached: Lit) -> Frame:
+    def _make_frame(self, value: Value, reached: Lit) -> Frame:
         depth = len(self.frames)
         return Frame(value, reached, tuple(self.model.steps(value, f"s{depth} ")))
 
     def extend(self) -> Frame:
         """Append a state. The previous state must be within the boundary, since states beyond it have no successors."""
         last = self.frames[-1]
-        state = self.model.unknown(f"s{len(self.frames)}")
-        transition = self._one_of(last.steps, state.value)
-        reached = self.circuit.all((state.valid, self.model.inside(last.value), transition))
-        self.frames.append(self._frame(state.value, reached))
+        state = self.model.fresh_state(f"s{len(self.frames)}")
+        transition = self._encode_transition(last.steps, state.value)
+        reached = self.circuit.all((state.valid, self.model.within_boundary(last.value), transition))
+        self.frames.append(self._make_frame(state.value, reached))
         return self.frames[-1]
 
-    def all_new(self) -> tuple[Lit, ...]:
+    def distinct_states(self) -> tuple[Lit, ...]:
         """Return the constraints that the states are pairwise distinct."""
         values = [frame.value for frame in self.frames]
         return tuple(

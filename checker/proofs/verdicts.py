@@ -13,11 +13,11 @@ from collections.abc import Sequence
 
 from attrs import evolve, frozen
 
-from checker.checking.judge import STRENGTH, judge
+from checker.checking.verdicts import STRENGTH, build_result
 from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.exploration import Exploration, Violation
 from checker.explore.search import DEADLOCK
-from checker.lang.declarations import Declaration, Property
+from checker.frontend.declarations import Declaration, Property
 from checker.lang.errors import InternalError
 from checker.proofs.attempt import Attempt
 from checker.result.proof import WELL_DEFINED, InductionFailure
@@ -39,11 +39,11 @@ class Verdicts:
         """Return a result for each property in spec order, followed by the lemmas."""
         results = [self._property(prop) for prop in selected]
         if deadlock:
-            results.append(self._safety(DEADLOCK, self._blank(DEADLOCK)))
+            results.append(self._safety(DEADLOCK, self._unknown_result(DEADLOCK)))
         reported = {prop.name for prop in selected}
         return (*results, *(self._property(lemma) for lemma in self.lemmas if lemma.name not in reported))
 
-    def _blank(self, name: str) -> PropertyResult:
+    def _unknown_result(self, name: str) -> PropertyResult:
         """Return an `unknown` result for a property."""
         if name == DEADLOCK:
             doc = "Every reachable state that is not final has a successor."
@@ -53,7 +53,7 @@ class Verdicts:
         return PropertyResult(prop.name, prop.kind, prop.doc, _UNKNOWN, "")
 
     def _property(self, prop: Property) -> PropertyResult:
-        blank = self._blank(prop.name)
+        blank = self._unknown_result(prop.name)
         return self._sometimes(prop, blank) if prop.kind == "sometimes" else self._safety(prop.name, blank)
 
     # -- safety properties --
@@ -70,11 +70,11 @@ class Verdicts:
             within = "; for states within the bounds only" if attempt.bounds else ""
             evidence = f"part of the inductive invariant{within}"
             return evolve(blank, verdict=Verdict(Evidence.PROVED), evidence=evidence)
-        searched = self._searched(name)
+        searched = self._search_result(name)
         if searched is not None and searched.verdict.evidence in SEARCHED:
             return evolve(searched, evidence=f"{self._why_not(name)}; {searched.evidence}")
         bounded = attempt.bounded
-        if bounded is not None and bounded.depth > 0 and bounded.looked_for(name):
+        if bounded is not None and bounded.depth > 0 and bounded.has_target(name):
             suffix = f"; {bounded.stopped}" if bounded.stopped else ""
             text = f"no behaviour of up to {bounded.depth} states violates it{suffix}"
             return evolve(blank, verdict=Verdict(Evidence.BOUNDED, bounded.depth), evidence=text)
@@ -82,18 +82,18 @@ class Verdicts:
 
     def _refuted(self, name: str) -> PropertyResult | None:
         """Return the result for a property that has a real counterexample; None if it has none."""
-        searched = self._searched(name)
+        searched = self._search_result(name)
         if searched is not None and searched.verdict.evidence is Evidence.VIOLATED:
             return searched
         bounded = self.attempt.bounded
-        if bounded is not None and name in bounded.behaviours:
-            return self._shown(name)
+        if bounded is not None and name in bounded.traces:
+            return self._bounded_result(name)
         real = next((f for f in self.attempt.failures if f.conjunct == name and f.reachable), None)
-        return None if real is None else self._from(real)
+        return None if real is None else self._violation_from(real)
 
-    def _from(self, failure: InductionFailure) -> PropertyResult:
+    def _violation_from(self, failure: InductionFailure) -> PropertyResult:
         """Convert a counterexample to induction that starts in an initial state into a violation."""
-        blank = self._blank(failure.conjunct)
+        blank = self._unknown_result(failure.conjunct)
         steps = len(failure.trace.steps) - 1
         evidence = f"a counterexample of {steps} step{'s' * (steps != 1)}"
         trace = evolve(failure.trace, kind="counterexample")
@@ -119,9 +119,9 @@ class Verdicts:
 
     def _sometimes(self, prop: Property, blank: PropertyResult) -> PropertyResult:
         bounded = self.attempt.bounded
-        if bounded is not None and prop.name in bounded.behaviours:
-            return self._shown(prop.name)
-        searched = self._searched(prop.name)
+        if bounded is not None and prop.name in bounded.traces:
+            return self._bounded_result(prop.name)
+        searched = self._search_result(prop.name)
         if searched is not None:
             return searched
         depth = f" to depth {bounded.depth}" if bounded is not None else ""
@@ -130,17 +130,17 @@ class Verdicts:
 
     # -- results of the search and of bounded model checking --
 
-    def _searched(self, name: str) -> PropertyResult | None:
+    def _search_result(self, name: str) -> PropertyResult | None:
         searched = self.attempt.searched
         if searched is None:
             return None
         return next((prop for prop in searched.properties if prop.name == name), None)
 
-    def _shown(self, name: str) -> PropertyResult:
+    def _bounded_result(self, name: str) -> PropertyResult:
         """Return the result for a property for which bounded model checking found a trace."""
         bounded = self.attempt.bounded
         assert bounded is not None
-        violation = Violation(name, bounded.behaviours[name])
+        violation = Violation(name, bounded.traces[name])
         properties = (*self.declaration.properties, *self.declaration.lemmas)
         selected = [prop for prop in properties if prop.name == name]
         reached = bool(selected) and selected[0].kind == "sometimes"
@@ -156,7 +156,7 @@ class Verdicts:
             stopped=Diagnostic(StopReason.DEPTH_LIMIT, "bounded"),
             complete=False,
         )
-        result = judge(
+        result = build_result(
             self.declaration,
             selected,
             exploration,

@@ -16,7 +16,7 @@ import attrs
 
 from checker.compiler.ir.nodes import BOOL, Call, Equal, Expr, Is, Less
 from checker.compiler.ir.program import Function
-from checker.compiler.ir.typing import fits
+from checker.compiler.ir.typing import is_subtype
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -35,124 +35,124 @@ from checker.proofs.lemmas.atoms import (
     SignedAtom,
     Term,
     Variable,
+    add_guard,
     at_most,
+    bool_atom,
     empty,
     equal,
-    guarded,
+    for_all,
     identical,
     length_of,
     less,
     member,
-    of_all,
-    truth,
 )
-from checker.proofs.lemmas.scope import Kind, Scope
+from checker.proofs.lemmas.scope import Domain, Scope
 from checker.proofs.lemmas.terms import Terms
 
-MOST_PAIRS = 60
+MAX_PAIRS = 60
 """Maximum number of pairs of same-typed state components that are compared."""
 
-MOST_COUNTED = 12
+MAX_LENGTH_PAIRS = 12
 """Maximum number of comparisons between an integer and the length of a collection."""
 
-MOST_OPTIONAL = 16
+MAX_OPTIONAL_PAIRS = 16
 """Maximum number of compared pairs that involve an optional value."""
 
-MOST_CALLS = 12
+MAX_CALLS = 12
 """A method with more argument combinations than this yields no atoms."""
 
 
-def vocabulary(scope: Scope) -> list[Atom]:
+def generate_atoms(scope: Scope) -> list[Atom]:
     """Return the distinct atoms of a spec, over the first two variables of each domain."""
-    variables = [v for domain in scope.kinds for v in (domain.first, domain.second)]
+    variables = [v for domain in scope.domains for v in (domain.first, domain.second)]
     atoms = [
-        *_statements(scope, variables),
-        *_distinct(scope.kinds),
-        *(atom for domain in scope.kinds for atom in _for_all(scope, domain)),
+        *_quantifier_free_atoms(scope, variables),
+        *_variable_equalities(scope.domains),
+        *(atom for domain in scope.domains for atom in _quantified_atoms(scope, domain)),
     ]
     return list({atom.source: atom for atom in atoms if len(atom.uses) <= 2}.values())
 
 
-def _distinct(domains: Iterable[Kind]) -> Iterator[Atom]:
+def _variable_equalities(domains: Iterable[Domain]) -> Iterator[Atom]:
     for domain in domains:
         first, second = (Term(v.name, v.local, frozenset({v.name})) for v in (domain.first, domain.second))
         yield attrs.evolve(equal(first, second), words=("same",))
 
 
-def _for_all(scope: Scope, domain: Kind) -> Iterator[Atom]:
+def _quantified_atoms(scope: Scope, domain: Domain) -> Iterator[Atom]:
     """Yield the atoms that quantify over the inner variable: "for all" and "for none"."""
-    outer = [v for other in scope.kinds for v in (other.first, other.second)]
-    for atom in _statements(scope, [domain.inner, *outer]):
-        if domain.inner.name in atom.uses and _worth_for_all(domain, atom):
-            yield of_all(domain.inner, SignedAtom(atom, True))
-            yield of_all(domain.inner, SignedAtom(atom, False))
+    outer = [v for other in scope.domains for v in (other.first, other.second)]
+    for atom in _quantifier_free_atoms(scope, [domain.inner, *outer]):
+        if domain.inner.name in atom.uses and _is_worth_quantifying(domain, atom):
+            yield for_all(domain.inner, SignedAtom(atom, True))
+            yield for_all(domain.inner, SignedAtom(atom, False))
 
 
-def _worth_for_all(domain: Kind, atom: Atom) -> bool:
+def _is_worth_quantifying(domain: Domain, atom: Atom) -> bool:
     """True if quantifying the atom is useful. Comparisons with every integer and "all are equal" are not."""
     if len(atom.uses) > 2 or (isinstance(domain.type, IntType) and isinstance(atom.expr, Equal | Less)):
         return False
     return len(atom.uses) == 1 or not isinstance(atom.expr, Equal)
 
 
-def _statements(scope: Scope, variables: Sequence[Variable]) -> Iterator[Atom]:
+def _quantifier_free_atoms(scope: Scope, variables: Sequence[Variable]) -> Iterator[Atom]:
     """Yield all quantifier-free atoms over the given variables."""
     terms = Terms(scope, variables)
-    parts = terms.parts()
+    parts = terms.components()
     for part in parts:
-        generator = _ABOUT.get(type(part.type))
+        generator = _GENERATORS.get(type(part.type))
         if generator is not None:
             yield from generator(scope, terms, part)
-    yield from _compared(terms, parts)
-    yield from _counted(parts)
-    yield from _optional(scope, terms, parts)
-    yield from _called(scope, terms, parts)
+    yield from _comparison_atoms(terms, parts)
+    yield from _length_atoms(parts)
+    yield from _optional_atoms(scope, terms, parts)
+    yield from _call_atoms(scope, terms, parts)
 
 
 # -- atoms over one state component---------------------------------------------------------------
 
 
-def _about_truth(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
-    yield truth(part)
+def _bool_atoms(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
+    yield bool_atom(part)
 
 
-def _about_enum(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
+def _enum_atoms(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
     assert isinstance(part.type, EnumType)
     atoms = [identical(part, value) for value in terms.members(part.type)]
     if len(atoms) == 2:  # one atom is enough: its negation is the other
-        yield attrs.evolve(atoms[0], denied=atoms[1].source)
+        yield attrs.evolve(atoms[0], negated=atoms[1].source)
     else:
         yield from atoms
 
 
-def _about_number(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
+def _integer_atoms(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
     assert isinstance(part.type, IntType)
     for number in terms.numbers(part.type):
         yield equal(part, number)
 
 
-def _about_identity(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
-    for variable in terms.ranging(part.type):
+def _sort_atoms(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
+    for variable in terms.variables_of(part.type):
         yield equal(part, variable)
 
 
-def _about_record(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
+def _record_atoms(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
     for value in terms.values(part.type):
         yield equal(part, value)
 
 
-def _about_union(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
+def _union_atoms(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
     assert isinstance(part.type, UnionType)
     for option in part.type.options:
         if isinstance(option, RecordType):
-            yield from _instance(scope, part, option)
+            yield from _isinstance_atoms(scope, part, option)
         for value in terms.values(option):
             exactly = isinstance(option, EnumType | NoneType)
             yield identical(part, value) if exactly else equal(part, value)
 
 
-def _instance(scope: Scope, part: Term, option: RecordType) -> Iterator[Atom]:
-    name = scope.spelled(option.cls)
+def _isinstance_atoms(scope: Scope, part: Term, option: RecordType) -> Iterator[Atom]:
+    name = scope.class_name(option.cls)
     if name is not None:
         source = f"isinstance({part.source}, {name})"
         expr = Is(part.expr, option, type=BOOL)
@@ -160,7 +160,7 @@ def _instance(scope: Scope, part: Term, option: RecordType) -> Iterator[Atom]:
         yield Atom(source, f"not {source}", expr, part.uses, words, part.weight + 1)
 
 
-def _about_collection(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
+def _collection_atoms(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
     assert isinstance(part.type, SetType | BagType | SeqType)
     yield empty(part)
     if not isinstance(part.type, BagType) and not part.uses:
@@ -169,16 +169,16 @@ def _about_collection(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
         yield member(value, part, part.type.item)
 
 
-_ABOUT: dict[type[Any], Callable[[Scope, Terms, Term], Iterator[Atom]]] = {
-    BoolType: _about_truth,
-    EnumType: _about_enum,
-    IntType: _about_number,
-    SortType: _about_identity,
-    RecordType: _about_record,
-    UnionType: _about_union,
-    SetType: _about_collection,
-    BagType: _about_collection,
-    SeqType: _about_collection,
+_GENERATORS: dict[type[Any], Callable[[Scope, Terms, Term], Iterator[Atom]]] = {
+    BoolType: _bool_atoms,
+    EnumType: _enum_atoms,
+    IntType: _integer_atoms,
+    SortType: _sort_atoms,
+    RecordType: _record_atoms,
+    UnionType: _union_atoms,
+    SetType: _collection_atoms,
+    BagType: _collection_atoms,
+    SeqType: _collection_atoms,
 }
 """The atom generator for each type of state component."""
 
@@ -186,35 +186,39 @@ _ABOUT: dict[type[Any], Callable[[Scope, Terms, Term], Iterator[Atom]]] = {
 # -- atoms over two components -------------------------------------------------------------------
 
 
-def _compared(terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]:
+def _comparison_atoms(terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]:
     numbers = [part for part in parts if isinstance(part.type, IntType)]
-    pairs = [(a, b) for a, b in combinations([*numbers, *terms.numerals()], 2) if _worth(a, b)]
-    for left, right in pairs[:MOST_PAIRS]:
+    pairs = [
+        (a, b)
+        for a, b in combinations([*numbers, *terms.integer_variables()], 2)
+        if _is_worth_comparing(a, b)
+    ]
+    for left, right in pairs[:MAX_PAIRS]:
         yield less(left, right)
         yield less(left, right, strict=True)
         yield equal(left, right)
     values = [part for part in parts if isinstance(part.type, SortType | UnionType | EnumType)]
-    comparable = [(a, b) for a, b in combinations(values, 2) if _worth(a, b)]
-    for left, right in comparable[:MOST_PAIRS]:
-        if fits(right.type, left.type):
+    comparable = [(a, b) for a, b in combinations(values, 2) if _is_worth_comparing(a, b)]
+    for left, right in comparable[:MAX_PAIRS]:
+        if is_subtype(right.type, left.type):
             yield equal(left, right)
-        elif fits(left.type, right.type):
+        elif is_subtype(left.type, right.type):
             yield equal(right, left)
 
 
-def _counted(parts: Sequence[Term]) -> Iterator[Atom]:
+def _length_atoms(parts: Sequence[Term]) -> Iterator[Atom]:
     """Yield comparisons between collection lengths and the integer fields that could count their items."""
     numbers = [(part, part.type) for part in parts if isinstance(part.type, IntType) and part.type.low == 0]
     lengths = [(part, part.type) for part in parts if isinstance(part.type, SetType | SeqType)]
     pairs = [(number, length_of(part)) for number, counts in numbers for part, type_ in lengths
-             if number.uses == part.uses and (counts.high or 0) >= _most(type_)]  # fmt: skip
-    for left, right in pairs[:MOST_COUNTED]:
+             if number.uses == part.uses and (counts.high or 0) >= _max_size(type_)]  # fmt: skip
+    for left, right in pairs[:MAX_LENGTH_PAIRS]:
         yield equal(left, right)
         yield less(left, right)
         yield less(left, right, strict=True)
 
 
-def _most(type_: SetType | SeqType) -> int:
+def _max_size(type_: SetType | SeqType) -> int:
     """Return the maximum size of a collection type, or 0 if it is unbounded."""
     if isinstance(type_, SeqType):
         return type_.limit or 0
@@ -225,30 +229,34 @@ def _most(type_: SetType | SeqType) -> int:
     return universe if type_.capacity is None else min(universe, type_.capacity)
 
 
-def _optional(scope: Scope, terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]:
+def _optional_atoms(scope: Scope, terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]:
     """Yield guarded atoms that compare the contents of optional values with each other and with the rest of
     the state.
     """
     inside = list(terms.optional(parts))
     for part in inside:
         if isinstance(part.type, BoolType | EnumType | SortType):
-            for atom in _ABOUT[type(part.type)](scope, terms, part):
-                yield from _guarded(part, atom)
+            for atom in _GENERATORS[type(part.type)](scope, terms, part):
+                yield from _apply_guard(part, atom)
     siblings = [(a, b) for a, b in combinations(inside, 2) if a.guard == b.guard]
-    pairs = [(a, b) for a, b in [*siblings, *product(inside, parts)] if _worth(a, b) and a.type == b.type]
-    for left, right in pairs[:MOST_OPTIONAL]:
+    pairs = [
+        (a, b)
+        for a, b in [*siblings, *product(inside, parts)]
+        if _is_worth_comparing(a, b) and a.type == b.type
+    ]
+    for left, right in pairs[:MAX_OPTIONAL_PAIRS]:
         if isinstance(left.type, IntType):
-            yield from _guarded(left, equal(left, right))
-            yield from _guarded(left, less(left, right))
+            yield from _apply_guard(left, equal(left, right))
+            yield from _apply_guard(left, less(left, right))
         elif isinstance(left.type, SortType):
-            yield from _guarded(left, equal(left, right))
+            yield from _apply_guard(left, equal(left, right))
 
 
-def _guarded(part: Term, atom: Atom) -> Iterator[Atom]:
-    return guarded(part.guard, atom) if part.guard is not None else iter((atom,))
+def _apply_guard(part: Term, atom: Atom) -> Iterator[Atom]:
+    return add_guard(part.guard, atom) if part.guard is not None else iter((atom,))
 
 
-def _worth(left: Term, right: Term) -> bool:
+def _is_worth_comparing(left: Term, right: Term) -> bool:
     """True if two terms are worth comparing: they use at most two variables, and their ranges overlap."""
     if len(left.uses | right.uses) > 2:
         return False
@@ -262,7 +270,7 @@ def _worth(left: Term, right: Term) -> bool:
 # -- the spec's own predicates --------------------------------------------------------------------
 
 
-def _called(scope: Scope, terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]:
+def _call_atoms(scope: Scope, terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]:
     for function in scope.program.functions:
         method = _own_method(scope, function)
         if method is None:
@@ -271,9 +279,9 @@ def _called(scope: Scope, terms: Terms, parts: Sequence[Term]) -> Iterator[Atom]
         total = 1
         for choice in choices:
             total *= len(choice)
-        if 0 < total <= MOST_CALLS:
+        if 0 < total <= MAX_CALLS:
             for arguments in product(*choices):
-                yield truth(_call(function, method, arguments), may_raise=True)
+                yield bool_atom(_call(function, method, arguments), may_raise=True)
 
 
 def _own_method(scope: Scope, function: Function) -> str | None:
@@ -290,7 +298,7 @@ def _arguments(scope: Scope, terms: Terms, parts: Sequence[Term], type_: FiniteT
     if type_ == scope.program.state:
         return [scope.state]
     if isinstance(type_, SortType | IntType):
-        return terms.numerals() if isinstance(type_, IntType) else terms.ranging(type_)
+        return terms.integer_variables() if isinstance(type_, IntType) else terms.variables_of(type_)
     return [part for part in parts if part.type == type_]
 
 

@@ -12,8 +12,8 @@ from typing import Any
 from attrs import asdict
 
 from checker.diagnostics import Diagnostic
-from checker.lang.changes import ABSENT, Change, changes
-from checker.lang.show import show
+from checker.display.changes import ABSENT, Change, changes
+from checker.display.show import show
 from checker.report.larger import larger_data
 from checker.report.limits import stop_code
 from checker.result.codec import encode, encode_plain

@@ -9,10 +9,18 @@ from typing import Any
 from rich.console import RenderableType
 from rich.text import Text
 
+from checker.display.show import show
 from checker.lang.errors import counted
-from checker.lang.show import show
 from checker.report.as_json import dump
-from checker.report.cells import as_plain, describe_pass, fails, legend_of, marked, shown_by, warning_lines
+from checker.report.cells import (
+    describe_pass,
+    encode_cell,
+    format_cell,
+    format_legend,
+    is_violated,
+    label_hint,
+    warning_lines,
+)
 from checker.report.layout import lines_of, table_of, to_text
 from checker.report.limits import stop_code
 from checker.report.trace import Line, line, wrapped
@@ -33,24 +41,26 @@ def render(audit: Audit, *, given: Sequence[str] = (), width: int = WIDTH, colou
     """
     constants = "".join(f"  {name}={show(value)}" for name, value in audit.constants)
     head = wrapped(audit.spec + constants, width, 0, "bold", hang=len(audit.spec) + 2)
-    parts: list[RenderableType] = [lines_of(head), Text(), _assumptions(audit)]
+    parts: list[RenderableType] = [lines_of(head), Text(), _list_assumptions(audit)]
     if audit.waived:
         waived = "; ".join(f"{without} ({name})" for name, without in audit.waived)
         parts += [lines_of(wrapped(f"not assumed in the first place: {waived}", width, 0))]
-    table, legend = _cells(audit)
+    table, legend = _build_table(audit)
     parts += [Text(), table, Text(), lines_of(wrapped(legend, width, 0, "dim"))]
-    notes = [each for number, row in enumerate(audit.rows, 1) for each in _remarks(row, number, width)]
+    notes = [
+        each for number, row in enumerate(audit.rows, 1) for each in _format_stop_reason(row, number, width)
+    ]
     columns = [("as is", audit.as_it_is), *((str(number), row) for number, row in enumerate(audit.rows, 1))]
-    warnings = warning_lines(((name, row.doubts) for name, row in columns), width)
-    notes = [*_remarks(audit.as_it_is, 0, width), *notes, *warnings]
+    warnings = warning_lines(((name, row.caveats) for name, row in columns), width)
+    notes = [*_format_stop_reason(audit.as_it_is, 0, width), *notes, *warnings]
     if notes:
         parts += [Text(), lines_of(notes)]
-    failing = next((row for row in (audit.as_it_is, *audit.rows) if any(map(fails, row.cells))), None)
+    failing = next((row for row in (audit.as_it_is, *audit.rows) if any(map(is_violated, row.cells))), None)
     if failing is not None:
-        cell = next(cell for cell in failing.cells if fails(cell))
+        cell = next(cell for cell in failing.cells if is_violated(cell))
         constant_options = "".join(f" -c {quote(text)}" for text in given)
         without_option = "" if failing is audit.as_it_is else f" --without {quote(failing.name)}"
-        hint = f"{shown_by(cell)}: quorate check {audit.spec}{constant_options}{without_option} --property {cell.property}"
+        hint = f"{label_hint(cell)}: quorate check {audit.spec}{constant_options}{without_option} --property {cell.property}"
         parts += [Text(), lines_of([line(hint)])]
     verdict = format_verdict_line(audit.exit_code, _summarise(audit))
     return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)
@@ -59,20 +69,20 @@ def render(audit: Audit, *, given: Sequence[str] = (), width: int = WIDTH, colou
 def _summarise(audit: Audit) -> str:
     """Return the evidence for the verdict line, which is about the model with all its assumptions."""
     baseline = audit.as_it_is
-    if violated := [cell.property for cell in baseline.cells if fails(cell)]:
+    if violated := [cell.property for cell in baseline.cells if is_violated(cell)]:
         return f"violated even with all assumptions: {', '.join(violated)}"
     if not baseline.holds:
         reason = baseline.error or baseline.stopped or "see the table"
         return f"not every property was decided with all assumptions: {reason}"
     needed = sum(row.violated for row in audit.rows)
     undecided = sum(not row.violated and not row.holds for row in audit.rows)
-    evidence = describe_pass(baseline.cells, baseline.doubts)
+    evidence = describe_pass(baseline.cells, baseline.caveats)
     if audit.rows:
         evidence += f"; {needed} of {counted(len(audit.rows), 'assumption')} needed"
     return evidence + (f", {undecided} undecided" if undecided else "")
 
 
-def _assumptions(audit: Audit) -> RenderableType:
+def _list_assumptions(audit: Audit) -> RenderableType:
     table = table_of(("", True), ("assumption", False), ("kind", False), ("without it", False))
     for number, row in enumerate(audit.rows, 1):
         table.add_row(str(number), Text(row.name), row.kind, Text(row.without))
@@ -81,19 +91,19 @@ def _assumptions(audit: Audit) -> RenderableType:
     return table
 
 
-def _cells(audit: Audit) -> tuple[RenderableType, str]:
+def _build_table(audit: Audit) -> tuple[RenderableType, str]:
     """Return the table of verdicts and its legend."""
     numbers = [(str(number), False) for number, _ in enumerate(audit.rows, 1)]
     table = table_of(("property", False), ("as is", False), *numbers, gap=2)
     marks = []
     for index, (name, _) in enumerate(audit.properties):
-        row = [marked(row.cells[index], row.doubts) for row in (audit.as_it_is, *audit.rows)]
+        row = [format_cell(row.cells[index], row.caveats) for row in (audit.as_it_is, *audit.rows)]
         table.add_row(Text(name), *row)
         marks += row
-    return table, legend_of(marks)
+    return table, format_legend(marks)
 
 
-def _remarks(row: WithoutOne, number: int, width: int) -> list[Line]:
+def _format_stop_reason(row: WithoutOne, number: int, width: int) -> list[Line]:
     """Format the error or limit that kept a column's search from finishing, if any."""
     label = str(number) if number else "as is"
     reason = row.error or (f"stopped: {row.stopped}" if row.stopped else None)
@@ -111,21 +121,21 @@ def render_json(audit: Audit) -> str:
             "max_states": audit.max_states,
             "properties": dict(audit.properties),
             "not_assumed": dict(audit.waived),
-            "as_it_is": _row(audit.as_it_is),
+            "as_it_is": _encode_row(audit.as_it_is),
             "without": [
-                {"assumption": row.name, "kind": row.kind, "words": row.without, **_row(row)}
+                {"assumption": row.name, "kind": row.kind, "words": row.without, **_encode_row(row)}
                 for row in audit.rows
             ],
         }
     )
 
 
-def _row(row: WithoutOne) -> dict[str, Any]:
+def _encode_row(row: WithoutOne) -> dict[str, Any]:
     return {
         "states": row.states,
         "stopped": row.stopped,
         "stop_reason": stop_code(row.stopped),
         "error": row.error,
         "warnings": list(row.warnings),
-        "verdicts": {cell.property: as_plain(cell) for cell in row.cells},
+        "verdicts": {cell.property: encode_cell(cell) for cell in row.cells},
     }

@@ -16,7 +16,7 @@ from collections import Counter
 from collections.abc import Sequence
 
 from checker.report.beside import beside_lines
-from checker.report.lanes import draw, of_decision
+from checker.report.lanes import decisive_marker, draw
 from checker.report.trace import START, Line, line, step_lines, wrapped
 from checker.result.trace import KeptAssumption, Step, Trace
 
@@ -76,7 +76,7 @@ def _steps_of(trace: Trace, width: int, start: str, brief: bool) -> list[Line]:
         else:
             lines += step_lines(number, step, before, width, start)
         lines += _mark(trace, number, width)
-        if (decision := of_decision(trace, number)) is not None:
+        if (decision := decisive_marker(trace, number)) is not None:
             lines += wrapped(f"── {decision}", width, 2, "bold yellow", hang=3)
         before = step
     return lines
@@ -101,7 +101,7 @@ def fairness_lines(fairness: Sequence[KeptAssumption], width: int) -> list[Line]
     if not fairness:
         return wrapped(UNASSUMED, width, 2)
     lines = [line("  fair, because", "bold")]
-    rows = _together(fairness)
+    rows = _merge_similar(fairness)
     column = max(len(assumption) for assumption, _ in rows) + 7
     for assumption, how in rows:
         if width - column >= NARROWEST_REASON:
@@ -114,7 +114,7 @@ def fairness_lines(fairness: Sequence[KeptAssumption], width: int) -> list[Line]
     return lines
 
 
-def _together(fairness: Sequence[KeptAssumption]) -> list[tuple[str, str]]:
+def _merge_similar(fairness: Sequence[KeptAssumption]) -> list[tuple[str, str]]:
     """Return (assumption, explanation) rows, merging assumptions of one kind that are satisfied in the same way."""
     of_kind = Counter(assumed.kind for assumed in fairness)
     alike = Counter((assumed.kind, assumed.how) for assumed in fairness)

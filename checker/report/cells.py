@@ -19,24 +19,24 @@ LEGEND = (
 NEVER = "✗"
 """The mark of a `sometimes` that no reachable state satisfies."""
 
-DOUBTED = "!"
+WARNING_MARK = "!"
 """The suffix on the mark of a property that holds in a model with warnings."""
 
 
-def legend_of(marks: Iterable[Text]) -> str:
+def format_legend(marks: Iterable[Text]) -> str:
     """Return the legend for a table. Rare marks are explained only if they occur."""
     symbols = [mark.plain for mark in marks]
     rare = {
         f"{NEVER} never happens": NEVER in symbols,
-        f"✓{DOUBTED} holds, with a warning": any(mark.endswith(DOUBTED) for mark in symbols),
+        f"✓{WARNING_MARK} holds, with a warning": any(mark.endswith(WARNING_MARK) for mark in symbols),
     }
     return "   ".join([LEGEND, *(words for words, used in rare.items() if used)])
 
 
-def marked(cell: Cell, warnings: Sequence[str] = ()) -> Text:
+def format_cell(cell: Cell, warnings: Sequence[str] = ()) -> Text:
     """Return a cell's coloured mark. `warnings` are the warnings of the cell's model."""
     if cell.holds and warnings:
-        return Text(_mark(cell) + DOUBTED, "yellow")
+        return Text(_mark(cell) + WARNING_MARK, "yellow")
     return Text(_mark(cell), _style(cell))
 
 
@@ -62,12 +62,12 @@ def describe_pass(cells: Sequence[Cell], warnings: Sequence[str]) -> str:
     return f"{text}, with warnings" if warnings else text
 
 
-def shown_by(cell: Cell) -> str:
+def label_hint(cell: Cell) -> str:
     """Return the label for the suggested `quorate check` command of a violated property."""
     return "more on this" if _mark(cell) == NEVER else "a counterexample"
 
 
-def fails(cell: Cell) -> bool:
+def is_violated(cell: Cell) -> bool:
     """True if the cell's property is violated."""
     return cell.verdict.evidence is Evidence.VIOLATED
 
@@ -85,11 +85,11 @@ def _mark(cell: Cell) -> str:
 
 
 def _style(cell: Cell) -> str:
-    if fails(cell):
+    if is_violated(cell):
         return "bold red"
     return "green" if cell.holds else "yellow"
 
 
-def as_plain(cell: Cell) -> dict[str, object]:
+def encode_cell(cell: Cell) -> dict[str, object]:
     """Convert a cell to JSON data."""
     return {"verdict": str(cell.verdict), "steps": cell.steps, "lasso": cell.lasso}

@@ -7,19 +7,19 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.display.escaping import escape
+from checker.display.show import show
 from checker.lang.errors import Location, Problem, QuorateError, counted
-from checker.lang.escaping import escape
-from checker.lang.show import show
 from checker.report import as_json, junit, text
 from checker.report.behaviour import size_of
+from checker.report.caveats import cache_note, list_caveats
 from checker.report.evidence import summarise_evidence
 from checker.report.findings import WIDTH, Finding, Level, Report, build_junit_suite, place
-from checker.report.reservations import origin, reservations
 from checker.report.sequence import Run
 from checker.report.verdict_line import format_verdict_line
 from checker.result.result import Evidence, PropertyResult, Result
 
-WRONG = 2
+ERROR_EXIT_CODE = 2
 """The exit code for an error in a spec or on the command line."""
 
 
@@ -47,7 +47,7 @@ class NotChecked:
 
     spec: str
     error: QuorateError
-    exit_code: int = WRONG
+    exit_code: int = ERROR_EXIT_CODE
 
     @property
     def verdict(self) -> str:
@@ -63,7 +63,7 @@ def exit_code(outcomes: Iterable[Outcome]) -> int:
     inconclusive, else 0.
     """
     codes = {outcome.exit_code for outcome in outcomes}
-    return next((code for code in (1, WRONG, 3) if code in codes), 0)
+    return next((code for code in (1, ERROR_EXIT_CODE, 3) if code in codes), 0)
 
 
 @frozen
@@ -129,7 +129,7 @@ class CheckReport(Report):
 
     def junit(self) -> str:
         """Return JUnit XML with one test suite for each spec."""
-        return junit.joined(
+        return junit.serialise_suites(
             [
                 junit.suite(one.result, one.exit_code)
                 if isinstance(one, Checked)
@@ -153,11 +153,11 @@ def _data(outcome: Outcome) -> dict[str, Any]:
 def findings_of(outcome: Outcome) -> list[Finding]:
     """Return the findings of one spec."""
     if isinstance(outcome, NotChecked):
-        return [_mistake(outcome.spec, outcome.error.problem)]
-    return [*_verdicts(outcome.result), *_remarks(outcome)]
+        return [_error_finding(outcome.spec, outcome.error.problem)]
+    return [*_verdicts(outcome.result), *_caveats(outcome)]
 
 
-def _mistake(spec: str, problem: Problem) -> Finding:
+def _error_finding(spec: str, problem: Problem) -> Finding:
     file, line = place(problem.at)
     details = "\n".join(part for part in (problem.why, *problem.notes, problem.instead) if part)
     return Finding(spec, problem.code, "error", "not checked", problem.what, file, line, details)
@@ -216,16 +216,16 @@ def _counterexample(prop: PropertyResult) -> str:
     return "\n\n".join(part.strip("\n") for part in parts if part)
 
 
-def _remarks(checked: Checked) -> Iterator[Finding]:
+def _caveats(checked: Checked) -> Iterator[Finding]:
     """Yield the caveats of a verdict as findings, with an error if they changed the exit code."""
     result = checked.result
     file, line = place(dict(result.places).get(""))
     if checked.exit_code != result.exit_code:
         why = "--strict or --strict-bounds rejects this pass because of a warning or a reached bound"
         yield Finding(_subject(result), junit.STRICT, "error", "not accepted", why, file, line)
-    for label, message in reservations(result):
+    for label, message in list_caveats(result):
         level: Level = "warning" if label == "warning" else "note"
-        about_run = (label, message) in origin(result)
+        about_run = (label, message) in cache_note(result)
         yield Finding(_subject(result), label, level, label, message, file, line, about_run=about_run)
 
 
@@ -233,7 +233,7 @@ def headline(outcomes: Sequence[Outcome]) -> str:
     """Summarise the outcomes of several specs in one line."""
     counts = {
         "violated": sum(outcome.exit_code == 1 for outcome in outcomes),
-        "not checked because of an error": sum(outcome.exit_code == WRONG for outcome in outcomes),
+        "not checked because of an error": sum(outcome.exit_code == ERROR_EXIT_CODE for outcome in outcomes),
         "inconclusive": sum(outcome.exit_code == 3 for outcome in outcomes),
         "without a violation": sum(outcome.exit_code == 0 for outcome in outcomes),
     }

@@ -9,16 +9,24 @@ from typing import Any
 from rich.console import RenderableType
 from rich.text import Text
 
+from checker.display.show import show
 from checker.lang.errors import counted
-from checker.lang.show import show
 from checker.report.as_json import dump
-from checker.report.cells import as_plain, describe_pass, fails, legend_of, marked, shown_by, warning_lines
+from checker.report.cells import (
+    describe_pass,
+    encode_cell,
+    format_cell,
+    format_legend,
+    is_violated,
+    label_hint,
+    warning_lines,
+)
 from checker.report.layout import lines_of, table_of, to_text
 from checker.report.limits import stop_code
 from checker.report.trace import line, wrapped
 from checker.report.verdict_line import format_verdict_line
 from checker.result.codec import encode_plain
-from checker.result.comparison import Compared, Comparison
+from checker.result.comparison import ComparedModel, Comparison
 
 WIDTH = 100
 
@@ -43,23 +51,23 @@ def render(
         constants = "".join(f"  {name}={show(value)}" for name, value in model.constants)
         parts += [lines_of(wrapped(f"{number}  {model.spec}{constants}", width, 0, "bold", hang=3))]
         parts += [lines_of(wrapped(model.words, width, 3, hang=0))]
-    table, legend = _cells(comparison)
+    table, legend = _build_table(comparison)
     parts += [Text(), table, Text(), lines_of(wrapped(legend, width, 0, "dim"))]
     notes = [
         each
         for number, model in enumerate(comparison.models, 1)
-        if (reason := _remark(model)) is not None
+        if (reason := _describe_stop(model)) is not None
         for each in wrapped(f"{number}: {reason}", width, 0, "yellow")
     ]
-    numbered = ((str(number), model.doubts) for number, model in enumerate(comparison.models, 1))
+    numbered = ((str(number), model.caveats) for number, model in enumerate(comparison.models, 1))
     notes += warning_lines(numbered, width)
     if notes:
         parts += [Text(), lines_of(notes)]
-    failing = next(((m, c) for m in comparison.models for c in m.cells if fails(c)), None)
+    failing = next(((m, c) for m in comparison.models for c in m.cells if is_violated(c)), None)
     if failing is not None:
         model, cell = failing
-        constant_options = "".join(f" -c {quote(text)}" for text in given if _has(model, text))
-        hint = f"{shown_by(cell)}: quorate check {model.spec}{constant_options} --property {cell.property}"
+        constant_options = "".join(f" -c {quote(text)}" for text in given if _has_constant(model, text))
+        hint = f"{label_hint(cell)}: quorate check {model.spec}{constant_options} --property {cell.property}"
         parts += [Text(), lines_of([line(hint)])]
     verdict = format_verdict_line(exit_code, _summarise(comparison, exit_code))
     return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)
@@ -80,25 +88,25 @@ def _summarise(comparison: Comparison, exit_code: int) -> str:
     return evidence
 
 
-def _has(model: Compared, assignment: str) -> bool:
+def _has_constant(model: ComparedModel, assignment: str) -> bool:
     """True if the model declares the constant that a NAME=VALUE assignment sets."""
     return assignment.partition("=")[0].strip() in dict(model.constants)
 
 
-def _cells(comparison: Comparison) -> tuple[RenderableType, str]:
+def _build_table(comparison: Comparison) -> tuple[RenderableType, str]:
     """Return the table of verdicts and its legend."""
     numbers = [(str(number), False) for number, _ in enumerate(comparison.models, 1)]
     table = table_of(("property", False), *numbers, gap=2)
     marks = []
     for name in comparison.properties:
-        cells = [(model.cell(name), model.doubts) for model in comparison.models]
-        row = [Text("·", "dim") if cell is None else marked(cell, doubts) for cell, doubts in cells]
+        cells = [(model.cell(name), model.caveats) for model in comparison.models]
+        row = [Text("·", "dim") if cell is None else format_cell(cell, doubts) for cell, doubts in cells]
         table.add_row(Text(name), *row)
         marks += row
-    return table, legend_of(marks)
+    return table, format_legend(marks)
 
 
-def _remark(model: Compared) -> str | None:
+def _describe_stop(model: ComparedModel) -> str | None:
     """Return the error or limit that kept a model's search from finishing, if any."""
     return model.error or (f"stopped: {model.stopped}" if model.stopped else None)
 
@@ -110,12 +118,12 @@ def render_json(comparison: Comparison, exit_code: int | None = None) -> str:
             "schema": SCHEMA,
             "exit_code": comparison.exit_code if exit_code is None else exit_code,
             "properties": comparison.properties,
-            "models": [_model(model) for model in comparison.models],
+            "models": [_encode_model(model) for model in comparison.models],
         }
     )
 
 
-def _model(model: Compared) -> dict[str, Any]:
+def _encode_model(model: ComparedModel) -> dict[str, Any]:
     return {
         "spec": model.spec,
         "words": model.words,
@@ -126,5 +134,5 @@ def _model(model: Compared) -> dict[str, Any]:
         "error": model.error,
         "warnings": list(model.warnings),
         "bounds_reached": list(model.limits),
-        "verdicts": {cell.property: as_plain(cell) for cell in model.cells},
+        "verdicts": {cell.property: encode_cell(cell) for cell in model.cells},
     }

@@ -8,8 +8,8 @@ import attrs
 from rich.console import RenderableType
 from rich.text import Text
 
+from checker.display.show import show
 from checker.lang.errors import counted
-from checker.lang.show import show
 from checker.report.behaviour import trace_lines
 from checker.report.layout import lines_of, table_of, to_text
 from checker.report.text import WIDTH, outline
@@ -36,24 +36,24 @@ def render(diff: Difference, *, width: int = WIDTH, colour: bool = False) -> str
     if diff.exit_code == 0 and diff.still_failing:
         style = "bold yellow"
     parts: list[RenderableType] = [
-        lines_of(wrapped(f"{diff.old} -> {diff.new}: {verdict(diff)}", width, 0, style))
+        lines_of(wrapped(f"{diff.old} -> {diff.new}: {format_headline(diff)}", width, 0, style))
     ]
-    parts += [Text(), lines_of(_looked_at(diff, width)), Text(), _table(diff)]
+    parts += [Text(), lines_of(_format_scope(diff, width)), Text(), _build_table(diff)]
     lines = [
-        *_behaviours(diff, width),
-        *_release(diff, width),
-        *_needs(diff, width),
-        *_too_small(diff, width),
+        *_format_one_sided_steps(diff, width),
+        *_format_release_order(diff, width),
+        *_format_new_assumptions(diff, width),
+        *_format_untested(diff, width),
     ]
     parts.append(lines_of(lines))
     for prop in (*diff.lost, *(one for one in diff.properties if one.mixed is not None)):
-        parts.append(lines_of(_run(prop, diff, width)))
+        parts.append(lines_of(_format_counterexample(prop, diff, width)))
     return to_text(parts, width, colour)
 
 
-def verdict(diff: Difference) -> str:
+def format_headline(diff: Difference) -> str:
     """Summarise on one line which properties are lost, which are gained and which still fail."""
-    parts = [_losses(diff)]
+    parts = [_describe_losses(diff)]
     for props, singular, plural in (
         (diff.gained, "is gained", "are gained"),
         (diff.still_failing, "still fails", "still fail"),
@@ -65,7 +65,7 @@ def verdict(diff: Difference) -> str:
     return "; ".join(parts)
 
 
-def _losses(diff: Difference) -> str:
+def _describe_losses(diff: Difference) -> str:
     if diff.lost:
         names = ", ".join(one.name for one in diff.lost)
         outcome = "violated" if any(one.outcome != "lost" for one in diff.lost) else "lost"
@@ -81,7 +81,7 @@ def _losses(diff: Difference) -> str:
     return "nothing is lost" + (", also while nodes are upgraded one by one" if diff.rolling else "")
 
 
-def _looked_at(diff: Difference, width: int) -> list[Line]:
+def _format_scope(diff: Difference, width: int) -> list[Line]:
     names = ", ".join(
         one.name if one.where == "changed" else f"{one.name} ({one.where})" for one in diff.methods
     )
@@ -103,19 +103,19 @@ def _looked_at(diff: Difference, width: int) -> list[Line]:
     ]
 
 
-def _table(diff: Difference) -> RenderableType:
+def _build_table(diff: Difference) -> RenderableType:
     titles = ["property", "old", "new", *(["old and new mixed"] if diff.rolling else []), ""]
     table = table_of(*((title, False) for title in titles))
     for prop in diff.properties:
-        row = [Text(prop.name), _cell(prop.old), _cell(prop.new)]
+        row = [Text(prop.name), _format_cell(prop.old), _format_cell(prop.new)]
         if diff.rolling:
-            row.append(_mixed(prop, diff))
+            row.append(_format_mixed_cell(prop, diff))
         outcome = "" if prop.outcome == "kept" else prop.outcome
         table.add_row(*row, Text(outcome, _STYLES.get(prop.outcome, "")))
     return table
 
 
-def _cell(prop: PropertyResult | None) -> Text:
+def _format_cell(prop: PropertyResult | None) -> Text:
     """Format a property's verdict in one version as a table cell."""
     if prop is None:
         return Text("·", "dim")
@@ -134,9 +134,9 @@ def _cell(prop: PropertyResult | None) -> Text:
     return Text("(ok)" if within else "ok", "green")
 
 
-def _mixed(prop: ComparedProperty, diff: Difference) -> Text:
+def _format_mixed_cell(prop: ComparedProperty, diff: Difference) -> Text:
     if prop.mixed is not None:
-        return _cell(prop.mixed)
+        return _format_cell(prop.mixed)
     was_checked = (
         prop.outcome in ("kept", "vacuous") and prop.new is not None and prop.new.kind in ("always", "step")
     )
@@ -150,15 +150,15 @@ def _mixed(prop: ComparedProperty, diff: Difference) -> Text:
 # -- traces ---------------------------------------------------------------------------------------
 
 
-def _behaviours(diff: Difference, width: int) -> Iterator[Line]:
+def _format_one_sided_steps(diff: Difference, width: int) -> Iterator[Line]:
     if diff.behaviours is not None:
         yield line()
         yield from wrapped(diff.behaviours, width, 0, "yellow")
-    if diff.only_new is not None and _same_run(diff.only_new, diff.only_old):
+    if diff.only_new is not None and _have_same_actions(diff.only_new, diff.only_old):
         yield line()
         title = f"after {counted(diff.only_new.steps, 'step')} the same event has another effect in the new version:"
         yield from wrapped(title, width, 0, "bold")
-        yield from _one_sided(diff.only_new, width)
+        yield from _format_one_sided(diff.only_new, width)
         return
     for name, side in (("new", diff.only_new), ("old", diff.only_old)):
         if side is not None:
@@ -166,10 +166,10 @@ def _behaviours(diff: Difference, width: int) -> Iterator[Line]:
             yield from wrapped(
                 f"only the {name} version does this, after {counted(side.steps, 'step')}:", width, 0, "bold"
             )
-            yield from _one_sided(side, width)
+            yield from _format_one_sided(side, width)
 
 
-def _same_run(new: OneSided, old: OneSided | None) -> bool:
+def _have_same_actions(new: OneSided, old: OneSided | None) -> bool:
     """True if both traces take the same actions, so that only one needs to be shown."""
     actions = [
         None if side is None else [(step.action, step.arguments) for step in side.trace.steps]
@@ -178,13 +178,13 @@ def _same_run(new: OneSided, old: OneSided | None) -> bool:
     return new.steps > 0 and actions[0] == actions[1]
 
 
-def _one_sided(side: OneSided, width: int) -> Iterator[Line]:
+def _format_one_sided(side: OneSided, width: int) -> Iterator[Line]:
     yield from trace_lines(attrs.evolve(side.trace, beside=None, counterparts=()), width, brief=True)
     for text in outline(side.why):
         yield from wrapped(text, width, 4, hang=4)
 
 
-def _release(diff: Difference, width: int) -> Iterator[Line]:
+def _format_release_order(diff: Difference, width: int) -> Iterator[Line]:
     if not diff.unsafe_together:
         return
     yield line()
@@ -199,7 +199,7 @@ def _release(diff: Difference, width: int) -> Iterator[Line]:
     yield from wrapped(text, width, 0, "bold")
 
 
-def _needs(diff: Difference, width: int) -> Iterator[Line]:
+def _format_new_assumptions(diff: Difference, width: int) -> Iterator[Line]:
     if diff.needs is None:
         return
     yield line()
@@ -212,13 +212,13 @@ def _needs(diff: Difference, width: int) -> Iterator[Line]:
         yield from wrapped(text, width, 0, "yellow")
 
 
-def _too_small(diff: Difference, width: int) -> Iterator[Line]:
+def _format_untested(diff: Difference, width: int) -> Iterator[Line]:
     for condition in diff.unnoticed:
         yield line()
-        yield from wrapped(f"too small to tell: {unnoticed(condition)}", width, 0, "yellow")
+        yield from wrapped(f"too small to tell: {describe_unnoticed(condition)}", width, 0, "yellow")
 
 
-def unnoticed(gap: Unnoticed) -> str:
+def describe_unnoticed(gap: Unnoticed) -> str:
     """Describe a condition that no property depends on, and the bounds at which one would."""
     text = f"without `{gap.condition}` in `{gap.method}` all properties hold as well"
     if gap.noticed_with:
@@ -226,17 +226,17 @@ def unnoticed(gap: Unnoticed) -> str:
     return f"{text}, with larger bounds too"
 
 
-def words_of(prop: ComparedProperty) -> str:
+def describe_verdicts(prop: ComparedProperty) -> str:
     """Format a property's verdicts in the old and the new version as plain text."""
-    return f"old: {_cell(prop.old).plain}; new: {_cell(prop.new).plain}"
+    return f"old: {_format_cell(prop.old).plain}; new: {_format_cell(prop.new).plain}"
 
 
-def render_run(prop: ComparedProperty, diff: Difference, width: int = WIDTH) -> str:
+def render_counterexample(prop: ComparedProperty, diff: Difference, width: int = WIDTH) -> str:
     """Format a property's counterexample without the rest of the report."""
-    return to_text([lines_of(_run(prop, diff, width))], width, colour=False).strip("\n")
+    return to_text([lines_of(_format_counterexample(prop, diff, width))], width, colour=False).strip("\n")
 
 
-def _run(prop: ComparedProperty, diff: Difference, width: int) -> Iterator[Line]:
+def _format_counterexample(prop: ComparedProperty, diff: Difference, width: int) -> Iterator[Line]:
     """Format the counterexample of a property that is lost, or that a mixed cluster violates."""
     result = prop.new if prop.mixed is None else prop.mixed
     assert result is not None

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Any
 
-from checker.lang.show import call, show
+from checker.display.show import call, show
 from checker.report.as_json import trace_data
-from checker.report.difference import verdict
+from checker.report.difference import format_headline
 from checker.result.codec import encode_plain
 from checker.result.difference import ComparedProperty, Difference, OneSided
 from checker.result.result import Evidence, PropertyResult
@@ -19,7 +19,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
     return {
             "schema": SCHEMA,
             "exit_code": diff.exit_code,
-            "verdict": verdict(diff),
+            "verdict": format_headline(diff),
             "old": diff.old,
             "new": diff.new,
             "constants": {name: encode_plain(value) for name, value in diff.constants},
@@ -32,9 +32,9 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "open": list(diff.open),
             "observed_by": list(diff.observed_by),
             "narrowed": list(diff.narrowed),
-            "only_new": _side(diff.only_new),
-            "only_old": _side(diff.only_old),
-            "properties": [_property(one) for one in diff.properties],
+            "only_new": _encode_side(diff.only_new),
+            "only_old": _encode_side(diff.only_old),
+            "properties": [_encode_property(one) for one in diff.properties],
             "mixture": None if diff.mixture is None else {
                 "old_nodes": [show(node) for node in diff.mixture.old_nodes],
                 "refuted": None if diff.mixture.refuted is None else diff.mixture.refuted.name,
@@ -53,7 +53,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
     }  # fmt: skip
 
 
-def _side(side: OneSided | None) -> dict[str, Any] | None:
+def _encode_side(side: OneSided | None) -> dict[str, Any] | None:
     if side is None:
         return None
     last = side.trace.steps[-1]
@@ -64,16 +64,16 @@ def _side(side: OneSided | None) -> dict[str, Any] | None:
     }
 
 
-def _property(prop: ComparedProperty) -> dict[str, Any]:
+def _encode_property(prop: ComparedProperty) -> dict[str, Any]:
     sides = {"old": prop.old, "new": prop.new, "mixed": prop.mixed, "old_on_new": prop.old_on_new}
     return {
         "name": prop.name,
         "outcome": prop.outcome,
-        **{name: None if side is None else _verdict(side) for name, side in sides.items()},
+        **{name: None if side is None else _encode_verdict(side) for name, side in sides.items()},
     }
 
 
-def _verdict(prop: PropertyResult) -> dict[str, Any]:
+def _encode_verdict(prop: PropertyResult) -> dict[str, Any]:
     violated = prop.verdict.evidence is Evidence.VIOLATED and prop.trace is not None
     return {
         "verdict": str(prop.verdict),

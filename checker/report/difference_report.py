@@ -33,7 +33,7 @@ class DifferenceReport(Report):
     def findings(self) -> Sequence[Finding]:
         """A finding for each compared property, each caveat and each spec that was not compared."""
         missing = [Finding(one, "not compared", "warning", "not compared", one) for one in self.left_out]
-        return [*(finding for one in self.differences for finding in _findings(one)), *missing]
+        return [*(finding for one in self.differences for finding in _collect_findings(one)), *missing]
 
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
         """Format each comparison in turn, followed by the verdict line."""
@@ -89,17 +89,17 @@ def _summarise_difference(diff: Difference) -> str:
     )
 
 
-def _findings(diff: Difference) -> Iterator[Finding]:
+def _collect_findings(diff: Difference) -> Iterator[Finding]:
     """Yield a comparison's findings, located at the first changed method because a reviewer looks there."""
     subject = f"{diff.old} -> {diff.new}"
     changed = next((condition.at for condition in diff.methods if condition.where != "removed"), None)
     file, line = place(changed)
-    headline = difference.verdict(diff)
+    headline = difference.format_headline(diff)
     for prop in diff.properties:
         level = _level(prop)
-        details = difference.render_run(prop, diff) if level == "error" else ""
+        details = difference.render_counterexample(prop, diff) if level == "error" else ""
         mixed = prop.mixed is not None
-        message = "fails while nodes of both versions run" if mixed else difference.words_of(prop)
+        message = "fails while nodes of both versions run" if mixed else difference.describe_verdicts(prop)
         yield Finding(
             subject,
             prop.name,
@@ -115,7 +115,7 @@ def _findings(diff: Difference) -> Iterator[Finding]:
     for condition in diff.unnoticed:
         at = place(condition.at)
         yield Finding(
-            subject, "too small to tell", "warning", "untested", difference.unnoticed(condition), *at
+            subject, "too small to tell", "warning", "untested", difference.describe_unnoticed(condition), *at
         )
     if not diff.properties:
         yield Finding(

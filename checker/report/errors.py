@@ -19,8 +19,8 @@ import os
 import textwrap
 from pathlib import Path
 
+from checker.display.escaping import escape
 from checker.lang.errors import Location, Problem, QuorateError
-from checker.lang.escaping import escape
 
 WIDTH = 100
 LONG = 400

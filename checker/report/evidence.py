@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from checker.diagnostics import NoteCode
-from checker.lang.declarations import FAIRNESS
+from checker.display.show import show
+from checker.frontend.declarations import FAIRNESS
 from checker.lang.errors import counted
-from checker.lang.show import show
 from checker.report.behaviour import size_of
 from checker.result.result import Evidence, PropertyResult, Result
 

@@ -104,7 +104,7 @@ def render_junit(findings: Iterable[Finding]) -> str:
     subjects: dict[str, list[Finding]] = {}
     for finding in findings:
         subjects.setdefault(finding.subject, []).append(finding)
-    return junit.joined([build_junit_suite(subject, group) for subject, group in subjects.items()])
+    return junit.serialise_suites([build_junit_suite(subject, group) for subject, group in subjects.items()])
 
 
 def build_junit_suite(subject: str, findings: Sequence[Finding]) -> ET.Element:

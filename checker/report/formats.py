@@ -39,13 +39,13 @@ def _mermaid(report: Report) -> str:
 def _svg(report: Report) -> str:
     from checker.report.sequence import picture
     from checker.report.svg import picture as empty
-    from checker.report.svg import text, written
+    from checker.report.svg import serialise, text
 
     for run in report.runs:
         return picture(run)
     none = empty(320, 48, "no trace to draw")
     text(none, 16, 28, "no trace to draw", "quiet")
-    return written(none)
+    return serialise(none)
 
 
 FORMATS: dict[str, Callable[[Report], str]] = {

@@ -30,7 +30,7 @@ MESSAGES = {
     GapReason.NOT_REDIRECTED: "reads {} from the working tree in the old version too. Build the path from __file__",
 }
 
-MISTAKES = (GapReason.DOES_NOT_LOAD, GapReason.ERROR)
+ERROR_REASONS = (GapReason.DOES_NOT_LOAD, GapReason.ERROR)
 
 
 def format_gap(gap: Gap) -> str:
@@ -54,7 +54,7 @@ class GapReport(DifferenceReport):
     def exit_code(self) -> int:
         """1 if a property is lost, otherwise 2 if a spec has an error, otherwise 3 if inconclusive, otherwise 0."""
         code = super().exit_code
-        return 2 if code != 1 and any(gap.reason in MISTAKES for gap in self.gaps) else code
+        return 2 if code != 1 and any(gap.reason in ERROR_REASONS for gap in self.gaps) else code
 
     @property
     def findings(self) -> Sequence[Finding]:
@@ -63,5 +63,5 @@ class GapReport(DifferenceReport):
 
 
 def _finding(gap: Gap) -> Finding:
-    level: Level = "error" if gap.reason in MISTAKES else "warning"
+    level: Level = "error" if gap.reason in ERROR_REASONS else "warning"
     return Finding(gap.spec, gap.reason.value, level, "not compared", format_gap(gap), *place(gap.at))

@@ -13,11 +13,17 @@ from collections.abc import Sequence
 from math import isfinite
 from typing import Any
 
+from checker.display.escaping import escape
 from checker.history.judgement import WORDS, Judgement, Prefix, Verdict, Violation
 from checker.history.operations import Operation, Outcome
-from checker.history.wording import in_order, label, named, text, written_as
+from checker.history.wording import (
+    describe_operation,
+    format_operation,
+    format_value,
+    sort_values,
+    use_notation,
+)
 from checker.lang.errors import counted
-from checker.lang.escaping import escape
 from checker.report import trace
 from checker.report.as_json import dump
 from checker.report.escaped import render_escaped
@@ -27,13 +33,13 @@ from checker.report.verdict_line import format_verdict_line
 
 SCHEMA = "quorate.history/1"
 
-MOST_HELPERS = 4
+MAX_HELPERS = 4
 """Maximum number of other relevant operations drawn next to the conflicting ones. Beyond it, they are only counted."""
 
-MOST_LISTED = 12
+MAX_LISTED = 12
 """Maximum number of conflicting operations shown. If there are more, the last ones are shown."""
 
-LAST = 8
+PREFIX_TAIL = 8
 """Number of operations shown from the end of the longest linearizable prefix."""
 
 STYLES = {Verdict.HOLDS: "green", Verdict.VIOLATED: "bold red", Verdict.UNKNOWN: "yellow"}
@@ -41,8 +47,8 @@ STYLES = {Verdict.HOLDS: "green", Verdict.VIOLATED: "bold red", Verdict.UNKNOWN:
 
 def render(judgement: Judgement, name: str, *, width: int = 100, colour: bool = False) -> str:
     """Format the result of checking the history called `name`."""
-    with written_as(judgement.notation):
-        return render_escaped(_lines(judgement, name, width), width=width, colour=colour)
+    with use_notation(judgement.notation):
+        return render_escaped(_format_report(judgement, name, width), width=width, colour=colour)
 
 
 def _wrapped(words: str, width: int, indent: int = 0, style: str = "", hang: int = 2) -> list[Line]:
@@ -50,10 +56,10 @@ def _wrapped(words: str, width: int, indent: int = 0, style: str = "", hang: int
     return trace.wrapped(escape(words), width, indent, style, hang)
 
 
-def _lines(judgement: Judgement, name: str, width: int) -> list[Line]:
-    lines = [Line(((name, "bold"), (f"  {_size(judgement)}", "")))]
+def _format_report(judgement: Judgement, name: str, width: int) -> list[Line]:
+    lines = [Line(((name, "bold"), (f"  {_describe_history(judgement)}", "")))]
     if judgement.violation is not None:
-        lines += _violation(judgement.violation, judgement.object, width)
+        lines += _format_violation(judgement.violation, judgement.object, width)
     if judgement.notes:
         lines += [
             line(),
@@ -76,7 +82,7 @@ def _summarise(judgement: Judgement) -> str:
     return f"the history of {operations} is not {consistent}"
 
 
-def _size(judgement: Judgement) -> str:
+def _describe_history(judgement: Judgement) -> str:
     operations = judgement.operations
     pending = sum(each.outcome is Outcome.UNKNOWN for each in operations)
     failed = sum(each.outcome is Outcome.FAIL for each in operations)
@@ -90,9 +96,9 @@ def _size(judgement: Judgement) -> str:
     return f"{', '.join(parts)}; {counted(processes, 'process')}{on}; {qualifier} {object_type}; {judgement.seconds:.2f} s"
 
 
-def _violation(violation: Violation, object_type: str, width: int) -> list[Line]:
+def _format_violation(violation: Violation, object_type: str, width: int) -> list[Line]:
     head = (
-        f"{named(violation.culprit)} is impossible"
+        f"{describe_operation(violation.culprit)} is impossible"
         if violation.culprit
         else "these answers cannot all be right"
     )
@@ -104,15 +110,15 @@ def _violation(violation: Violation, object_type: str, width: int) -> list[Line]
     condition = "whenever the others took effect" if object_type == "queue" else "whatever the others did"
     if violation.anything_before:
         condition = "whatever was there before them, and whatever was done at the same time"
-    helpers = violation.helpers if len(violation.helpers) <= MOST_HELPERS else ()
+    helpers = violation.helpers if len(violation.helpers) <= MAX_HELPERS else ()
     lines += [line(), *_wrapped(f"impossible: {these}, {condition}", width, 2, "bold")]
-    drawn = _lanes(violation, helpers, width) if count <= MOST_LISTED else []
-    lines += drawn or _list(violation, helpers, width)
-    lines += _wrapped(_freedom(violation, drawn=bool(drawn and helpers)), width, 4, "dim", hang=0)
-    return lines + (_prefix(violation.prefix, width) if violation.prefix else [])
+    drawn = _draw_lanes(violation, helpers, width) if count <= MAX_LISTED else []
+    lines += drawn or _list_operations(violation, helpers, width)
+    lines += _wrapped(_describe_minimality(violation, drawn=bool(drawn and helpers)), width, 4, "dim", hang=0)
+    return lines + (_format_prefix(violation.prefix, width) if violation.prefix else [])
 
 
-def _freedom(violation: Violation, *, drawn: bool) -> str:
+def _describe_minimality(violation: Violation, *, drawn: bool) -> str:
     """Say whether the set of conflicting operations is minimal, and how other operations were treated."""
     parts = []
     if len(violation.operations) > 1:
@@ -123,32 +129,34 @@ def _freedom(violation: Violation, *, drawn: bool) -> str:
         )
     if drawn:
         parts.append("Dotted operations may have taken effect at any time after their call, or never.")
-    elif len(violation.helpers) > MOST_HELPERS:
+    elif len(violation.helpers) > MAX_HELPERS:
         parts.append(
             f"No order of the {len(violation.helpers):,} other relevant operations explains the result."
         )
     return " ".join(parts)
 
 
-def _prefix(prefix: Prefix, width: int) -> list[Line]:
+def _format_prefix(prefix: Prefix, width: int) -> list[Line]:
     at = prefix.ends_at.at
     where = f" (called in line {at.line})" if at else ""
-    title = f"longest linearizable prefix: what returned before {named(prefix.ends_at)}{where}"
+    title = f"longest linearizable prefix: what returned before {describe_operation(prefix.ends_at)}{where}"
     lines = [line(), *_wrapped(title, width, 2, "bold")]
     if not prefix.order:
         return [*lines, *_wrapped("nothing had returned before", width, 4)]
-    last = prefix.order[-LAST:]
+    last = prefix.order[-PREFIX_TAIL:]
     omitted = len(prefix.order) - len(last)
     start = f"{counted(omitted, 'operation')}, then " if omitted else ""
-    return lines + _wrapped(f"in this order: {start}{', '.join(map(label, last))}", width, 4, hang=2)
+    return lines + _wrapped(
+        f"in this order: {start}{', '.join(map(format_operation, last))}", width, 4, hang=2
+    )
 
 
 # -- lanes --
 
 
-def _lanes(violation: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
+def _draw_lanes(violation: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
     """Draw a violation's operations with one lane per process. Return no lines if the drawing is too wide."""
-    layout = timeline([*violation.operations, *_failed(violation), *helpers], roles_of(violation))
+    layout = timeline([*violation.operations, *_failed(violation), *helpers], assign_roles(violation))
     names = [escape(f"process {lane}") for lane in layout.lanes]
     column = max(map(len, names)) + 3
     if 4 + column + layout.length + 2 > width:
@@ -159,7 +167,7 @@ def _lanes(violation: Violation, helpers: Sequence[Operation], width: int) -> li
         at = 0
         for bar in layout.bars:
             if bar.lane == number:
-                pieces += [(" " * (bar.start - at), ""), _interval(bar)]
+                pieces += [(" " * (bar.start - at), ""), _draw_interval(bar)]
                 at = bar.end + 1
                 if bar.role is Role.CULPRIT:
                     pieces.append((" ✗", "bold red"))
@@ -173,13 +181,13 @@ def _failed(violation: Violation) -> tuple[Operation, ...]:
     return () if violation.failed is None else (violation.failed,)
 
 
-def roles_of(violation: Violation) -> dict[int, Role]:
+def assign_roles(violation: Violation) -> dict[int, Role]:
     """Map the `id` of each operation in a violation to its role."""
     roles = {id(each): Role.CORE for each in (*violation.operations, *_failed(violation))}
     return roles | ({id(violation.culprit): Role.CULPRIT} if violation.culprit else {})
 
 
-def _interval(bar: Bar) -> tuple[str, str]:
+def _draw_interval(bar: Bar) -> tuple[str, str]:
     """Draw an operation from call to return, dotted if it may not have taken effect."""
     fill = "·" if bar.role is Role.OTHER else "─"
     room = bar.end - bar.start + 1 - len(bar.text) - MARGINS
@@ -192,10 +200,10 @@ def _interval(bar: Bar) -> tuple[str, str]:
 MARGINS = 5
 
 
-def _list(violation: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
+def _list_operations(violation: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
     """List a violation's operations, each with the rank of its call and return among the events shown."""
     operations = sorted([*violation.operations, *_failed(violation), *helpers], key=lambda each: each.called)
-    omitted, operations = len(operations[:-MOST_LISTED]), operations[-MOST_LISTED:]
+    omitted, operations = len(operations[:-MAX_LISTED]), operations[-MAX_LISTED:]
     moments = sorted(
         moment for each in operations for moment in (each.called, each.returned) if moment is not None
     )
@@ -207,9 +215,7 @@ def _list(violation: Violation, helpers: Sequence[Operation], width: int) -> lis
         end = "" if each.returned is None else moments.index(each.returned) + 1
         suffix = "" if id(each) in conflicting else "   (may have taken effect or not)"
         mark = "  ✗" if each is violation.culprit else ""
-        words = (
-            f"{moments.index(each.called) + 1:>3}-{end:<3} {name.ljust(column)}{label(each)}{suffix}{mark}"
-        )
+        words = f"{moments.index(each.called) + 1:>3}-{end:<3} {name.ljust(column)}{format_operation(each)}{suffix}{mark}"
         lines += _wrapped(words, width, 4, "bold red" if mark else "", hang=8 + column)
     return lines
 
@@ -219,7 +225,7 @@ def _list(violation: Violation, helpers: Sequence[Operation], width: int) -> lis
 
 def render_json(judgement: Judgement, name: str) -> str:
     """Format the result as JSON, with the schema `quorate.history/1`."""
-    with written_as(judgement.notation):
+    with use_notation(judgement.notation):
         return dump(_data(judgement, name))
 
 
@@ -245,21 +251,21 @@ def _data(judgement: Judgement, name: str) -> dict[str, Any]:
 def _violation_data(violation: Violation) -> dict[str, Any]:
     prefix = violation.prefix
     return {
-        "key": _plain(violation.key),
-        "culprit": None if violation.culprit is None else _operation(violation.culprit),
+        "key": _encode_value(violation.key),
+        "culprit": None if violation.culprit is None else _encode_operation(violation.culprit),
         "why": list(violation.why),
-        "failed": None if violation.failed is None else _operation(violation.failed),
-        "operations": [_operation(each) for each in violation.operations],
+        "failed": None if violation.failed is None else _encode_operation(violation.failed),
+        "operations": [_encode_operation(each) for each in violation.operations],
         "minimal": violation.minimal,
         "anything_before": violation.anything_before,
-        "helpers": [_operation(each) for each in violation.helpers],
+        "helpers": [_encode_operation(each) for each in violation.helpers],
         "prefix": None
         if prefix is None
-        else {"returned": prefix.completed, "order": [_operation(each) for each in prefix.order]},
+        else {"returned": prefix.completed, "order": [_encode_operation(each) for each in prefix.order]},
     }
 
 
-def _operation(operation: Operation) -> dict[str, Any]:
+def _encode_operation(operation: Operation) -> dict[str, Any]:
     """Convert an operation to JSON data, omitting optional fields that are None."""
     data = {
         "process": operation.process,
@@ -275,17 +281,20 @@ def _operation(operation: Operation) -> dict[str, Any]:
         "line": operation.at.line if operation.at else None,
     }
     always = ("process", "f", "called", "returned", "outcome")
-    return {name: _plain(value) for name, value in data.items() if name in always or value is not None}
+    return {name: _encode_value(value) for name, value in data.items() if name in always or value is not None}
 
 
-def _plain(value: Any) -> Any:
+def _encode_value(value: Any) -> Any:
     """Convert a value to JSON data. Sets become sorted lists; map keys, NaN and infinities become strings."""
     if isinstance(value, dict):
-        return {name if isinstance(name, str) else text(name): _plain(item) for name, item in value.items()}
+        return {
+            name if isinstance(name, str) else format_value(name): _encode_value(item)
+            for name, item in value.items()
+        }
     if isinstance(value, set | frozenset):
-        return [_plain(item) for item in in_order(value)]
+        return [_encode_value(item) for item in sort_values(value)]
     if isinstance(value, list | tuple):
-        return [_plain(item) for item in value]
+        return [_encode_value(item) for item in value]
     if value is None or isinstance(value, str | int) or (isinstance(value, float) and isfinite(value)):
         return value
-    return text(value)
+    return format_value(value)

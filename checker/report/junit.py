@@ -16,12 +16,12 @@ from collections.abc import Sequence
 from pathlib import Path
 from xml.etree import ElementTree as ET
 
+from checker.display.show import show
 from checker.lang.errors import Location
-from checker.lang.show import show
 from checker.report.behaviour import size_of
+from checker.report.caveats import list_caveats
 from checker.report.errors import shorten
 from checker.report.proof import failure_lines
-from checker.report.reservations import reservations
 from checker.report.text import WIDTH, render_lines, render_trace
 from checker.result.proof import InductionFailure
 from checker.result.result import Evidence, PropertyResult, Result
@@ -38,17 +38,19 @@ def render(result: Result, exit_code: int | None = None) -> str:
     `exit_code` is the exit code of the process. If options make it stricter than the verdicts, an extra test
     case reports the error, so that CI shows a failed test by name.
     """
-    return joined([suite(result, exit_code)])
+    return serialise_suites([suite(result, exit_code)])
 
 
 def suite(result: Result, exit_code: int | None = None) -> ET.Element:
     """Create the test suite for one result."""
     cases = [_case(result, prop) for prop in result.properties] or [_exploration(result)]
     if exit_code not in (None, result.exit_code):
-        cases.append(_too_strict(result))
+        cases.append(_build_strict_case(result))
     element = build_suite(result.spec + _constants(result), cases, f"{result.seconds:.3f}")
     element.attrib.update(_file(result))
-    others = _inductions(result, {failure.conjunct for failure in _failures(result)} - _judged(result))
+    others = _format_induction_failures(
+        result, {failure.conjunct for failure in _failures(result)} - _checked_names(result)
+    )
     if others:
         add_output(element, others)
     return element
@@ -67,43 +69,43 @@ def _file(result: Result) -> dict[str, str]:
     return {"file": clean(Path(name).as_posix())} if name and not Path(name).is_absolute() else {}
 
 
-def _blank(result: Result, name: str, time: str = "0") -> ET.Element:
+def _build_empty_case(result: Result, name: str, time: str = "0") -> ET.Element:
     return build_case(result.spec, name + _constants(result), time)
 
 
 def _case(result: Result, prop: PropertyResult) -> ET.Element:
-    case = _blank(result, prop.name, _time(result, prop))
+    case = _build_empty_case(result, prop.name, _time(result, prop))
     message = f"{prop.verdict}: {prop.evidence}" if prop.evidence else str(prop.verdict)
     if prop.verdict.evidence is Evidence.VIOLATED:
-        add_problem(case, "failure", "violated", message, _story(result, prop))
+        add_problem(case, "failure", "violated", message, _format_violation(result, prop))
     elif prop.holds:
         add_output(case, "\n".join([message, *_reservations(result)]))
     elif result.violated:
-        more = _inductions(result, {prop.name}) or _go_on(result)
+        more = _format_induction_failures(result, {prop.name}) or _explain_undecided(result)
         add_problem(case, "skipped", "inconclusive", f"not settled; {message}", more)
     else:
-        more = _inductions(result, {prop.name}) + "\n".join(_reservations(result))
+        more = _format_induction_failures(result, {prop.name}) + "\n".join(_reservations(result))
         add_problem(case, "error", "inconclusive", message, more)
     return case
 
 
-def _go_on(result: Result) -> str:
+def _explain_undecided(result: Result) -> str:
     """Explain that a property is undecided because another one was violated, and how to continue."""
     names = ", ".join(one.name for one in result.violated)
     more = " --keep-going looks for further violations." if result.mode == "check" else ""
     return f"This is no pass: {names} ended the run before this was known.{more}"
 
 
-def _too_strict(result: Result) -> ET.Element:
+def _build_strict_case(result: Result) -> ET.Element:
     """Create the failing test case for a pass whose warnings are treated as errors."""
-    case = _blank(result, STRICT)
+    case = _build_empty_case(result, STRICT)
     message = "every property holds, and what follows puts that in doubt"
     add_problem(case, "error", "inconclusive", message, "\n".join(_reservations(result)))
     return case
 
 
 def _reservations(result: Result) -> list[str]:
-    return [f"{label}: {text}" for label, text in reservations(result)]
+    return [f"{label}: {text}" for label, text in list_caveats(result)]
 
 
 def _time(result: Result, prop: PropertyResult) -> str:
@@ -117,11 +119,11 @@ def _failures(result: Result) -> tuple[InductionFailure, ...]:
     return () if result.proof is None else result.proof.failures
 
 
-def _judged(result: Result) -> set[str]:
+def _checked_names(result: Result) -> set[str]:
     return {prop.name for prop in result.properties}
 
 
-def _inductions(result: Result, conjuncts: set[str]) -> str:
+def _format_induction_failures(result: Result, conjuncts: set[str]) -> str:
     """Format the counterexamples to induction of the given conjuncts."""
     lines = [
         each
@@ -134,7 +136,7 @@ def _inductions(result: Result, conjuncts: set[str]) -> str:
 
 def _exploration(result: Result) -> ET.Element:
     """Create the only test case of a run that checked no property."""
-    case = _blank(result, "exploration")
+    case = _build_empty_case(result, "exploration")
     if not result.holds:
         message = f"{result.verdict}: {result.stopped or 'no property was looked at'}"
         add_problem(case, "error", "inconclusive", message, "\n".join(_reservations(result)))
@@ -142,13 +144,13 @@ def _exploration(result: Result) -> ET.Element:
     return case
 
 
-def _story(result: Result, prop: PropertyResult) -> str:
+def _format_violation(result: Result, prop: PropertyResult) -> str:
     """Format a violation with its model, location, reason and trace, since CI viewers show little else about
     a failure.
     """
     places = dict(result.places)
     at = places.get(prop.name) or places.get("")
-    heading = f"{prop.name} of {result.spec}{_constants(result)}{_defined(at)}"
+    heading = f"{prop.name} of {result.spec}{_constants(result)}{_format_location(at)}"
     why = "\n".join(prop.why)
     trace = (
         ""
@@ -159,7 +161,7 @@ def _story(result: Result, prop: PropertyResult) -> str:
     return "\n\n".join(part for part in (heading, prop.doc, why, trace, hints) if part)
 
 
-def _defined(at: Location | None) -> str:
+def _format_location(at: Location | None) -> str:
     return "" if at is None else f", {Path(shorten(at.file)).as_posix()}:{at.line}"
 
 
@@ -193,7 +195,7 @@ def build_suite(name: str, cases: Sequence[ET.Element], time: str = "0") -> ET.E
     return element
 
 
-def joined(suites: Sequence[ET.Element]) -> str:
+def serialise_suites(suites: Sequence[ET.Element]) -> str:
     """Serialise test suites as one XML document, with totals."""
     totals = {
         name: str(sum(int(one.get(name, "0")) for one in suites)) for name in ("tests", "failures", "errors")

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from attrs import frozen
 
-from checker.lang.show import show
+from checker.display.show import show
 from checker.result.trace import LaneState, Step, Trace
 
 GAP = 2
@@ -25,7 +25,7 @@ EMPTY = "-"
 
 
 @frozen
-class Beside:
+class StateColumns:
     """The state text next to each step, and the width of the label column before it.
 
     `header` holds the column titles, aligned from the start of the labels.
@@ -37,21 +37,21 @@ class Beside:
     header: str = ""
 
 
-NONE = Beside(())
+NONE = StateColumns(())
 """The layout that shows no lane states."""
 
 
-def beside(trace: Trace, labels: list[str], room: int) -> Beside:
+def lay_out_states(trace: Trace, labels: list[str], room: int) -> StateColumns:
     """Lay out the lane states next to the step labels, so that both fit in `room` columns."""
     if not any(state is not None for step in trace.steps for state in step.lanes):
         return NONE
     actor_states = [_of_actor(trace, step) for step in trace.steps]
     longest = max(map(len, labels[1:]), default=0)
-    apart = _apart(trace, actor_states)
+    apart = _column_per_node(trace, actor_states)
     for rows, header in (*((apart,) if apart else ()), ([_all(state) for state in actor_states], "")):
         label = min(longest, room - GAP - max(map(len, rows)))
         if label >= min(longest, SHORTEST_LABEL):
-            return Beside(tuple(rows), label, GAP, " " * (label + GAP) + header if header else "")
+            return StateColumns(tuple(rows), label, GAP, " " * (label + GAP) + header if header else "")
     return NONE
 
 
@@ -77,7 +77,7 @@ def _of_actor(trace: Trace, step: Step) -> LaneState | None:
     return step.lanes[trace.lanes.index(step.event.at)]
 
 
-def _apart(trace: Trace, actor_states: list[LaneState | None]) -> tuple[list[str], str] | None:
+def _column_per_node(trace: Trace, actor_states: list[LaneState | None]) -> tuple[list[str], str] | None:
     """Return rows and a header with the acting node's text and a column of boxes for each node; None if there
     are no boxes.
     """

@@ -17,8 +17,8 @@ from __future__ import annotations
 import textwrap
 from typing import Any
 
-from checker.lang.show import call, show
-from checker.report.lane_states import NONE, Beside, beside
+from checker.display.show import call, show
+from checker.report.lane_states import NONE, StateColumns, lay_out_states
 from checker.result.trace import Step, Trace
 
 GUTTER = 5
@@ -36,8 +36,8 @@ def draw(trace: Trace, width: int = 100) -> list[str]:
     pitch = min(MAX_LANE, max(MIN_LANE, max(map(len, names)) + 2, 8), room // len(names))
     columns = {lane: GUTTER + 2 + place * pitch for place, lane in enumerate(trace.lanes)}
     label_at = GUTTER + 2 + len(names) * pitch
-    labels = [said(number, step) for number, step in enumerate(trace.steps)]
-    states = beside(trace, labels, width - label_at)
+    labels = [step_label(number, step) for number, step in enumerate(trace.steps)]
+    states = lay_out_states(trace, labels, width - label_at)
     header = _place_all(
         label_at, [(column, name) for column, name in zip(columns.values(), names, strict=True)]
     )
@@ -47,14 +47,14 @@ def draw(trace: Trace, width: int = 100) -> list[str]:
     for number, step in enumerate(trace.steps):
         if step.action is not None:
             lines += _row(number, step, columns, label_at, width, labels[number], states)
-        if (marker := of_loop(trace, number)) is not None:
+        if (marker := loop_marker(trace, number)) is not None:
             lines += _rule(marker, columns, label_at, width)
-        if (marker := of_decision(trace, number)) is not None:
+        if (marker := decisive_marker(trace, number)) is not None:
             lines += _rule(marker, columns, label_at, width)
     return lines
 
 
-def said(number: int, step: Step) -> str:
+def step_label(number: int, step: Step) -> str:
     """Return the label of a step. For a delayed message, it names the step that sent it."""
     event = step.event
     if event is None:
@@ -64,7 +64,7 @@ def said(number: int, step: Step) -> str:
     return f"{event.label} (from {event.sent or 'the start'})"
 
 
-def of_loop(trace: Trace, number: int) -> str | None:
+def loop_marker(trace: Trace, number: int) -> str | None:
     """Return the marker text if a lasso's loop starts or ends after this step, and otherwise None."""
     last = number == len(trace.steps) - 1
     if trace.loop is None or not (last or number == trace.loop):
@@ -74,7 +74,7 @@ def of_loop(trace: Trace, number: int) -> str | None:
     return "stutters here forever" if trace.stops else f"back in state {trace.loop}, and so on"
 
 
-def of_decision(trace: Trace, number: int) -> str | None:
+def decisive_marker(trace: Trace, number: int) -> str | None:
     """Return the marker text if this step is the point of no return, and otherwise None."""
     decisive = trace.decisive
     if decisive is None or decisive.step != number:
@@ -95,7 +95,7 @@ def _row(
     label_at: int,
     width: int,
     label: str,
-    states: Beside,
+    states: StateColumns,
 ) -> list[str]:
     row = [" "] * label_at
     for column in columns.values():

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from checker.lang.show import show
+from checker.display.show import show
 from checker.report.limits import stop_code
 from checker.result.larger import WithLarger
 from checker.result.result import Result
@@ -18,7 +18,7 @@ _WORDS = {
 }
 
 
-def beyond(result: Result) -> list[tuple[str, str]]:
+def describe_larger_bounds(result: Result) -> list[tuple[str, str]]:
     """Summarise the checks with larger bounds as one (label, text) pair, or none if there were no such checks."""
     clauses = []
     for outcome, words in _WORDS.items():

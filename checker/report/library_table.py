@@ -6,14 +6,14 @@ from collections.abc import Sequence
 
 from checker.report.text import render_lines
 from checker.report.trace import Line
-from checker.result.library_run import Checked
+from checker.result.library_run import LibraryResult
 from checker.result.result import Result
 
 WIDTH = 160
 ID = 42
 
 
-def line_of(checked: Checked, *, colour: bool = False) -> str:
+def line_of(checked: LibraryResult, *, colour: bool = False) -> str:
     """Format the outcome of one model, or how it differs from the manifest, followed by the warnings of a pass."""
     good = checked.difference is None
     outcome = (
@@ -27,7 +27,7 @@ def line_of(checked: Checked, *, colour: bool = False) -> str:
     return render_lines([line, *warnings], width=WIDTH, colour=colour)
 
 
-def _warnings(checked: Checked) -> tuple[str, ...]:
+def _warnings(checked: LibraryResult) -> tuple[str, ...]:
     """Return the warnings of a model that has no violation."""
     return () if checked.result is None or checked.result.violated else checked.result.warnings
 
@@ -50,7 +50,7 @@ def _states(result: Result) -> int:
     return result.states.represented or result.states.distinct
 
 
-def total(results: Sequence[Checked], seconds: float, *, interrupted: bool) -> str:
+def total(results: Sequence[LibraryResult], seconds: float, *, interrupted: bool) -> str:
     """Summarise how many models were checked and how many differed from the manifest."""
     wrong = sum(checked.difference is not None for checked in results)
     warned = sum(bool(_warnings(checked)) for checked in results)

@@ -9,8 +9,8 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
+from checker.display.escaping import escape, escape_lines
 from checker.lang.errors import counted
-from checker.lang.escaping import escape, escape_lines
 from checker.report.findings import Finding, Level
 
 MOST = 65_000

@@ -10,19 +10,19 @@ import attrs
 from attrs import frozen
 from rich.text import Text
 
+from checker.display.show import show
 from checker.lang.errors import Location
-from checker.lang.show import show
 from checker.report.as_json import dump
 from checker.report.findings import WIDTH, Finding, Report, place
 from checker.report.layout import lines_of, to_text
 from checker.report.trace import Line, line, wrapped
 from checker.report.verdict_line import format_verdict_line
 from checker.result.codec import encode_plain
-from checker.result.mutation import SURVIVES, Fate, Mutation, Tried, told
+from checker.result.mutation import SURVIVES, Fate, MutantResult, Mutation, describe_survivor
 
 SCHEMA = "quorate.mutation/1"
 
-_WORDS: dict[Fate, str] = {
+_OUTCOMES: dict[Fate, str] = {
     "same program": "the program is the same",
     "same states": "nothing notices, and there are as many states",
     "other states": "nothing notices, and other states are reached",
@@ -46,7 +46,7 @@ class MutationReport(Report):
                 mutant.operator,
                 "warning",
                 "survives",
-                f"{told(mutant, mutation.about)} ({mutant.method})",
+                f"{describe_survivor(mutant, mutation.about)} ({mutant.method})",
                 *place(None if mutant.file is None else Location(mutant.file, mutant.line or 1, 1, 1)),
             )
             for mutant in mutation.tried
@@ -69,25 +69,25 @@ class MutationReport(Report):
 def render(mutation: Mutation, *, width: int = WIDTH, colour: bool = False) -> str:
     """Format the mutants grouped by outcome, with the survivors last, followed by the verdict line."""
     head = wrapped(mutation.spec, width, 0, "bold")
-    parts = [lines_of([*head, *(each for one in _scope(mutation) for each in wrapped(one, width))])]
-    for title, mutants in _groups(mutation):
+    parts = [lines_of([*head, *(each for one in _describe_scope(mutation) for each in wrapped(one, width))])]
+    for title, mutants in _group_by_outcome(mutation):
         if mutants:
             lines = [line(f"{title} ({len(mutants)})", "bold")]
-            lines += [each for one in mutants for each in _mutant(one, mutation, width)]
+            lines += [each for one in mutants for each in _format_mutant(one, mutation, width)]
             parts += [Text(), lines_of(lines)]
     if mutation.stale:
         entries = [each for one in mutation.stale for each in wrapped(one, width, 2, "yellow")]
         parts += [Text(), lines_of([line("baseline entries that match no mutant", "bold"), *entries])]
-    verdict = format_verdict_line(mutation.exit_code, _outcome(mutation))
+    verdict = format_verdict_line(mutation.exit_code, _count_outcomes(mutation))
     return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)
 
 
 def summary(mutation: Mutation) -> str:
     """Summarise on one line how many mutants had each outcome, and where inherited methods are tested."""
-    return _outcome(mutation) + _elsewhere(mutation)
+    return _count_outcomes(mutation) + _describe_inherited(mutation)
 
 
-def _outcome(mutation: Mutation) -> str:
+def _count_outcomes(mutation: Mutation) -> str:
     if not mutation.total and mutation.unchanged:
         return "nothing that can be mutated has changed since the revision"
     if not mutation.total:
@@ -110,13 +110,13 @@ def _outcome(mutation: Mutation) -> str:
     return ", ".join(parts) + f"; {mutation.seconds:.0f} s{stopped}"
 
 
-def _elsewhere(mutation: Mutation) -> str:
+def _describe_inherited(mutation: Mutation) -> str:
     """Return a clause that names the specs in which inherited methods are tested, or ""."""
     methods = [f"{one.methods} in {one.spec}" for one in mutation.elsewhere]
     return f"; methods tested elsewhere: {', '.join(methods)}" if methods else ""
 
 
-def _scope(mutation: Mutation) -> Iterator[str]:
+def _describe_scope(mutation: Mutation) -> Iterator[str]:
     """Describe the constants that were used, and which inherited methods were not mutated."""
     for number, size in enumerate(mutation.sizes):
         constants = " ".join(f"{name}={show(value)}" for name, value in size) or "no constants"
@@ -132,7 +132,7 @@ def _scope(mutation: Mutation) -> Iterator[str]:
     yield f"`quorate mutate {most.spec}{option}` tests those of {most.spec}; --inherited changes all of them here too"
 
 
-def _groups(mutation: Mutation) -> Iterator[tuple[str, list[Tried]]]:
+def _group_by_outcome(mutation: Mutation) -> Iterator[tuple[str, list[MutantResult]]]:
     mutants = mutation.tried
     yield (
         "noticed" if mutation.about == "steps" else "needed",
@@ -147,12 +147,12 @@ def _groups(mutation: Mutation) -> Iterator[tuple[str, list[Tried]]]:
     yield "nothing notices", [mutant for mutant in mutants if mutant.survives]
 
 
-def _mutant(mutant: Tried, mutation: Mutation, width: int) -> Iterator[Line]:
+def _format_mutant(mutant: MutantResult, mutation: Mutation, width: int) -> Iterator[Line]:
     location = "" if mutant.file is None else f"{Path(mutant.file).name}:{mutant.line} "
     yield from wrapped(f"{location}{mutant.method}: `{mutant.text}` → `{mutant.instead}`", width, 2, hang=2)
-    outcome = f"noticed by {', '.join(mutant.by)}" if mutant.fate == "noticed" else _WORDS[mutant.fate]
+    outcome = f"noticed by {', '.join(mutant.by)}" if mutant.fate == "noticed" else _OUTCOMES[mutant.fate]
     if mutation.about == "properties":
-        outcome = "needed" if mutant.fate == "noticed" else told(mutant, mutation.about)
+        outcome = "needed" if mutant.fate == "noticed" else describe_survivor(mutant, mutation.about)
     if mutant.accepted is not None:
         outcome = mutant.accepted
     if mutant.note:

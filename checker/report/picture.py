@@ -13,8 +13,8 @@ from xml.etree import ElementTree as ET
 
 from checker.history.judgement import Judgement, Verdict
 from checker.history.operations import Operation
-from checker.history.wording import named, written_as
-from checker.report.history import roles_of
+from checker.history.wording import describe_operation, use_notation
+from checker.report.history import assign_roles
 from checker.report.timeline import Bar, Role, Timeline, timeline
 
 LETTER, LANE, HEIGHT = 7.3, 40, 26
@@ -48,14 +48,14 @@ text { fill: currentColor }
 
 def render(judgement: Judgement, name: str) -> str:
     """Render a history as SVG."""
-    with written_as(judgement.notation):
+    with use_notation(judgement.notation):
         return _picture(judgement, name)
 
 
 def _picture(judgement: Judgement, name: str) -> str:
     shown = _shown(judgement)
     violation = judgement.violation
-    drawn = timeline(shown, roles_of(violation) if violation else {})
+    drawn = timeline(shown, assign_roles(violation) if violation else {})
     label_width = max(len(lane) for lane in drawn.lanes) + len("process ") + 2
     width = max(NARROWEST, 2 * LEFT + (label_width + drawn.length + 1) * LETTER)
     captions = list(_captions(judgement, name, len(shown), int((width - 2 * LEFT) / LETTER)))
@@ -136,7 +136,7 @@ def _bar(svg: ET.Element, bar: Bar, left: float, top: float) -> None:
     kind = bar.role.value + (" open" if bar.open else "")
     group = ET.SubElement(svg, "g", {"class": kind})
     impossible = " is impossible" if bar.role is Role.CULPRIT else ""
-    ET.SubElement(group, "title").text = _clean(named(bar.operation) + impossible)
+    ET.SubElement(group, "title").text = _clean(describe_operation(bar.operation) + impossible)
     x, width = left + bar.start * LETTER, (bar.end - bar.start) * LETTER
     ET.SubElement(
         group, "rect", x=f"{x:.1f}", y=f"{top:.1f}", width=f"{width:.1f}", height=str(HEIGHT), rx="5"

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from checker.display.escaping import escape
 from checker.lang.errors import counted
-from checker.lang.escaping import escape
 from checker.report.behaviour import trace_lines
 from checker.report.escaped import render_escaped
 from checker.report.trace import Line, change_lines, line, wrapped
@@ -16,7 +16,7 @@ def render(replay: Replay, shown: Trace | None = None, *, width: int = 100, colo
     """Format a replay. If `shown` is given, its steps are listed before the verdict."""
     if replay.divergence is None:
         lines = [
-            *_loop(replay, width),
+            *_format_loop(replay, width),
             *(each for text in replay.conclusion for each in wrapped(text, width)),
         ]
     else:
@@ -55,7 +55,7 @@ def _format_divergence(divergence: Divergence, width: int) -> list[Line]:
     return lines
 
 
-def _loop(replay: Replay, width: int) -> list[Line]:
+def _format_loop(replay: Replay, width: int) -> list[Line]:
     """Format the loop of a lasso, or the state in which it stutters forever."""
     if replay.loop is None:
         return []

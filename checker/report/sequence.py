@@ -13,10 +13,10 @@ from xml.etree import ElementTree as ET
 
 from attrs import evolve, frozen
 
-from checker.lang.show import show
+from checker.display.show import show
 from checker.report import svg
-from checker.report.lane_states import beside, boxes, words
-from checker.report.lanes import of_decision, of_loop, said
+from checker.report.lane_states import boxes, lay_out_states, words
+from checker.report.lanes import decisive_marker, loop_marker, step_label
 from checker.result.trace import Event, Step, Trace
 
 ROW, TOP, LEFT, PITCH = 26, 64, 44, 96
@@ -45,7 +45,9 @@ def _laned(run: Run) -> Trace:
     steps = tuple(
         evolve(
             step,
-            event=None if step.action is None else Event("steps", said(number, evolve(step, event=None))),
+            event=None
+            if step.action is None
+            else Event("steps", step_label(number, evolve(step, event=None))),
             lanes=(),
         )
         for number, step in enumerate(trace.steps)
@@ -59,7 +61,11 @@ def _lane_name(lane: Any) -> str:
 
 def _markers(trace: Trace, number: int) -> list[str]:
     """Return the markers after a step: the start or end of a loop, and the point of no return."""
-    return [remark for remark in (of_loop(trace, number), of_decision(trace, number)) if remark is not None]
+    return [
+        remark
+        for remark in (loop_marker(trace, number), decisive_marker(trace, number))
+        if remark is not None
+    ]
 
 
 # -- Mermaid --
@@ -80,7 +86,7 @@ def mermaid(run: Run) -> str:
 
 
 def _mermaid_step(trace: Trace, number: int, step: Step, ids: dict[Any, str], across: str) -> list[str]:
-    event, label = step.event, f"{number}. {said(number, step)}"
+    event, label = step.event, f"{number}. {step_label(number, step)}"
     if event is None or event.at not in ids:
         return [f"    Note over {across}: {_noted(label)}"]
     state = _state(trace, step)
@@ -120,10 +126,10 @@ def picture(run: Run) -> str:
     """Render a trace as an SVG sequence diagram."""
     trace = _laned(run)
     labels = [
-        step.event.label if step.event and _is_sent(step.event) else said(number, step)
+        step.event.label if step.event and _is_sent(step.event) else step_label(number, step)
         for number, step in enumerate(trace.steps)
     ]
-    states = beside(trace, labels, ROOM)
+    states = lay_out_states(trace, labels, ROOM)
     texts = [
         f"{label.ljust(states.label + states.gap)}{state}".rstrip()
         for label, state in zip(labels, states.rows or [""] * len(labels), strict=True)
@@ -151,7 +157,7 @@ def picture(run: Run) -> str:
             y = rows[number] + ROW * place
             svg.line(drawing, (LEFT, y), (label_x - 8, y), "late")
             svg.text(drawing, label_x, y + 4, marker, "bad")
-    return svg.written(drawing)
+    return svg.serialise(drawing)
 
 
 def _is_sent(event: Event) -> bool:

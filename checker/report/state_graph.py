@@ -11,8 +11,8 @@ from xml.etree import ElementTree as ET
 
 import networkx as nx
 
-from checker.lang.changes import changes
-from checker.lang.show import show
+from checker.display.changes import changes
+from checker.display.show import show
 from checker.report import svg
 from checker.result.state_graph import StateGraph
 
@@ -41,7 +41,7 @@ def render(graph: StateGraph) -> str:
         kind = "node violates" if node.violated else "node first" if node.depth == 0 else "node"
         _draw_state(drawing, places[number], boxes[number], texts[number], kind, show(node.state))
     svg.text(drawing, 16, height + 28, legend, "quiet")
-    return svg.written(drawing)
+    return svg.serialise(drawing)
 
 
 def _text_of(graph: StateGraph, number: int) -> list[str]:

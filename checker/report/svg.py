@@ -70,7 +70,7 @@ def arrow(
     ET.SubElement(parent, "polygon", {"class": tip, "points": points})
 
 
-def written(svg: ET.Element) -> str:
+def serialise(svg: ET.Element) -> str:
     """Serialise an SVG element."""
     return ET.tostring(svg, encoding="unicode") + "\n"
 

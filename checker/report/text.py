@@ -15,13 +15,13 @@ from rich.table import Table
 from rich.text import Text
 
 from checker.diagnostics import WarningCode
+from checker.display.show import show
 from checker.lang.errors import counted
-from checker.lang.show import show
 from checker.report.behaviour import size_of, trace_lines
-from checker.report.larger import beyond
+from checker.report.caveats import cache_note, list_bounds, list_caveats
+from checker.report.larger import describe_larger_bounds
 from checker.report.layout import GAP, lines_of, table_of, to_text
 from checker.report.proof import failures_of, next_lines, proof_parts
-from checker.report.reservations import list_bounds, origin, reservations
 from checker.report.trace import Line, line, wrapped
 from checker.report.unfinished import outlook
 from checker.result.result import Counts, Evidence, PropertyResult, Result
@@ -74,7 +74,9 @@ def render_brief(result: Result, *, width: int = WIDTH, colour: bool = False, wi
     point to its cause.
     """
     parts = _headline(result, width, brief=True)
-    notes = [*origin(result), *beyond(result)] if result.violated else reservations(result)
+    notes = (
+        [*cache_note(result), *describe_larger_bounds(result)] if result.violated else list_caveats(result)
+    )
     parts.append(lines_of(_labelled(notes, width)))
     for prop in result.violated:
         parts.append(lines_of(_violation(prop, width, brief=True)))
@@ -122,7 +124,7 @@ def _headline(result: Result, width: int, *, brief: bool = False) -> list[Render
     if result.stopped and not names:
         verdict += f" ({result.stopped})"
     elif brief and not names:
-        verdict += _left_open(result)
+        verdict += _format_undecided(result)
     first, *rest = wrapped(result.spec + constants, width, 0, hang=len(result.spec) + 2)
     name, others = first.text[: len(result.spec)], first.text[len(result.spec) :]
     return [lines_of([Line(((name, "bold"), (others, ""))), *rest, *wrapped(verdict, width, 0, style)])]
@@ -132,19 +134,19 @@ def _constants(result: Result) -> str:
     """Format the constants, starting with those that a proof for any size leaves free."""
     proof = result.proof
     sizes, bounds = ((), ()) if proof is None else (proof.any_size, proof.any_bound)
-    free = [f"any number of {listed(sizes)}"] if sizes else []
+    free = [f"any number of {join_names(sizes)}"] if sizes else []
     free += [f"any {name}" for name in bounds]
     free += [] if proof is None or not free else [f"provided {condition}" for condition in proof.provided]
     fixed = [f"{name}={show(value)}" for name, value in result.constants if name not in (*sizes, *bounds)]
     return "".join(f"  {part}" for part in [*([", ".join(free)] if free else []), *fixed])
 
 
-def listed(names: Sequence[str]) -> str:
+def join_names(names: Sequence[str]) -> str:
     """Join names for use in a sentence: `nodes, values and clients`."""
     return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
 
 
-def _left_open(result: Result) -> str:
+def _format_undecided(result: Result) -> str:
     """List the undecided properties with the reasons."""
     left = [prop for prop in result.properties if prop.verdict.evidence is Evidence.UNKNOWN]
     if not left:
@@ -289,7 +291,7 @@ def _notes(result: Result, width: int, *, verbose: bool) -> list[RenderableType]
     notes: list[tuple[str, str]] = [("stopped", result.stopped)] if result.stopped else []
     if not verbose:
         notes += list_bounds([bound.bound for bound in result.bounds_reached])
-    notes += [*origin(result), *beyond(result), *outlook(result)]
+    notes += [*cache_note(result), *describe_larger_bounds(result), *outlook(result)]
     notes += [("warning" if note in result.warnings else "note", note) for note in result.notes]
     return [Text(), lines_of(_labelled(notes, width))] if notes else []
 

@@ -12,7 +12,7 @@ from enum import Enum
 from attrs import frozen
 
 from checker.history.operations import Operation
-from checker.history.wording import label
+from checker.history.wording import format_operation
 
 
 class Role(Enum):
@@ -57,15 +57,15 @@ def timeline(operations: Iterable[Operation], roles: dict[int, Role]) -> Timelin
     ordered = sorted(operations, key=lambda each: each.called)
     lanes = list(dict.fromkeys(each.process for each in ordered))
     widths = [
-        len(label(each)) + MARGIN + (DOTS if roles.get(id(each), Role.OTHER) is Role.OTHER else 0)
+        len(format_operation(each)) + MARGIN + (DOTS if roles.get(id(each), Role.OTHER) is Role.OTHER else 0)
         for each in ordered
     ]
-    starts, ends, length = _columns(ordered, widths)
+    starts, ends, length = _assign_columns(ordered, widths)
     bars = [
         Bar(
             each,
             roles.get(id(each), Role.OTHER),
-            label(each),
+            format_operation(each),
             lanes.index(each.process),
             starts[index],
             ends.get(index, length),
@@ -76,7 +76,7 @@ def timeline(operations: Iterable[Operation], roles: dict[int, Role]) -> Timelin
     return Timeline(tuple(str(process) for process in lanes), tuple(bars), length)
 
 
-def _columns(
+def _assign_columns(
     operations: Sequence[Operation], widths: Sequence[int]
 ) -> tuple[dict[int, int], dict[int, int], int]:
     """Return the start column of each operation, the end column of each one that returned, and the total width."""

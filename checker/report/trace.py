@@ -20,8 +20,8 @@ from typing import Any
 import attrs
 from attrs import field, frozen
 
-from checker.lang.changes import ABSENT, Change, changes
-from checker.lang.show import call, show
+from checker.display.changes import ABSENT, Change, changes
+from checker.display.show import call, show
 from checker.lang.values import Map
 from checker.result.trace import Step
 
@@ -69,9 +69,9 @@ START = "an initial state"
 def step_lines(number: int, step: Step, before: Step | None, width: int, start: str = START) -> list[Line]:
     """Format one step: its action and its changes, or the whole state for the first step."""
     prefix = f"{number:>4}  "
-    first, *rest = wrapped(called(step, start), width, len(prefix), "bold") or [line()]
+    first, *rest = wrapped(step_title(step, start), width, len(prefix), "bold") or [line()]
     lines = [Line(((prefix, "dim"), (first.text.lstrip(), "bold"))), *rest]
-    if _has_words(step):
+    if _has_custom_label(step):
         lines += wrapped(f"by {call(step.action or '', step.arguments)}", width, 9, "dim")
     if before is None:
         return [*lines, *parts_lines(step.state, width, 9)]
@@ -81,10 +81,10 @@ def step_lines(number: int, step: Step, before: Step | None, width: int, start: 
     return [*lines, *change_lines(found, width, 9)]
 
 
-def called(step: Step, start: str = START) -> str:
+def step_title(step: Step, start: str = START) -> str:
     """Return the title of a step: its lane label if the model gives one, and otherwise the action call."""
     event = step.event
-    if event is None or not _has_words(step):
+    if event is None or not _has_custom_label(step):
         return start if step.action is None else call(step.action, step.arguments)
     if event.at is None:
         return event.label
@@ -96,7 +96,7 @@ def called(step: Step, start: str = START) -> str:
     )
 
 
-def _has_words(step: Step) -> bool:
+def _has_custom_label(step: Step) -> bool:
     """True if the model gives a step a label other than the name of its action."""
     return step.event is not None and step.event.label.split(" ")[0] != step.action
 

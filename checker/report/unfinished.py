@@ -9,7 +9,7 @@ from checker.report.limits import options_for
 from checker.result.result import Result
 from checker.result.unfinished import Unfinished
 
-MOST_CONSTANTS = 3
+MAX_CONSTANTS = 3
 """Maximum number of constants that the report suggests reducing."""
 
 SMALL = 500
@@ -57,7 +57,7 @@ def _kind(result: Result) -> str:
 
 def _constants(progress: Unfinished) -> list[str]:
     """Suggest reducing constants by one, starting with the one that saves the most states."""
-    first, *others = progress.cheaper[:MOST_CONSTANTS] or (None,)
+    first, *others = progress.cheaper[:MAX_CONSTANTS] or (None,)
     if first is None:
         return []
     fewer = (

@@ -5,14 +5,14 @@ from __future__ import annotations
 from itertools import dropwhile
 from typing import Any
 
-from checker.lang.escaping import escape
-from checker.lang.show import show
+from checker.display.escaping import escape
+from checker.display.show import show
 from checker.report.as_json import change_data, dump
 from checker.report.escaped import render_escaped
 from checker.report.trace import Line, change_lines, line, named_lines, wrapped
 from checker.report.verdict_line import format_verdict_line
 from checker.result.codec import encode_plain
-from checker.traces.outcome import Broken, Refusal, Validation
+from checker.traces.outcome import LogViolation, Refusal, Validation
 
 SCHEMA = "quorate.validation/1"
 
@@ -28,12 +28,12 @@ MAX_TEXT = 200
 
 def render(result: Validation, *, width: int = 100, colour: bool = False) -> str:
     """Format a validation result as text, ending with the verdict line."""
-    lines = _unlogged(result, width)
+    lines = _format_unlogged(result, width)
     if result.broken is not None:
-        lines += _broken(result.broken, width)
+        lines += _format_violation(result.broken, width)
     for refusal in result.refusals:
-        lines += [line(), *_refusal(refusal, width)]
-    lines += _there(result, width)
+        lines += [line(), *_format_refusal(refusal, width)]
+    lines += _format_last_state(result, width)
     for bound, step in result.bounds:
         lines += wrapped(f"a bound was reached: {bound}, first by {step}", width, 0, "yellow")
     for note in result.notes:
@@ -48,7 +48,7 @@ def _count(number: int, noun: str) -> str:
     return f"{number} {noun}{'s' * (number != 1)}"
 
 
-def _steps(result: Validation) -> str:
+def _format_step_count(result: Validation) -> str:
     return _count(_number_of_steps(result), "step")
 
 
@@ -61,13 +61,17 @@ def _number_of_steps(result: Validation) -> int:
 def _summarise(result: Validation) -> str:
     """Return the evidence for the verdict line."""
     if result.verdict == "explained":
-        return f"{result.spec} explains the log: {_count(result.lines, 'line')}, by {_steps(result)}"
+        return (
+            f"{result.spec} explains the log: {_count(result.lines, 'line')}, by {_format_step_count(result)}"
+        )
     if result.verdict == "violated":
         name = "a property" if result.broken is None else result.broken.name
         if result.broken is not None and not result.broken.sure:
             return f"{result.spec} explains the log by a behaviour that violates {name}"
         return f"{result.spec} explains the log only by violating {name}"
-    progress = f"{result.explained} of {_count(result.lines, 'line')} explained, by {_steps(result)}"
+    progress = (
+        f"{result.explained} of {_count(result.lines, 'line')} explained, by {_format_step_count(result)}"
+    )
     if result.verdict == "unknown":
         reason = result.stopped or "a bound was reached, and an explanation may lie beyond it"
         return f"it is not known whether {result.spec} explains the log: {reason}; {progress}"
@@ -77,7 +81,7 @@ def _summarise(result: Validation) -> str:
     return f"{result.spec} does not explain the log{allowance}: {progress}"
 
 
-def _unlogged(result: Validation, width: int) -> list[Line]:
+def _format_unlogged(result: Validation, width: int) -> list[Line]:
     """List the steps that the search inserted between log lines."""
     if not result.unlogged:
         return []
@@ -88,7 +92,7 @@ def _unlogged(result: Validation, width: int) -> list[Line]:
     return lines if more <= 0 else [*lines, line(f"      and {more} more")]
 
 
-def _broken(broken: Broken, width: int) -> list[Line]:
+def _format_violation(broken: LogViolation, width: int) -> list[Line]:
     at = "in the initial state" if broken.step == 0 else f"after step {broken.step}"
     where = at if broken.line is None else f"{at}, at {broken.line}"
     lines = [line(), *wrapped(f"{broken.name} is violated {where}", width, 0, "bold red")]
@@ -100,7 +104,7 @@ def _broken(broken: Broken, width: int) -> list[Line]:
     return lines
 
 
-def _refusal(refusal: Refusal, width: int) -> list[Line]:
+def _format_refusal(refusal: Refusal, width: int) -> list[Line]:
     """Format a log line that the spec rejects, with the reason."""
     text = refusal.text if len(refusal.text) <= MAX_TEXT else f"{refusal.text[: MAX_TEXT - 1]}…"
     lines = wrapped(f"{refusal.file}:{refusal.line}: {text}", width, 0, "bold", hang=4)
@@ -117,7 +121,7 @@ def _refusal(refusal: Refusal, width: int) -> list[Line]:
     return lines
 
 
-def _there(result: Validation, width: int) -> list[Line]:
+def _format_last_state(result: Validation, width: int) -> list[Line]:
     """Format the state at the end of the explained prefix, and the actions enabled in it."""
     lines: list[Line] = []
     if result.state:
@@ -171,7 +175,7 @@ def _refusal_data(refusal: Refusal) -> dict[str, Any]:
     }
 
 
-def _broken_data(broken: Broken) -> dict[str, Any]:
+def _broken_data(broken: LogViolation) -> dict[str, Any]:
     return {
         "property": broken.name,
         "why": "\n".join(broken.why),

@@ -72,7 +72,7 @@ class VerdictOfCells:
         return any(cell.verdict.evidence is Evidence.VIOLATED for cell in self.cells)
 
     @property
-    def doubts(self) -> tuple[str, ...]:
+    def caveats(self) -> tuple[str, ...]:
         """The warnings of a completed search. Empty if the search stopped early, since there is no pass to qualify."""
         return () if self.stopped else self.warnings
 

@@ -47,16 +47,16 @@ from checker.lang.types import (
 from checker.lang.values import Bag, Map, order
 from checker.result.tags import NOTHING, UNITS, is_nothing, itf_tags, option_of_tag, optional, tags
 
-EXACT = 1 << 53
+MAX_EXACT_INT = 1 << 53
 """The largest integer that every JSON reader represents exactly."""
 
 
-def whole(number: str) -> int | float:
+def parse_number(number: str) -> int | float:
     """Parse a JSON number with a point or an exponent. Some tools write the integer 1 as 1.0, so return an
     int if possible.
     """
     value = float(number)
-    return int(value) if value.is_integer() and abs(value) <= EXACT else value
+    return int(value) if value.is_integer() and abs(value) <= MAX_EXACT_INT else value
 
 
 def encode(value: Any, kind: FiniteType, *, itf: bool = False) -> Any:
@@ -69,7 +69,7 @@ def encode(value: Any, kind: FiniteType, *, itf: bool = False) -> Any:
         case BoolType():
             return value
         case IntType():
-            return value if abs(value) <= EXACT else {"#bigint": str(value)}
+            return value if abs(value) <= MAX_EXACT_INT else {"#bigint": str(value)}
         case EnumType():
             return value.name
         case SortType():
@@ -144,23 +144,23 @@ def decode(data: Any, kind: FiniteType, path: str = "", *, bounded: bool = True)
     """
     value = _decode(data, kind, path)
     fault = None if bounded else kind.fault(value)
-    return value if fault is not None and fault.bound is not None else within(value, kind, path)
+    return value if fault is not None and fault.bound is not None else require_in_bounds(value, kind, path)
 
 
-def within(value: Any, kind: FiniteType, path: str = "") -> Any:
+def require_in_bounds(value: Any, kind: FiniteType, path: str = "") -> Any:
     """Return the value if it is within the bounds of its type; otherwise raise CallError."""
     fault = kind.fault(value)
     if fault is not None:
         raise CallError(
             "trace/outside-type",
-            f"{_join(path, fault.path)} is {fault.value!r}, outside its type: {fault.bound or fault.expected}",
+            f"{_format_path(path, fault.path)} is {fault.value!r}, outside its type: {fault.bound or fault.expected}",
             why="The trace may have been made with other constants, or by another version of the spec.",
             instead="Give the constants that the trace was made with.",
         )
     return value
 
 
-def _join(path: str, suffix: str) -> str:
+def _format_path(path: str, suffix: str) -> str:
     return f"`{path}{suffix if suffix.startswith('[') or not path else '.' + suffix.lstrip('.')}`" if suffix else (
         f"`{path}`" if path else "the value"
     )  # fmt: skip
@@ -169,36 +169,40 @@ def _join(path: str, suffix: str) -> str:
 def _decode(data: Any, kind: FiniteType, path: str) -> Any:
     match kind:
         case BoolType():
-            return data if isinstance(data, bool) else _bad(data, kind, path)
+            return data if isinstance(data, bool) else _reject(data, kind, path)
         case IntType():
             return _decode_int(data, kind, path)
         case EnumType() | SortType():
             return _decode_name(data, kind, path)
         case NoneType():
-            return None if is_nothing(data) else _bad(data, kind, path)
+            return None if is_nothing(data) else _reject(data, kind, path)
         case RecordType():
             return _decode_record(data, kind, path)
         case UnionType():
             return _decode_union(data, kind, path)
         case TupleType(items=items):
-            elements = data if isinstance(data, list) else _wrapped(data, "#tup", kind, path)
+            elements = data if isinstance(data, list) else _unwrap(data, "#tup", kind, path)
             if len(elements) != len(items):
-                _bad(data, kind, path)
+                _reject(data, kind, path)
             return tuple(
                 _decode(item, each, f"{path}[{n}]")
                 for n, (item, each) in enumerate(zip(elements, items, strict=True))
             )
         case SeqType(item=each):
-            elements = data if isinstance(data, list) else _wrapped(data, "#tup", kind, path)
+            elements = data if isinstance(data, list) else _unwrap(data, "#tup", kind, path)
             return tuple(_decode(item, each, f"{path}[{n}]") for n, item in enumerate(elements))
         case SetType(item=each):
-            elements = _wrapped(data, "#set", kind, path)
+            elements = _unwrap(data, "#set", kind, path)
             return frozenset(
-                _unique([_decode(item, each, f"{path}{{{n}}}") for n, item in enumerate(elements)], path)
+                _require_unique(
+                    [_decode(item, each, f"{path}{{{n}}}") for n, item in enumerate(elements)], path
+                )
             )
         case MapType(key=key_kind, value=value_kind):
-            pairs = _pairs(data, kind, path)
-            keys = _unique([_decode(key, key_kind, f"{path}[key {n}]") for n, (key, _) in pairs], path)
+            pairs = _decode_pairs(data, kind, path)
+            keys = _require_unique(
+                [_decode(key, key_kind, f"{path}[key {n}]") for n, (key, _) in pairs], path
+            )
             values = [
                 _decode(item, value_kind, f"{path}[{key!r}]")
                 for key, (_, (_, item)) in zip(keys, pairs, strict=True)
@@ -209,12 +213,12 @@ def _decode(data: Any, kind: FiniteType, path: str) -> Any:
 
 
 def _decode_bag(data: Any, kind: BagType, each: FiniteType, path: str) -> Any:
-    pairs = _pairs(data, kind, path)
-    items = _unique([_decode(item, each, f"{path}[member {n}]") for n, (item, _) in pairs], path)
+    pairs = _decode_pairs(data, kind, path)
+    items = _require_unique([_decode(item, each, f"{path}[member {n}]") for n, (item, _) in pairs], path)
     copies = [_decode(count, IntType(1, None), f"{path}[{item!r}]") for item, (_, (_, count)) in zip(
         items, pairs, strict=True)]  # fmt: skip
     if any(count < 1 for count in copies):
-        _bad(data, kind, path)
+        _reject(data, kind, path)
     return Bag.of_counts(dict(zip(items, copies, strict=True)))
 
 
@@ -223,11 +227,11 @@ def _decode_int(data: Any, kind: FiniteType, path: str) -> int:
         try:
             return int(data["#bigint"])
         except (TypeError, ValueError):
-            _bad(data, kind, path)
+            _reject(data, kind, path)
     if isinstance(data, float) and data.is_integer():
-        data = whole(repr(data))
+        data = parse_number(repr(data))
     if isinstance(data, bool) or not isinstance(data, int):
-        _bad(data, kind, path)
+        _reject(data, kind, path)
     return int(data)
 
 
@@ -235,11 +239,11 @@ def _decode_name(data: Any, kind: EnumType | SortType, path: str) -> Any:
     name: Callable[[Any], str] = (lambda m: m.name) if isinstance(kind, EnumType) else repr
     members = {name(member): member for member in kind.members()}
     if not isinstance(data, str):
-        _bad(data, kind, path)
+        _reject(data, kind, path)
     if data not in members:
         raise CallError(
             "trace/unknown-member",
-            f"{_join(path, '')} is {data!r}, which is not a member of `{kind}`",
+            f"{_format_path(path, '')} is {data!r}, which is not a member of `{kind}`",
             why="The trace may have been made with other constants, or by another version of the spec.",
             instead=suggestion(data, members),
         )
@@ -249,13 +253,13 @@ def _decode_name(data: Any, kind: EnumType | SortType, path: str) -> Any:
 def _decode_record(data: Any, kind: RecordType, path: str) -> Any:
     names = [name for name, _ in kind.fields]
     if not isinstance(data, dict):
-        _bad(data, kind, path)
+        _reject(data, kind, path)
     present = [name for name in data if name != "#meta"]
     for name in [*(n for n in names if n not in present), *(n for n in present if n not in names)]:
         is_missing = name in names
         raise CallError(
             "trace/fields",
-            f"{_join(path, '')} {'lacks' if is_missing else 'has'} the field `{name}`"
+            f"{_format_path(path, '')} {'lacks' if is_missing else 'has'} the field `{name}`"
             + (f" of `{kind}`" if is_missing else f", which `{kind}` does not have"),
             why="The trace may have been made by another version of the spec.",
             instead=f"The fields of `{kind}` are: {', '.join(f'`{n}`' for n in names) or 'none'}.",
@@ -284,49 +288,49 @@ def _decode_union(data: Any, kind: UnionType, path: str) -> Any:
     if isinstance(data, dict) and "tag" in data and option_of_tag(kind, str(data["tag"])) is None:
         raise CallError(
             "trace/unknown-tag",
-            f"{_join(path, '')} has the tag {data['tag']!r}, which is not an option of `{kind}`",
+            f"{_format_path(path, '')} has the tag {data['tag']!r}, which is not an option of `{kind}`",
             instead=suggestion(str(data["tag"]), tags(kind)),
         )
-    return _bad(data, kind, path)
+    return _reject(data, kind, path)
 
 
 def _decode_tagged(data: dict[str, Any], option: FiniteType, path: str) -> Any:
     """Decode the payload of a tag, unwrapping the record that ITF puts around a `#`-marked value."""
     value = data["value"]
     if isinstance(option, NoneType):
-        return None if value is None or value in UNITS else _bad(data, option, path)
+        return None if value is None or value in UNITS else _reject(data, option, path)
     wrapped = isinstance(value, dict) and set(value) == {"value"} and not isinstance(option, RecordType)
     return _decode(value["value"] if wrapped else value, option, path)
 
 
-def _wrapped(data: Any, mark: str, kind: FiniteType, path: str) -> list[Any]:
+def _unwrap(data: Any, mark: str, kind: FiniteType, path: str) -> list[Any]:
     if isinstance(data, dict) and set(data) == {mark} and isinstance(data[mark], list):
         return list(data[mark])
-    return list(_bad(data, kind, path))
+    return list(_reject(data, kind, path))
 
 
-def _pairs(data: Any, kind: FiniteType, path: str) -> list[tuple[int, tuple[Any, Any]]]:
-    pairs = _wrapped(data, "#map", kind, path)
+def _decode_pairs(data: Any, kind: FiniteType, path: str) -> list[tuple[int, tuple[Any, Any]]]:
+    pairs = _unwrap(data, "#map", kind, path)
     if not all(isinstance(pair, list) and len(pair) == 2 for pair in pairs):
-        _bad(data, kind, path)
+        _reject(data, kind, path)
     return [(index, (pair[0], pair[1])) for index, pair in enumerate(pairs)]
 
 
-def _unique(items: list[Any], path: str) -> list[Any]:
+def _require_unique(items: list[Any], path: str) -> list[Any]:
     if len(set(items)) != len(items):
         raise CallError(
             "trace/repeated",
-            f"{_join(path, '')} contains a member or key more than once",
+            f"{_format_path(path, '')} contains a member or key more than once",
             instead="Remove the duplicates.",
         )
     return items
 
 
-def _bad(data: Any, kind: FiniteType, path: str) -> Any:
+def _reject(data: Any, kind: FiniteType, path: str) -> Any:
     text = repr(data)
     raise CallError(
         "trace/bad-value",
-        f"{_join(path, '')} is {text if len(text) <= 60 else text[:59] + '…'}, which is not JSON for: {kind}",
+        f"{_format_path(path, '')} is {text if len(text) <= 60 else text[:59] + '…'}, which is not JSON for: {kind}",
         why="Each type has exactly one JSON encoding.",
         instead='See docs/results.md, "Values".',
     )

@@ -10,7 +10,7 @@ from checker.result.cells import Cell, VerdictOfCells
 
 
 @frozen
-class Compared(VerdictOfCells):
+class ComparedModel(VerdictOfCells):
     """One model in a comparison.
 
     `words` is a short description, and `cells` holds the outcome of each property. `states` counts the
@@ -37,7 +37,7 @@ class Compared(VerdictOfCells):
 class Comparison:
     """The complete table of a comparison."""
 
-    models: tuple[Compared, ...]
+    models: tuple[ComparedModel, ...]
 
     @property
     def properties(self) -> list[str]:

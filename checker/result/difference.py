@@ -6,8 +6,8 @@ from typing import Any, Literal
 
 from attrs import evolve, frozen
 
+from checker.display.notebook import InNotebook
 from checker.lang.errors import Location
-from checker.lang.notebook import InNotebook
 from checker.result.assumptions import AssumptionKind
 from checker.result.result import Evidence, PropertyResult
 from checker.result.trace import Trace
@@ -262,7 +262,9 @@ class Difference(InNotebook):
         return 3 if self.open else 0
 
 
-def outcome_of(old: PropertyResult | None, new: PropertyResult | None, untested: bool = False) -> Outcome:
+def classify_outcome(
+    old: PropertyResult | None, new: PropertyResult | None, untested: bool = False
+) -> Outcome:
     """Classify the effect of the change on a property. `untested` means that it holds vacuously in the new
     version only.
 
@@ -279,7 +281,7 @@ def outcome_of(old: PropertyResult | None, new: PropertyResult | None, untested:
         return "undecided"
     if old.verdict.evidence is Evidence.VIOLATED:
         return "violated in both"
-    return "lost" if old.holds or _as_deep(old, new) else "undecided"
+    return "lost" if old.holds or _is_searched_as_deep(old, new) else "undecided"
 
 
 def with_old_definition(
@@ -303,7 +305,7 @@ def _is_violated(prop: PropertyResult | None) -> bool:
     return prop is not None and prop.verdict.evidence is Evidence.VIOLATED
 
 
-def _as_deep(old: PropertyResult, new: PropertyResult) -> bool:
+def _is_searched_as_deep(old: PropertyResult, new: PropertyResult) -> bool:
     """True if the old version was searched at least to the depth at which the new one fails."""
     if new.trace is not None and new.trace.loop is not None:
         return False  # a search to some depth says nothing about loops

@@ -8,7 +8,7 @@ from checker.result.result import Result
 
 
 @frozen
-class Checked:
+class LibraryResult:
     """The result for one library model.
 
     `difference` describes how it deviates from the expected result, and is None if it matches. `result` is

@@ -16,12 +16,12 @@ survived, with the same or a different state space. `undecided`: time ran out.
 SURVIVES = ("same states", "other states")
 """The outcomes of a mutant that survives a complete search."""
 
-About = Literal["steps", "properties"]
+MutationTarget = Literal["steps", "properties"]
 """What is mutated: the model's actions ("steps") or its properties."""
 
 
 @frozen
-class Tried:
+class MutantResult:
     """One mutant and its outcome.
 
     `by` names the properties, or the exception, that killed it. `note` holds any further detail, and
@@ -46,7 +46,7 @@ class Tried:
 
 
 @frozen
-class Elsewhere:
+class InheritedCoverage:
     """A base spec whose own mutation run covers `methods` of the methods that this model inherits."""
 
     spec: str
@@ -62,16 +62,16 @@ class Mutation:
     """
 
     spec: str
-    about: About
+    about: MutationTarget
     sizes: tuple[tuple[tuple[str, Any], ...], ...]
-    tried: tuple[Tried, ...]
+    tried: tuple[MutantResult, ...]
     total: int
     stale: tuple[str, ...] = ()
     stopped: str | None = None
     seconds: float = 0.0
     unchanged: bool = False
     """True if there is nothing to mutate because nothing has changed since the given revision."""
-    elsewhere: tuple[Elsewhere, ...] = ()
+    elsewhere: tuple[InheritedCoverage, ...] = ()
     """The base specs that cover the inherited methods, which this run skipped."""
 
     @property
@@ -84,7 +84,7 @@ class Mutation:
         return 3 if survives or not decided or len(self.tried) < self.total else 0
 
 
-def told(mutant: Tried, about: About) -> str:
+def describe_survivor(mutant: MutantResult, about: MutationTarget) -> str:
     """Describe a surviving mutant in one sentence."""
     if about == "properties":
         return f"the property holds without `{mutant.text}` too, in every state that was reached"

@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from checker.diagnostics import Diagnostic
+from checker.frontend.declarations import Declaration
 from checker.lang import source
-from checker.lang.declarations import Declaration
 from checker.lang.errors import Location
 
 Places = tuple[tuple[str, Location], ...]

@@ -21,8 +21,8 @@ from checker.diagnostics import (
     stop_reason_of,
     with_code,
 )
+from checker.display.notebook import InNotebook
 from checker.explore.exploration import BoundReached, Compaction
-from checker.lang.notebook import InNotebook
 from checker.result.larger import WithLarger
 from checker.result.places import Places
 from checker.result.proof import Proof

@@ -11,7 +11,7 @@ from typing import Any, Protocol
 INCONCLUSIVE = 3
 
 
-class Judged(Protocol):
+class CommandOutcome(Protocol):
     """The outcome of a command: a single result or a table of results."""
 
     @property
@@ -30,7 +30,7 @@ class Judged(Protocol):
         ...
 
 
-def exit_code(outcome: Judged, *, strict: bool = False, strict_bounds: bool = False) -> int:
+def exit_code(outcome: CommandOutcome, *, strict: bool = False, strict_bounds: bool = False) -> int:
     """Return the exit code. A pass becomes 3 on any warning if `strict`, and on any reached bound if
     `strict_bounds`.
     """

@@ -6,8 +6,8 @@ from typing import Any, Literal
 
 from attrs import frozen
 
+from checker.display.notebook import InNotebook
 from checker.explore.exploration import KeptAssumption as KeptAssumption  # reports import results alone
-from checker.lang.notebook import InNotebook
 from checker.lang.types import FiniteType, RecordType
 
 

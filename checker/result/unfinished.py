@@ -9,9 +9,9 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker.explore.exploration import Exploration
-from checker.lang.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare
+from checker.frontend.magnitude import magnitude
 from checker.lang.hints import sort_sizes
-from checker.lang.magnitude import magnitude
 
 LEVELS = 3
 """Number of most recent complete levels used to extrapolate the search."""
@@ -71,7 +71,7 @@ class Unfinished:
         return explored / (explored + self.last[-1] * ratio / (1 - ratio))
 
 
-def unfinished_of(
+def summarise_unfinished(
     exploration: Exploration, declaration: Declaration, *, symmetry: bool, temporal: bool
 ) -> Unfinished:
     """Summarise a search that ran out of budget. `symmetry` and `temporal` say whether it used those features."""

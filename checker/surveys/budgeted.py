@@ -10,7 +10,7 @@ from attrs import frozen
 from checker.api import check
 from checker.explore.budget import ProgressSink
 from checker.explore.options import Engine
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 from checker.lang.model import Model
 from checker.result.result import Result
 

@@ -7,13 +7,13 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.checking.choice import names_of
+from checker.checking.selection import names_of
 from checker.explore.budget import INTERRUPTED, ProgressSink
-from checker.lang.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.errors import CallError, SpecError, suggestion
 from checker.lang.model import Model
 from checker.result.cells import cell_of, undecided
-from checker.result.comparison import Compared, Comparison
+from checker.result.comparison import ComparedModel, Comparison
 from checker.surveys.budgeted import Limits
 
 
@@ -34,13 +34,13 @@ def compare(
     """
     budget = limits or Limits()
     declarations = [(spec, declare(model)) for spec, model in models]
-    _all_known(properties or (), [declaration for _, declaration in declarations])
+    _require_known_properties(properties or (), [declaration for _, declaration in declarations])
 
-    def check_model(spec: str, declaration: Declaration) -> Compared:
+    def check_model(spec: str, declaration: Declaration) -> ComparedModel:
         available = names_of(declaration)
         selected = None if properties is None else [name for name in properties if name in available]
         constants = tuple((constant.name, constant.value) for constant in declaration.constants)
-        row = Compared(spec, declaration.doc.partition("\n")[0], constants)
+        row = ComparedModel(spec, declaration.doc.partition("\n")[0], constants)
         if selected == []:
             return row
         if stopped is not None and stopped():
@@ -65,8 +65,8 @@ def compare(
 
 
 def _without_reached(
-    models: Sequence[Compared], declarations: Sequence[tuple[str, Declaration]]
-) -> list[Compared]:
+    models: Sequence[ComparedModel], declarations: Sequence[tuple[str, Declaration]]
+) -> list[ComparedModel]:
     """Drop the cells of each `sometimes` property that is reached in every model that has it."""
     sometimes = {
         p.name for _, declaration in declarations for p in declaration.properties if p.kind == "sometimes"
@@ -79,7 +79,7 @@ def _without_reached(
     ]
 
 
-def _all_known(names: Sequence[str], declarations: Sequence[Declaration]) -> None:
+def _require_known_properties(names: Sequence[str], declarations: Sequence[Declaration]) -> None:
     """Raise CallError if a name is not a property of any model."""
     available = {name for declaration in declarations for name in names_of(declaration)}
     for name in names:

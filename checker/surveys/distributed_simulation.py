@@ -18,11 +18,11 @@ from checker.explore.exploration import ActionCount, BoundReached, Exploration, 
 from checker.explore.options import CheckOptions, Walks
 from checker.explore.ray_cluster import machines
 from checker.library.constants import instantiate
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.result.result import Result
 from checker.surveys.processes import side_by_side
 
-SHARES = 4
+BATCHES_PER_PROCESSOR = 4
 """Number of batches per processor. A straggler then delays the others by at most a quarter of the run time."""
 
 
@@ -63,7 +63,9 @@ def simulate_on_cluster(
     processors = max(1, sum(count for _, count in machines()))
     batch = unexplored(simulation.task)
     merged = batch.exploration
-    for batch in side_by_side(_walk, shares(request, SHARES * processors), processors, meter.stopped):
+    for batch in side_by_side(
+        _walk, split_request(request, BATCHES_PER_PROCESSOR * processors), processors, meter.stopped
+    ):
         merged = _merge((merged, batch.exploration))
         meter.look(0, merged.generated, merged.depth, total - merged.behaviours)
         if merged.violations or merged.stopped:
@@ -72,10 +74,10 @@ def simulate_on_cluster(
         reason = meter.look(0, merged.generated, merged.depth, total - merged.behaviours)
         merged = evolve(merged, stopped=reason or merged.stopped)
     merged = evolve(merged, seconds=meter.seconds, workers=processors)
-    return simulation.judged(evolve(batch, exploration=merged))
+    return simulation.build_result(evolve(batch, exploration=merged))
 
 
-def shares(request: SimulationRequest, max_batches: int) -> Sequence[SimulationRequest]:
+def split_request(request: SimulationRequest, max_batches: int) -> Sequence[SimulationRequest]:
     """Split a simulation into at most `max_batches` requests, in walk order."""
     walks = request.walks
     size = -(-walks.behaviours // max_batches)

@@ -19,7 +19,7 @@ from checker.installation.processes import environment
 T = TypeVar("T")
 R = TypeVar("R")
 
-_spread: ContextVar[bool] = ContextVar("spread", default=False)
+_distributed: ContextVar[bool] = ContextVar("spread", default=False)
 
 
 @contextmanager
@@ -27,21 +27,21 @@ def on_cluster(address: str | None) -> Iterator[None]:
     """Inside the block, run `side_by_side` on the Ray cluster at this address. None means run locally."""
     if address is not None:
         connect(address)
-    before = _spread.set(address is not None)
+    before = _distributed.set(address is not None)
     try:
         yield
     finally:
-        _spread.reset(before)
+        _distributed.reset(before)
         if address is not None:
             disconnect()
 
 
-def is_spread() -> bool:
+def is_distributed() -> bool:
     """True if `side_by_side` currently runs on a Ray cluster."""
-    return _spread.get()
+    return _distributed.get()
 
 
-LOOK_EVERY_S = 0.1
+POLL_S = 0.1
 
 
 def side_by_side(
@@ -55,7 +55,7 @@ def side_by_side(
     The function's second argument is a stop callback that turns true once `stopped` does. Running calls
     should then finish soon, and their results are still yielded; calls that have not started are skipped.
     """
-    if is_spread():
+    if is_distributed():
         yield from _on_cluster(function, inputs, stopped)
         return
     context = get_context("spawn")  # forking is unsafe while other threads are running
@@ -63,12 +63,12 @@ def side_by_side(
         # Workers and the resource tracker start as `python -c`, which would search the current folder first.
         with environment(PYTHONSAFEPATH="1"):
             stop_event = context.Event()
-            pool = stack.enter_context(ProcessPoolExecutor(at_once, context, _begin, (stop_event,)))
+            pool = stack.enter_context(ProcessPoolExecutor(at_once, context, _init_worker, (stop_event,)))
             futures = [pool.submit(_run, function, item) for item in inputs]
         try:
             for future in futures:
                 while not future.done():
-                    wait([future], LOOK_EVERY_S)
+                    wait([future], POLL_S)
                     if stopped is not None and stopped():
                         _stop(futures, stop_event)
                 if future.cancelled():
@@ -90,9 +90,9 @@ def _on_cluster(
     """
     import ray
 
-    remote = ray.remote(num_cpus=1)(_run_far)
+    remote = ray.remote(num_cpus=1)(_run_remote)
     for item in [remote.remote(function, item) for item in inputs]:
-        while not ray.wait([item], timeout=LOOK_EVERY_S)[0]:
+        while not ray.wait([item], timeout=POLL_S)[0]:
             if stopped is not None and stopped():
                 return
         yield ray.get(item)
@@ -106,22 +106,22 @@ def _stop(futures: Sequence[Future[R]], stop_event: Event) -> None:
 
 # -- in the worker processes --
 
-_told: list[Event] = []
+_stop_events: list[Event] = []
 
 
-def _begin(stop_event: Event) -> None:
+def _init_worker(stop_event: Event) -> None:
     """Initialise a worker. Ctrl-C reaches every process in the terminal, so workers ignore it and wait for
     the stop event.
     """
     import signal
 
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    _told.append(stop_event)
+    _stop_events.append(stop_event)
 
 
-def _run_far(function: Callable[[T, Callable[[], bool]], R], item: T) -> R:
+def _run_remote(function: Callable[[T, Callable[[], bool]], R], item: T) -> R:
     return function(item, lambda: False)
 
 
 def _run(function: Callable[[T, Callable[[], bool]], R], item: T) -> R:
-    return function(item, _told[-1].is_set)
+    return function(item, _stop_events[-1].is_set)

@@ -7,19 +7,19 @@ from __future__ import annotations
 
 from typing import Any
 
+from checker.explore.deadlocks import is_deadlock
 from checker.explore.reference.system import ReferenceSystem
-from checker.explore.reference.watchdog import in_time
+from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.search import DEADLOCK
-from checker.explore.ways_out import is_deadlock
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 from checker.lang.model import identify
 from checker.result.state_graph import StateGraph, StateNode
 
-MOST = 150
+MAX_STATES = 150
 """Maximum number of states in a graph. A larger drawing is unreadable."""
 
 
-@in_time
+@with_watchdog
 def state_graph(declaration: Declaration, *, timeout_s: float | None = None) -> StateGraph | None:
     """Build a model's state graph breadth-first; None if it has more than `MAX_STATES` states.
 
@@ -33,7 +33,7 @@ def state_graph(declaration: Declaration, *, timeout_s: float | None = None) -> 
     nodes: list[StateNode] = []
     beyond = 0
     for state in (queue := list(depths)):
-        if len(queue) > MOST:
+        if len(queue) > MAX_STATES:
             return None
         violated = [predicate.name for predicate in invariants if not predicate.holds(state)]
         inside = system.inside(state)

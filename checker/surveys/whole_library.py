@@ -12,11 +12,11 @@ from checker.api import check
 from checker.explore.budget import ProgressSink
 from checker.explore.options import Engine
 from checker.lang.errors import QuorateError
-from checker.library.finding import Entry, library
+from checker.library.discovery import Entry, library
 from checker.library.manifest import Expected, expected_of
-from checker.result.library_run import Checked
+from checker.result.library_run import LibraryResult
 from checker.result.result import Result
-from checker.surveys.processes import is_spread, side_by_side
+from checker.surveys.processes import is_distributed, side_by_side
 
 
 @frozen
@@ -29,10 +29,10 @@ class _Task:
     engine: Engine
     workers: int | None
 
-    def run(self, progress: ProgressSink | None, stopped: Callable[[], bool] | None) -> Checked:
+    def run(self, progress: ProgressSink | None, stopped: Callable[[], bool] | None) -> LibraryResult:
         """Check the model. An error is reported in its result and does not affect the other models."""
         if self.expected is None:
-            return Checked(self.entry.id, None, "the manifest lacks it")
+            return LibraryResult(self.entry.id, None, "the manifest lacks it")
         try:
             result = check(
                 self.entry.cls(**self.expected.constants),
@@ -44,8 +44,8 @@ class _Task:
                 stopped=stopped,
             )
         except QuorateError as error:
-            return Checked(self.entry.id, None, f"{error.problem.code}: {error.problem.what}")
-        return Checked(self.entry.id, result, difference(self.expected, result))
+            return LibraryResult(self.entry.id, None, f"{error.problem.code}: {error.problem.what}")
+        return LibraryResult(self.entry.id, result, difference(self.expected, result))
 
 
 def check_all(
@@ -56,7 +56,7 @@ def check_all(
     at_once: int = 1,
     progress: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
-) -> Iterator[Checked]:
+) -> Iterator[LibraryResult]:
     """Check every model in the library, in family order, with up to `at_once` processes.
 
     Each model uses its default constants, or those of its first instance in the manifest. Parallel checks
@@ -69,7 +69,7 @@ def check_all(
     for entry in entries:
         defaults = {a.name: a.default for a in attrs.fields(cast(Any, entry.cls))}
         tasks.append(_Task(entry, expected_of(entry.id, defaults), timeout_s, engine, workers))
-    if at_once > 1 or is_spread():
+    if at_once > 1 or is_distributed():
         yield from side_by_side(_in_process, tasks, at_once, stopped)
         return
     for task in tasks:
@@ -78,13 +78,13 @@ def check_all(
             return
 
 
-def _in_process(task: _Task, stopped: Callable[[], bool]) -> Checked:
+def _in_process(task: _Task, stopped: Callable[[], bool]) -> LibraryResult:
     return task.run(None, stopped)
 
 
 def difference(expected: Expected, result: Result) -> str | None:
     """Describe how a result differs from the manifest; None if it matches."""
-    for aspect, wanted, actual in _compared(expected, result):
+    for aspect, wanted, actual in _expected_and_actual(expected, result):
         if wanted != actual:
             return f"{aspect}: expected {wanted}, found {actual}" + (
                 f" ({result.stopped})" if result.stopped else ""
@@ -92,7 +92,7 @@ def difference(expected: Expected, result: Result) -> str | None:
     return None
 
 
-def _compared(expected: Expected, result: Result) -> Iterator[tuple[str, object, object]]:
+def _expected_and_actual(expected: Expected, result: Result) -> Iterator[tuple[str, object, object]]:
     yield "verdict", expected.verdict, str(result.verdict)
     if expected.property is None:
         assert result.states is not None

@@ -17,19 +17,19 @@ from typing import Any
 
 from attrs import define, field
 
-from checker.compiler.temporal_labels import Atom, Chosen, Mark
+from checker.compiler.temporal_labels import Atom, Mark, StepSelector
 from checker.explore.reference import faults
 from checker.explore.system import Arguments, OutOfBudget, State
+from checker.frontend.declarations import Action, Declaration, Property
+from checker.frontend.identity import identity, identity_of_steps
 from checker.lang import source
-from checker.lang.closures import must_see_the_same
-from checker.lang.declarations import Action, Declaration, Property
+from checker.lang.closures import require_unchanged
 from checker.lang.errors import InternalError, SpecError, suggestion
 from checker.lang.introspection import signature
 from checker.lang.temporal import Pattern, Taken
-from checker.temporal.identity import identity, identity_of_steps
 from checker.temporal.titles import predicate_title, steps_title, whole_title
 
-MOST_MARKS = 4096
+MAX_MARKS = 4096
 """Maximum number of marks in a model. Each one is evaluated on every step."""
 
 
@@ -43,7 +43,7 @@ class Letters:
     asker: Callable[[str], str] = lambda title: f"`{title}`"
     """Given the title of a new atom or mark, describes the property or assumption that needs it."""
     _known: dict[Any, int] = field(factory=dict)
-    _by_action: list[list[tuple[int, Chosen, str]]] = field(factory=list)
+    _by_action: list[list[tuple[int, StepSelector, str]]] = field(factory=list)
     _indexed: int = -1
     _complete: bool = False
 
@@ -66,8 +66,8 @@ class Letters:
         """Register a state predicate and return its number. Raises SpecError unless it takes exactly one state."""
         key = ("atom", identity(predicate))
         if key not in self._known:
-            must_see_the_same(predicate)
-            _takes_a_state(predicate)
+            require_unchanged(predicate)
+            _require_state_predicate(predicate)
             self._known[key] = len(self.atoms)
             title = predicate_title(predicate)
             self.atoms.append(Atom(predicate, title, self.asker(title)))
@@ -81,26 +81,26 @@ class Letters:
         if key not in self._known:
             if self._complete:
                 raise InternalError(f"steps are asked for after the graph was made: {steps_title(steps)}")
-            chosen = tuple(match for pattern in steps.patterns for match in self._chosen(pattern))
+            chosen = tuple(match for pattern in steps.patterns for match in self._resolve_pattern(pattern))
             self._known[key] = len(self.marks)
             title = steps_title(steps)
             self.marks.append(Mark(chosen, title, self.asker(title)))
-            if len(self.marks) > MOST_MARKS:
+            if len(self.marks) > MAX_MARKS:
                 raise SpecError(
                     "temporal/too-many-steps",
-                    f"fairness and formulas tell more than {MOST_MARKS} kinds of steps apart",
+                    f"fairness and formulas tell more than {MAX_MARKS} kinds of steps apart",
                     why="Each kind is tested on every step from every state.",
                     instead="Require fairness for fewer values, or for a group of steps: taken(self.act, where=...).",
                 )
         return self._known[key]
 
-    def _chosen(self, pattern: Pattern) -> Iterable[Chosen]:
+    def _resolve_pattern(self, pattern: Pattern) -> Iterable[StepSelector]:
         actions = self.declaration.actions
         if pattern.action is None:
             return [self._of_action(number, pattern) for number in range(len(actions))]
         names = [action.name for action in actions]
         if pattern.action not in names:
-            if self._left_out(pattern.action):
+            if self._is_disabled_action(pattern.action):
                 return []
             raise SpecError(
                 "temporal/unknown-action",
@@ -109,25 +109,29 @@ class Letters:
             )
         return [self._of_action(names.index(pattern.action), pattern)]
 
-    def _left_out(self, name: str) -> bool:
+    def _is_disabled_action(self, name: str) -> bool:
         """True if the model defines the action, but the current constants disable it."""
         role = getattr(
             inspect.getattr_static(type(self.declaration.model), name, None), "__quorate_role__", None
         )
         return role is not None and role.kind == "action"
 
-    def _of_action(self, number: int, pattern: Pattern) -> Chosen:
-        must_see_the_same(pattern.where)
+    def _of_action(self, number: int, pattern: Pattern) -> StepSelector:
+        require_unchanged(pattern.where)
         action = self.declaration.actions[number]
         arguments = _arguments(action, pattern)
-        wanted = () if pattern.where is None else _wanted(action, pattern.where, any_=pattern.action is None)
-        return Chosen(number, arguments, pattern.where, wanted)
+        wanted = (
+            ()
+            if pattern.where is None
+            else _where_parameters(action, pattern.where, any_=pattern.action is None)
+        )
+        return StepSelector(number, arguments, pattern.where, wanted)
 
     # -- labelling --
 
     def atoms_of(self, state: State) -> int:
         """Return the bit set of the atoms that are true in a state."""
-        return sum(1 << index for index, atom in enumerate(self.atoms) if self._true(atom, state))
+        return sum(1 << index for index, atom in enumerate(self.atoms) if self._is_true(atom, state))
 
     def step(
         self, before: State, action: int, arguments: Arguments, after: State, *, inside: bool = True
@@ -138,43 +142,47 @@ class Letters:
         `checker.temporal.steps` combines the marks of all actions that produce the same step.
         """
         marks = 0
-        for bit, chosen, title in self._of(action):
+        for bit, chosen, title in self._patterns_of(action):
             if not marks & bit and self._matches(chosen, title, before, arguments, after if inside else None):
                 marks |= bit
         return marks
 
-    def _of(self, action: int) -> list[tuple[int, Chosen, str]]:
+    def _patterns_of(self, action: int) -> list[tuple[int, StepSelector, str]]:
         """Return the patterns that steps of an action may match, each with its mark's bit."""
         if len(self.marks) != self._indexed:
             self._indexed = len(self.marks)
-            self._by_action = [self._listed(number) for number in range(len(self.declaration.actions))]
+            self._by_action = [
+                self._collect_patterns(number) for number in range(len(self.declaration.actions))
+            ]
         return self._by_action[action]
 
-    def _listed(self, action: int) -> list[tuple[int, Chosen, str]]:
+    def _collect_patterns(self, action: int) -> list[tuple[int, StepSelector, str]]:
         return [
             (1 << index, chosen, mark.title)
             for index, mark in enumerate(self.marks)
-            for chosen in mark.chosen
+            for chosen in mark.selectors
             if chosen.action == action
         ]
 
     def _matches(
-        self, chosen: Chosen, title: str, before: State, arguments: Arguments, after: State | None
+        self, chosen: StepSelector, title: str, before: State, arguments: Arguments, after: State | None
     ) -> bool:
         """True if a step of the pattern's action matches it. If `after` is None, conditions on the successor
         count as true.
         """
         if any(arguments[position] != value for position, value in chosen.arguments):
             return False
-        if chosen.where is None or (chosen.looks_ahead and after is None):
+        if chosen.where is None or (chosen.uses_post_state and after is None):
             return True
-        keywords = {name: after if position < 0 else arguments[position] for name, position in chosen.wanted}
-        return self._asked(chosen.where, title, (before,), keywords)
+        keywords = {
+            name: after if position < 0 else arguments[position] for name, position in chosen.where_parameters
+        }
+        return self._evaluate(chosen.where, title, (before,), keywords)
 
-    def _true(self, atom: Atom, state: State) -> bool:
-        return self._asked(atom.predicate, atom.title, (state,), {})
+    def _is_true(self, atom: Atom, state: State) -> bool:
+        return self._evaluate(atom.predicate, atom.title, (state,), {})
 
-    def _asked(
+    def _evaluate(
         self, function: Callable[..., bool], title: str, states: tuple[State, ...], keywords: dict[str, Any]
     ) -> bool:
         """Evaluate a predicate. Raises SpecError if it raises or returns something other than a bool."""
@@ -200,7 +208,7 @@ class Letters:
 # -- validation -----------------------------------------------------------------------------------
 
 
-def _takes_a_state(predicate: Callable[..., bool]) -> None:
+def _require_state_predicate(predicate: Callable[..., bool]) -> None:
     needed, accepted = _arity(predicate)
     if not needed <= 1 <= accepted:
         raise SpecError(
@@ -250,7 +258,9 @@ def _arguments(action: Action, pattern: Pattern) -> tuple[tuple[int, Any], ...]:
     return tuple(sorted(fixed.items(), key=lambda pair: pair[0]))
 
 
-def _wanted(action: Action, where: Callable[..., bool], *, any_: bool) -> tuple[tuple[str, int], ...]:
+def _where_parameters(
+    action: Action, where: Callable[..., bool], *, any_: bool
+) -> tuple[tuple[str, int], ...]:
     """Return the name and position of each action parameter that a `where` function takes after the state."""
     names = [parameter.name for parameter in action.parameters]
     allowed = ["after"] if any_ else ["after", *names]

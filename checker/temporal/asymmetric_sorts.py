@@ -12,47 +12,47 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from checker.compiler.temporal_labels import Mark
-from checker.explore.symmetry.naming import Named, Naming
-from checker.lang.declarations import Declaration
+from checker.explore.symmetry.named_members import MemberUse, MemberUseFinder
+from checker.frontend.declarations import Declaration
 from checker.lang.values import Sort
 from checker.temporal.alphabet import Letters
 
 
-def sorts_told_apart(letters: Letters) -> dict[type[Sort], str]:
+def find_asymmetric_sorts(letters: Letters) -> dict[type[Sort], str]:
     """Return the sorts whose members an atom or mark names, each with a description of the first cause."""
-    naming = Naming.of(letters.declaration)
+    naming = MemberUseFinder.of(letters.declaration)
     causes: dict[type[Sort], str] = {}
     for atom in letters.atoms:
-        naming.look(atom.predicate, atom.asker)
-        _tell(naming, atom.asker, causes)
+        naming.look(atom.predicate, atom.used_by)
+        _record_causes(naming, atom.used_by, causes)
     for mark in letters.marks:
-        _look_at_mark(naming, mark)
-        _tell(naming, mark.asker, causes)
+        _inspect_mark(naming, mark)
+        _record_causes(naming, mark.used_by, causes)
     return causes
 
 
 def sorts_of_mark(mark: Mark, declaration: Declaration | None = None) -> Iterator[type[Sort]]:
     """Yield the sorts whose members a mark names. `declaration` is the model that the steps belong to."""
-    naming = Naming() if declaration is None else Naming.of(declaration)
-    _look_at_mark(naming, mark)
+    naming = MemberUseFinder() if declaration is None else MemberUseFinder.of(declaration)
+    _inspect_mark(naming, mark)
     yield from naming.found
 
 
-def _look_at_mark(naming: Naming, mark: Mark) -> None:
-    for chosen in mark.chosen:
+def _inspect_mark(naming: MemberUseFinder, mark: Mark) -> None:
+    for chosen in mark.selectors:
         for _, value in chosen.arguments:
-            naming.look(value, mark.asker)
+            naming.look(value, mark.used_by)
         if chosen.where is not None:
-            naming.look(chosen.where, mark.asker)
+            naming.look(chosen.where, mark.used_by)
 
 
-def _tell(naming: Naming, asker: str, causes: dict[type[Sort], str]) -> None:
+def _record_causes(naming: MemberUseFinder, asker: str, causes: dict[type[Sort], str]) -> None:
     """Record a description for each sort found since the last call."""
     for sort, named in naming.found.items():
         if sort not in causes:
-            causes[sort] = _words(asker, named)
+            causes[sort] = _describe_cause(asker, named)
 
 
-def _words(asker: str, named: Named) -> str:
+def _describe_cause(asker: str, named: MemberUse) -> str:
     """Describe the code that distinguishes members. Captured values and arguments are already in the title."""
     return f"{asker.removesuffix(',')}, which {named.how}{named.at}," if named.at else asker

@@ -30,7 +30,7 @@ from checker.temporal.normal_form import (
     StrongUntil,
 )
 
-MOST_STATES = 2000
+MAX_STATES = 2000
 """Maximum number of automaton states. The product of a larger automaton with a model would be intractable."""
 
 
@@ -70,7 +70,7 @@ class _Move:
     rest: frozenset[Normal]
     put_off: frozenset[StrongUntil]
 
-    def covers(self, other: _Move) -> bool:
+    def subsumes(self, other: _Move) -> bool:
         """True if this move subsumes the other: it requires no more in any respect."""
         return self.bits <= other.bits and self.rest <= other.rest and self.put_off <= other.put_off
 
@@ -82,20 +82,20 @@ _DONE = _Move(frozenset(), _NOTHING, frozenset())
 @lru_cache(maxsize=1000)  # each automaton is built before the search and needed again after it
 def automaton_of(formula: Normal) -> Automaton:
     """Build the automaton for a formula. Raises SpecError if it has too many states."""
-    start = _tidied(_conjuncts(formula))
+    start = _drop_implied(_conjuncts(formula))
     numbers: dict[frozenset[Normal], int] = {start: 0}
     queue = [start]
     moves: list[list[_Move]] = []
     while queue:
-        moves.append(_fewest(_moves(queue.pop(0))))
+        moves.append(_drop_subsumed(_moves(queue.pop(0))))
         for move in moves[-1]:
             if move.rest not in numbers:
                 numbers[move.rest] = len(numbers)
                 queue.append(move.rest)
-        if len(numbers) > MOST_STATES:
+        if len(numbers) > MAX_STATES:
             raise SpecError(
                 "temporal/too-large",
-                f"the automaton of this formula has more than {MOST_STATES} states",
+                f"the automaton of this formula has more than {MAX_STATES} states",
                 why="Each state of the model is explored together with each state of the automaton.",
                 instead="Split the property into several; give fairness with weakly_fair and strongly_fair at "
                 "the top, which costs no states.",
@@ -127,7 +127,7 @@ def _conjuncts(formula: Normal) -> frozenset[Normal]:
     return formula.parts if isinstance(formula, Both) else frozenset({formula})
 
 
-def _tidied(formulas: frozenset[Normal]) -> frozenset[Normal]:
+def _drop_implied(formulas: frozenset[Normal]) -> frozenset[Normal]:
     """Drop each formula `p` that an `always p` in the set implies."""
     implied = {part for formula in formulas if isinstance(formula, Release) and formula.releasing == FALSE
                 for part in _conjuncts(formula.goal)}  # fmt: skip
@@ -138,13 +138,15 @@ def _moves(formulas: frozenset[Normal]) -> Iterator[_Move]:
     """Yield the moves that satisfy all the formulas."""
     combined = [_DONE]
     for formula in sorted(formulas, key=repr):
-        ways = _fewest(_ways(formula))
-        combined = _fewest(joined for move in combined for way in ways for joined in _joined(move, way))
+        ways = _drop_subsumed(_expand_formula(formula))
+        combined = _drop_subsumed(
+            joined for move in combined for way in ways for joined in _conjoin(move, way)
+        )
     for move in combined:
-        yield _Move(move.bits, _tidied(move.rest), move.put_off)
+        yield _Move(move.bits, _drop_implied(move.rest), move.put_off)
 
 
-def _ways(formula: Normal) -> Iterator[_Move]:
+def _expand_formula(formula: Normal) -> Iterator[_Move]:
     """Yield the moves that satisfy one formula."""
     match formula:
         case Bit():
@@ -153,32 +155,34 @@ def _ways(formula: Normal) -> Iterator[_Move]:
             yield from _moves(parts)
         case Either(parts):
             for part in sorted(parts, key=repr):
-                yield from _ways(part)
+                yield from _expand_formula(part)
         case Next(operand):
             if operand != FALSE:
                 yield _Move(frozenset(), frozenset() if operand == TRUE else _conjuncts(operand), frozenset())
         case StrongUntil(meanwhile, goal):
-            yield from _ways(goal)
+            yield from _expand_formula(goal)
             later = _Move(frozenset(), frozenset({formula}), frozenset({formula}))
-            yield from (joined for way in _ways(meanwhile) for joined in _joined(way, later))
+            yield from (joined for way in _expand_formula(meanwhile) for joined in _conjoin(way, later))
         case Release(releasing, goal):
             later = _Move(frozenset(), frozenset({formula}), frozenset())
-            ends = [*_ways(releasing), later]
-            yield from (joined for way in _ways(goal) for end in ends for joined in _joined(way, end))
+            ends = [*_expand_formula(releasing), later]
+            yield from (
+                joined for way in _expand_formula(goal) for end in ends for joined in _conjoin(way, end)
+            )
 
 
-def _joined(left: _Move, right: _Move) -> Iterator[_Move]:
+def _conjoin(left: _Move, right: _Move) -> Iterator[_Move]:
     """Yield the conjunction of two moves, unless they are contradictory."""
     bits = left.bits | right.bits
     if not any(Bit(bit.kind, bit.number, not bit.true) in bits for bit in bits):
         yield _Move(bits, left.rest | right.rest, left.put_off | right.put_off)
 
 
-def _fewest(moves: Iterable[_Move]) -> list[_Move]:
+def _drop_subsumed(moves: Iterable[_Move]) -> list[_Move]:
     """Drop the moves that another move subsumes."""
     kept: list[_Move] = []
     for move in moves:
-        if not any(other.covers(move) for other in kept):
-            kept = [other for other in kept if not move.covers(other)]
+        if not any(other.subsumes(move) for other in kept):
+            kept = [other for other in kept if not move.subsumes(other)]
             kept.append(move)
     return kept

@@ -13,7 +13,7 @@ from checker.temporal.automaton import Automaton, Edge
 from checker.temporal.normal_form import Bit
 
 
-def reading_beyond(automaton: Automaton, letters: Letters, beyond: bool) -> Automaton:
+def restrict_to_bounds(automaton: Automaton, letters: Letters, beyond: bool) -> Automaton:
     """Restrict an automaton so that it reads out-of-bounds steps only if `beyond` is true.
 
     A mark that depends on the successor state is undefined on such a step, so an edge that tests one never
@@ -29,4 +29,4 @@ def reading_beyond(automaton: Automaton, letters: Letters, beyond: bool) -> Auto
 
 
 def _looks_ahead(letters: Letters, mark: int) -> bool:
-    return mark != letters.beyond and any(one.looks_ahead for one in letters.marks[mark].chosen)
+    return mark != letters.beyond and any(one.uses_post_state for one in letters.marks[mark].selectors)

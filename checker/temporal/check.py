@@ -16,13 +16,13 @@ from contextlib import AbstractContextManager
 from attrs import evolve, field, frozen
 
 from checker.diagnostics import Diagnostic
-from checker.explore.exploration import BoundReached, Exploration, Finding
+from checker.explore.exploration import BoundReached, Exploration, TemporalOutcome
 from checker.explore.system import OutOfBudget
-from checker.lang.declarations import Declaration, Temporal
+from checker.frontend.declarations import Declaration, Temporal
 from checker.lang.errors import InternalError, counted
 from checker.lang.values import Sort
 from checker.temporal.alphabet import Letters
-from checker.temporal.asymmetric_sorts import sorts_told_apart
+from checker.temporal.asymmetric_sorts import find_asymmetric_sorts
 from checker.temporal.automaton import ANYTHING, automaton_of
 from checker.temporal.claims import Claim, claims_of, model_fairness
 from checker.temporal.cut_loops import CutLoops
@@ -31,10 +31,10 @@ from checker.temporal.explain import why_fair, why_false
 from checker.temporal.first_state import first_state_warning
 from checker.temporal.graph import Constraint, Source, StateGraph
 from checker.temporal.hints import Candidate, candidates, hints
-from checker.temporal.lasso import Lasso, real_lasso
-from checker.temporal.vacuity import Untested, no_cause, no_premise, vacuity_warnings, what_tests
+from checker.temporal.lasso import Lasso, replay_lasso
+from checker.temporal.vacuity import VacuousClaim, no_cause, no_premise, trigger_formula, vacuity_warnings
 
-LEAST_HINT_S = 2.0
+MIN_HINT_S = 2.0
 """Minimum time limit for finding hints. The limit is otherwise a small multiple of the time to find the violation."""
 
 
@@ -64,12 +64,12 @@ def liveness_of(
     letters = Letters(declaration)
     fairness = model_fairness(declaration, letters)
     claims = [claim for prop in properties for claim in claims_of(declaration, prop, letters, fairness)]
-    apart = sorts_told_apart(letters)
+    apart = find_asymmetric_sorts(letters)
     offered = candidates(declaration, letters, None if not symmetry else set(apart))
     return Liveness(letters, tuple(claims), apart, offered, cut_loops)
 
 
-def look_for_lassos(
+def check_liveness(
     exploration: Exploration, liveness: Liveness, source: Source, graph: AbstractContextManager[StateGraph]
 ) -> Exploration:
     """Build the state graph, check the temporal properties on it, and add the outcomes to the exploration.
@@ -91,7 +91,7 @@ def look_for_lassos(
 
 def findings(
     liveness: Liveness, graph: StateGraph, source: Source, *, whole: bool, bounds: Sequence[BoundReached] = ()
-) -> tuple[Finding, ...]:
+) -> tuple[TemporalOutcome, ...]:
     """Check every property on a graph. `whole` means that the graph has all reachable states within `bounds`.
 
     Raises OutOfBudget if the budget runs out before anything is decided.
@@ -102,22 +102,22 @@ def findings(
     fair = sum({1 << constraint.mark for claim in liveness.claims for constraint in claim.constraints})
     cut_loops = CutLoops(graph, source, bounds if whole and liveness.cut_loops else (), fair)
     return tuple(
-        _Property(liveness, graph, source, whole, cut_loops).finding(name, claims)
+        _PropertyChecker(liveness, graph, source, whole, cut_loops).finding(name, claims)
         for name, claims in by_name.items()
     )
 
 
-def undecided(liveness: Liveness, reason: Diagnostic) -> tuple[Finding, ...]:
+def undecided(liveness: Liveness, reason: Diagnostic) -> tuple[TemporalOutcome, ...]:
     """Return an undecided outcome for every property, for when a budget ran out before the graph was built."""
     return tuple(_undecided(name, reason) for name in dict.fromkeys(claim.name for claim in liveness.claims))
 
 
-def _undecided(name: str, reason: Diagnostic) -> Finding:
-    return Finding(name, None, reason, stopped=reason)
+def _undecided(name: str, reason: Diagnostic) -> TemporalOutcome:
+    return TemporalOutcome(name, None, reason, stopped=reason)
 
 
 @frozen
-class _Property:
+class _PropertyChecker:
     """Checks the claims of one property in turn."""
 
     liveness: Liveness
@@ -126,9 +126,9 @@ class _Property:
     whole: bool
     cut_loops: CutLoops
 
-    def finding(self, name: str, claims: Sequence[Claim]) -> Finding:
+    def finding(self, name: str, claims: Sequence[Claim]) -> TemporalOutcome:
         """Return the outcome for a property, stopping at the first violated claim."""
-        untested: list[Untested] = []
+        untested: list[VacuousClaim] = []
         empty: str | None = None
         try:
             for index, claim in enumerate(claims):
@@ -136,12 +136,12 @@ class _Property:
                 path = self.graph.find(automaton_of(claim.counter), claim.constraints)
                 if path is not None:
                     forms = [self.graph.state(number) for number in path.states]
-                    lasso = real_lasso(self.source, path, forms)
-                    return self._violated(claims[index:], lasso, time.monotonic() - began)
-                empty = empty or self._empty(claim)  # a later claim may still be violated
-                untested += () if empty else self._untested(claim)
+                    lasso = replay_lasso(self.source, path, forms)
+                    return self._report_violation(claims[index:], lasso, time.monotonic() - began)
+                empty = empty or self._explain_no_fair_behaviour(claim)  # a later claim may still be violated
+                untested += () if empty else self._find_vacuous(claim)
             if empty is not None:
-                return Finding(name, None, empty)
+                return TemporalOutcome(name, None, empty)
             tested = [claim for claim in claims if all(claim is not vacuous.claim for vacuous in untested)]
             at_start = next(filter(None, (first_state_warning(claim, self.source) for claim in tested)), None)
             hidden = next(filter(None, map(self.cut_loops.warning, claims)), None)
@@ -149,14 +149,14 @@ class _Property:
             return _undecided(name, error.reason)
         size = f"{counted(self.graph.states, 'state')} and {counted(self.graph.edges, 'step')}"
         warnings = (*vacuity_warnings(claims, untested), *filter(None, (at_start, hidden)))
-        return Finding(name, True, f"no fair lasso in {size} refutes it", warnings=warnings)
+        return TemporalOutcome(name, True, f"no fair lasso in {size} refutes it", warnings=warnings)
 
-    def _violated(self, claims: Sequence[Claim], lasso: Lasso, seconds: float) -> Finding:
+    def _report_violation(self, claims: Sequence[Claim], lasso: Lasso, seconds: float) -> TemporalOutcome:
         """Return the outcome for a lasso that violates `claims[0]`. The remaining claims have not been checked yet."""
         claim = claims[0]
         evaluation = Evaluation(lasso, self.liveness.letters)
         if evaluation.of(claim.formula)[0] or not all(
-            evaluation.fair(constraint) for constraint in claim.constraints
+            evaluation.is_fair(constraint) for constraint in claim.constraints
         ):
             raise InternalError(
                 f"a lasso that was found for `{claim.name}` does not refute it: {lasso.moves!r}"
@@ -166,7 +166,7 @@ class _Property:
         evidence = f"a fair lasso: {steps}, then a loop of {loop_length}"
         if lasso.stops:
             evidence = f"a fair behaviour that stops after {steps}"
-        return Finding(
+        return TemporalOutcome(
             claim.name,
             False,
             evidence,
@@ -174,13 +174,13 @@ class _Property:
             lasso.loop,
             why_false(claim, evaluation),
             why_fair(claim.assumptions, lasso),
-            self._hints(claims, lasso, max(LEAST_HINT_S, 3 * seconds)),
+            self._hints(claims, lasso, max(MIN_HINT_S, 3 * seconds)),
         )
 
     def _hints(self, claims: Sequence[Claim], lasso: Lasso, seconds: float) -> tuple[str, ...]:
         claim = claims[0]
         counters = [(automaton_of(other.counter), other.constraints) for other in claims]
-        tested = automaton_of(what_tests(claim, self.liveness.letters))
+        tested = automaton_of(trigger_formula(claim, self.liveness.letters))
 
         def helps(extra: tuple[Constraint, ...]) -> bool:
             """True if the extra fairness makes all claims hold, and the first one non-vacuously."""
@@ -197,7 +197,7 @@ class _Property:
 
     # -- vacuity --
 
-    def _empty(self, claim: Claim) -> str | None:
+    def _explain_no_fair_behaviour(self, claim: Claim) -> str | None:
         """Return an explanation if no fair behaviour stays within the bounds, which makes the claim vacuous;
         otherwise None.
         """
@@ -205,7 +205,7 @@ class _Property:
             return None
         return "no fair behaviour stays within the bounds: it would hold vacuously"
 
-    def _untested(self, claim: Claim) -> list[Untested]:
+    def _find_vacuous(self, claim: Claim) -> list[VacuousClaim]:
         """Return the claim if it is vacuous. Vacuity cannot be decided on a partial graph."""
         if not self.whole:
             return []

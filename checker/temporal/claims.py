@@ -16,10 +16,10 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.display.show import show
+from checker.frontend.declarations import Action, Declaration, Temporal
 from checker.lang import source
-from checker.lang.declarations import Action, Declaration, Temporal
 from checker.lang.errors import SpecError
-from checker.lang.show import show
 from checker.lang.temporal import (
     Conjunction,
     Disjunction,
@@ -97,7 +97,7 @@ def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumpti
     formulas = [fair for action in declaration.actions for fair in action_fairness(action)]
     assumptions = [_assumed(fair, letters) for fair in formulas]
     for method in declaration.fairness:
-        formula = _made(method.function, (declaration.model,))
+        formula = _call_formula_method(method.function, (declaration.model,))
         for part in conjuncts(formula):
             if not isinstance(part, Fair):
                 raise SpecError(
@@ -108,7 +108,7 @@ def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumpti
                     instead="Write implies(assumption, property) in the temporal property.",
                     at=source.at_function(method.function),
                 )
-            assumptions.append(_within(method.function, lambda part=part: _assumed(part, letters)))
+            assumptions.append(_with_location(method.function, lambda part=part: _assumed(part, letters)))
     return tuple(dict.fromkeys(assumptions))
 
 
@@ -150,8 +150,8 @@ def claims_of(
     for values in product(*(list(parameter.type.members()) for parameter in prop.parameters)):
         names = [parameter.name for parameter in prop.parameters]
         instance = ", ".join(f"{n} = {show(v)}" for n, v in zip(names, values, strict=True))
-        formula = _made(prop.function, (declaration.model, *values))
-        all_claims += _within(
+        formula = _call_formula_method(prop.function, (declaration.model, *values))
+        all_claims += _with_location(
             prop.function,
             lambda f=formula, i=instance: claims(prop.name, i, f, letters, fairness),
         )
@@ -162,25 +162,25 @@ def claims(
     name: str, instance: str, formula: Formula[Any], letters: Letters, fairness: Sequence[Assumption]
 ) -> list[Claim]:
     """Split a formula into claims."""
-    return [_claim(name, instance, part, letters, fairness) for part in _parts(formula)]
+    return [_claim(name, instance, part, letters, fairness) for part in _split_conjuncts(formula)]
 
 
 def assumed_in(formula: Formula[Any]) -> Iterator[Formula[Any]]:
     """Yield the premises of a temporal property, with conjunctions split into their parts."""
-    for part in _parts(formula):
-        for conjunct, negated, premise in _refuting(part, negated=True, premise=False):
+    for part in _split_conjuncts(formula):
+        for conjunct, negated, premise in _negation_conjuncts(part, negated=True, premise=False):
             if premise and not negated:
                 yield conjunct
 
 
-def _parts(formula: Formula[Any]) -> Iterator[Formula[Any]]:
+def _split_conjuncts(formula: Formula[Any]) -> Iterator[Formula[Any]]:
     """Split a formula into conjuncts, distributing implications over their conclusions."""
     match formula:
         case Conjunction(parts):
             for part in parts:
-                yield from _parts(part)
+                yield from _split_conjuncts(part)
         case Implication(premise, conclusion):
-            for part in _parts(conclusion):
+            for part in _split_conjuncts(conclusion):
                 yield Implication(premise, part)
         case _:
             yield formula
@@ -191,11 +191,11 @@ def _claim(
 ) -> Claim:
     kept = formula if isinstance(formula, AbstractFairness) else None
     formula = formula if kept is None else kept.said
-    letters.asker = _asker(name, kept)
+    letters.asker = _make_describer(name, kept)
     assumed = [*fairness]
     premises: list[Normal] = []
     rest: list[Normal] = []
-    for part, negated, premise in _refuting(formula, negated=True, premise=False):
+    for part, negated, premise in _negation_conjuncts(formula, negated=True, premise=False):
         if isinstance(part, Fair) and not negated:
             assumed.append(_assumption(part, letters))
             continue
@@ -211,7 +211,7 @@ def _claim(
     )
 
 
-def _asker(name: str, kept: AbstractFairness | None) -> Callable[[str], str]:
+def _make_describer(name: str, kept: AbstractFairness | None) -> Callable[[str], str]:
     """Return a function that, given a letter's title, describes the property or assumption that needs it."""
     if kept is None:
         return lambda title: f"the temporal property `{name}`, by `{title}`,"
@@ -219,22 +219,22 @@ def _asker(name: str, kept: AbstractFairness | None) -> Callable[[str], str]:
     return lambda _: description
 
 
-def _refuting(
+def _negation_conjuncts(
     formula: Formula[Any], *, negated: bool, premise: bool
 ) -> Iterator[tuple[Formula[Any], bool, bool]]:
     """Yield the conjuncts of a formula's negation, as (subformula, is negated, is a premise)."""
     match formula:
         case Negation(operand):
-            yield from _refuting(operand, negated=not negated, premise=premise)
+            yield from _negation_conjuncts(operand, negated=not negated, premise=premise)
         case Implication(before, conclusion) if negated:
-            yield from _refuting(before, negated=False, premise=True)
-            yield from _refuting(conclusion, negated=True, premise=premise)
+            yield from _negation_conjuncts(before, negated=False, premise=True)
+            yield from _negation_conjuncts(conclusion, negated=True, premise=premise)
         case Disjunction(parts) if negated:
             for part in parts:
-                yield from _refuting(part, negated=True, premise=premise)
+                yield from _negation_conjuncts(part, negated=True, premise=premise)
         case Conjunction(parts) if not negated:
             for part in parts:
-                yield from _refuting(part, negated=False, premise=premise)
+                yield from _negation_conjuncts(part, negated=False, premise=premise)
         case _:
             yield formula, negated, premise
 
@@ -242,7 +242,7 @@ def _refuting(
 # -- running the spec's methods -------------------------------------------------------------------
 
 
-def _made(function: Any, arguments: tuple[Any, ...]) -> Formula[Any]:
+def _call_formula_method(function: Any, arguments: tuple[Any, ...]) -> Formula[Any]:
     """Call a spec method and return its formula in canonical order."""
 
     def make() -> Formula[Any]:
@@ -265,10 +265,10 @@ def _made(function: Any, arguments: tuple[Any, ...]) -> Formula[Any]:
             )
         return ordered(formula)
 
-    return _within(function, make)  # type: ignore[no-any-return]
+    return _with_location(function, make)  # type: ignore[no-any-return]
 
 
-def _within(function: Any, make: Any) -> Any:
+def _with_location(function: Any, make: Any) -> Any:
     """Call `make`, locating any SpecError at the given spec method."""
     try:
         return make()

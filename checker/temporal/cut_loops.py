@@ -86,7 +86,7 @@ class CutLoops:
             letters.declaration.actions[chosen.action].name
             for number, mark in enumerate(letters.marks)
             if self.fair >> number & 1
-            for chosen in mark.chosen
+            for chosen in mark.selectors
         }
         return bound.path == "crashes" or (bound.path == "requests" and "client_requests" not in fair_actions)
 

@@ -45,10 +45,10 @@ class Evaluation:
         """Return the truth value of a formula at each position."""
         cached = self._known.get(id(formula))
         if cached is None:
-            cached = self._known[id(formula)] = formula, _ROWS[type(formula)](self, formula)
+            cached = self._known[id(formula)] = formula, _HANDLERS[type(formula)](self, formula)
         return cached[1]
 
-    def fair(self, constraint: Constraint) -> bool:
+    def is_fair(self, constraint: Constraint) -> bool:
         """True if the lasso satisfies a fairness constraint."""
         bit = 1 << constraint.mark
         loop = self.lasso.round
@@ -67,7 +67,7 @@ class Evaluation:
         """Evaluate a function at each position."""
         return tuple(truth(position) for position in range(self.lasso.positions))
 
-    def least(self, now: Truth, meanwhile: Truth) -> Truth:
+    def least_fixed_point(self, now: Truth, meanwhile: Truth) -> Truth:
         """Return the least fixed point of `X = now or (meanwhile and next X)`, which is `meanwhile until now`."""
         truth = list(now)
         for _ in range(2):  # the second pass propagates values around the loop
@@ -81,19 +81,19 @@ def _not(truth: Truth) -> Truth:
 
 
 def _eventually(e: Evaluation, operand: Formula[Any]) -> Truth:
-    return e.least(e.of(operand), (True,) * e.lasso.positions)
+    return e.least_fixed_point(e.of(operand), (True,) * e.lasso.positions)
 
 
 def _always(e: Evaluation, operand: Formula[Any]) -> Truth:
-    return _not(e.least(_not(e.of(operand)), (True,) * e.lasso.positions))
+    return _not(e.least_fixed_point(_not(e.of(operand)), (True,) * e.lasso.positions))
 
 
 def _until(e: Evaluation, formula: Until[Any]) -> Truth:
     meanwhile, goal = e.of(formula.meanwhile), e.of(formula.goal)
     if not formula.weak:
-        return e.least(goal, meanwhile)
+        return e.least_fixed_point(goal, meanwhile)
     neither = tuple(not a and not b for a, b in zip(meanwhile, goal, strict=True))
-    return _not(e.least(neither, _not(goal)))
+    return _not(e.least_fixed_point(neither, _not(goal)))
 
 
 def _implies(premise: Truth, conclusion: Truth) -> Truth:
@@ -101,14 +101,14 @@ def _implies(premise: Truth, conclusion: Truth) -> Truth:
 
 
 def _fair(e: Evaluation, formula: Fair[Any]) -> Truth:
-    return (e.fair(Constraint(formula.strength, e.letters.mark(formula.steps))),) * e.lasso.positions
+    return (e.is_fair(Constraint(formula.strength, e.letters.mark(formula.steps))),) * e.lasso.positions
 
 
 def _leads_to(e: Evaluation, formula: LeadsTo[Any]) -> Truth:
     return e.of(Always(Implication(formula.cause, Eventually(formula.effect))))
 
 
-_ROWS: dict[type[Any], Callable[[Evaluation, Any], Truth]] = {
+_HANDLERS: dict[type[Any], Callable[[Evaluation, Any], Truth]] = {
     Now: lambda e, f: e.bits(lambda place: e.lasso.atoms[place], e.letters.atom(f.predicate)),
     Taken: lambda e, f: e.bits(e.lasso.taken, e.letters.mark(f)),
     Enabled: lambda e, f: e.bits(lambda place: e.lasso.enabled[place], e.letters.mark(f.steps)),

@@ -29,21 +29,21 @@ from checker.temporal.evaluate import Evaluation
 from checker.temporal.lasso import Lasso
 from checker.temporal.titles import formula_title, steps_title
 
-DEEPEST = 6
+MAX_DEPTH = 6
 """Maximum nesting depth of an explanation."""
 
-MOST_NUMBERS = 5
+MAX_NUMBERS = 5
 
 
 def why_false(claim: Claim, evaluation: Evaluation) -> tuple[str, ...]:
     """Explain why a claim is false on a lasso, from the outermost operator inwards."""
     if claim.kept is not None:
-        return (_not_kept(claim.kept, evaluation),)
+        return (_explain_unfair(claim.kept, evaluation),)
     lines = [f"for {claim.instance}:"] if claim.instance else []
-    return (*lines, *_false(evaluation, claim.formula, 0, 0))
+    return (*lines, *_explain_false(evaluation, claim.formula, 0, 0))
 
 
-def _not_kept(kept: AbstractFairness, e: Evaluation) -> str:
+def _explain_unfair(kept: AbstractFairness, e: Evaluation) -> str:
     """Describe how a loop violates a fairness condition of the abstract model."""
     enabled = [position for position in e.lasso.round if e.of(kept.enabled)[position]]
     if e.lasso.stops:
@@ -51,18 +51,18 @@ def _not_kept(kept: AbstractFairness, e: Evaluation) -> str:
     elif len(enabled) == len(e.lasso.round) > 1:
         where = f"in every state of the loop, {enabled[0]} to {enabled[-1]}"
     else:
-        where = f"in state{'s' * (len(enabled) > 1)} {_few(enabled)} of the loop"
+        where = f"in state{'s' * (len(enabled) > 1)} {_format_numbers(enabled)} of the loop"
     return f"{kept.title}: enabled {where}, taken never"
 
 
-def _few(numbers: Sequence[int]) -> str:
-    return ", ".join(map(str, numbers[:MOST_NUMBERS])) + (", …" if len(numbers) > MOST_NUMBERS else "")
+def _format_numbers(numbers: Sequence[int]) -> str:
+    return ", ".join(map(str, numbers[:MAX_NUMBERS])) + (", …" if len(numbers) > MAX_NUMBERS else "")
 
 
-def _false(e: Evaluation, formula: Formula[Any], position: int, depth: int) -> Iterator[str]:
+def _explain_false(e: Evaluation, formula: Formula[Any], position: int, depth: int) -> Iterator[str]:
     """Explain why a formula is false at a position."""
-    handler = _FALSE.get(type(formula))
-    if handler is None or depth > DEEPEST:
+    handler = _HANDLERS.get(type(formula))
+    if handler is None or depth > MAX_DEPTH:
         yield f"`{formula_title(formula)}` is false in state {position}"
         return
     yield from handler(e, formula, position, depth + 1)
@@ -96,7 +96,7 @@ def _always(e: Evaluation, formula: Always[Any], position: int, depth: int) -> I
     if isinstance(inner, Now | Taken | Enabled):
         yield f"{_title(inner)} is false in state {at}"
         return
-    yield from _false(e, inner, at, depth)
+    yield from _explain_false(e, inner, at, depth)
 
 
 def _absent(e: Evaluation, formula: Formula[Any]) -> str:
@@ -138,18 +138,18 @@ def _until(e: Evaluation, formula: Until[Any], position: int, depth: int) -> Ite
 
 def _conjunction(e: Evaluation, formula: Conjunction[Any], position: int, depth: int) -> Iterator[str]:
     part = next(part for part in formula.parts if not e.of(part)[position])
-    yield from _false(e, part, position, depth)
+    yield from _explain_false(e, part, position, depth)
 
 
 def _disjunction(e: Evaluation, formula: Disjunction[Any], position: int, depth: int) -> Iterator[str]:
     for part in formula.parts:
-        yield from _false(e, part, position, depth)
+        yield from _explain_false(e, part, position, depth)
 
 
 def _implication(e: Evaluation, formula: Implication[Any], position: int, depth: int) -> Iterator[str]:
     if isinstance(formula.premise, Now):
         yield f"{_title(formula.premise)} is true in state {position}, but"
-    yield from _false(e, formula.conclusion, position, depth)
+    yield from _explain_false(e, formula.conclusion, position, depth)
 
 
 def _negation(e: Evaluation, formula: Negation[Any], position: int, depth: int) -> Iterator[str]:
@@ -162,10 +162,10 @@ def _negation(e: Evaluation, formula: Negation[Any], position: int, depth: int) 
 
 def _next(e: Evaluation, formula: NextState[Any], position: int, depth: int) -> Iterator[str]:
     yield f"the state after {position} is {e.lasso.after(position)}, and there"
-    yield from _false(e, formula.operand, e.lasso.after(position), depth)
+    yield from _explain_false(e, formula.operand, e.lasso.after(position), depth)
 
 
-_FALSE: dict[type[Any], Callable[[Evaluation, Any, int, int], Iterator[str]]] = {
+_HANDLERS: dict[type[Any], Callable[[Evaluation, Any, int, int], Iterator[str]]] = {
     Always: _always,
     Eventually: _eventually,
     LeadsTo: _leads_to,
@@ -188,20 +188,24 @@ _FALSE: dict[type[Any], Callable[[Evaluation, Any, int, int], Iterator[str]]] = 
 
 def why_fair(assumptions: tuple[Assumption, ...], lasso: Lasso) -> tuple[KeptAssumption, ...]:
     """Explain how the loop of a lasso satisfies each fairness assumption."""
-    return tuple(_served(assumption, lasso) for assumption in assumptions)
+    return tuple(_explain_assumption(assumption, lasso) for assumption in assumptions)
 
 
-def _served(assumption: Assumption, lasso: Lasso) -> KeptAssumption:
+def _explain_assumption(assumption: Assumption, lasso: Lasso) -> KeptAssumption:
     bit = 1 << assumption.constraint.mark
     steps = tuple(position + 1 for position in lasso.round if lasso.taken(position) & bit)
     if steps:
-        return _of(assumption, f"taken at step{'s' * (len(steps) > 1)} {_few(steps)}", steps)
+        return _satisfied_assumption(
+            assumption, f"taken at step{'s' * (len(steps) > 1)} {_format_numbers(steps)}", steps
+        )
     disabled = [position for position in lasso.round if not lasso.enabled[position] & bit]
     if len(disabled) == len(lasso.round):
         where = "where the behaviour stops" if lasso.stops else "in the whole loop"
-        return _of(assumption, f"not enabled {where}")
-    return _of(assumption, f"not enabled in state {disabled[0]}, so not continuously enabled")
+        return _satisfied_assumption(assumption, f"not enabled {where}")
+    return _satisfied_assumption(
+        assumption, f"not enabled in state {disabled[0]}, so not continuously enabled"
+    )
 
 
-def _of(assumption: Assumption, how: str, steps: tuple[int, ...] = ()) -> KeptAssumption:
+def _satisfied_assumption(assumption: Assumption, how: str, steps: tuple[int, ...] = ()) -> KeptAssumption:
     return KeptAssumption(assumption.title, how, steps, assumption.kind)

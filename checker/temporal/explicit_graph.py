@@ -18,7 +18,7 @@ from attrs import define, field
 
 from checker.explore.system import State
 from checker.temporal.automaton import Automaton, Edge
-from checker.temporal.beyond_bounds import reading_beyond
+from checker.temporal.beyond_bounds import restrict_to_bounds
 from checker.temporal.graph import Constraint, Path, Source
 from checker.temporal.normal_form import Bit
 from checker.temporal.steps import steps_from
@@ -31,7 +31,7 @@ Arc = tuple[Node, int, int, Node]
 
 
 @define
-class ListedGraph:
+class ExplicitGraph:
     """A state graph stored as adjacency lists."""
 
     source: Source
@@ -73,19 +73,19 @@ class ListedGraph:
 
     def find(self, automaton: Automaton, fair: Sequence[Constraint], *, beyond: bool = False) -> Path | None:
         """Return a short fair lasso that the automaton accepts, or None."""
-        restricted = reading_beyond(automaton, self.source.letters, beyond) if self.leaving else automaton
+        restricted = restrict_to_bounds(automaton, self.source.letters, beyond) if self.leaving else automaton
         return _Product(self, restricted, fair).lasso()
 
 
 @contextmanager
-def making_listed_graph(source: Source) -> Iterator[ListedGraph]:
+def explicit_graph_context(source: Source) -> Iterator[ExplicitGraph]:
     """A context manager that builds the graph on entry."""
-    yield listed_graph(source)
+    yield build_explicit_graph(source)
 
 
-def listed_graph(source: Source) -> ListedGraph:
+def build_explicit_graph(source: Source) -> ExplicitGraph:
     """Build the graph of the stored states. Raises SpecError or OutOfBudget."""
-    graph = ListedGraph(source)
+    graph = ExplicitGraph(source)
     system, letters = source.system, source.letters
     numbers = {state: number for number, state in enumerate(source.states)}
     for number, state in enumerate(source.states):
@@ -113,7 +113,7 @@ def listed_graph(source: Source) -> ListedGraph:
 class _Product:
     """The reachable part of the product of a graph and an automaton."""
 
-    def __init__(self, graph: ListedGraph, automaton: Automaton, fair: Sequence[Constraint]) -> None:
+    def __init__(self, graph: ExplicitGraph, automaton: Automaton, fair: Sequence[Constraint]) -> None:
         self.graph = graph
         self.automaton = automaton
         self.fair = fair
@@ -153,7 +153,7 @@ class _Product:
         for component in self._fair_components():
             fair.update(dict.fromkeys(component, component))
         for node in self.parents:
-            if self._may_stop(node):
+            if self._may_stutter(node):
                 return self._path(node, [])
             if node in fair:
                 return self._path(node, self._loop(node, fair[node]))
@@ -172,7 +172,7 @@ class _Product:
                 arcs = list(self._within(component))
                 if not arcs or not self._accepting(arcs):
                     continue
-                bad = self._never_served(component, arcs)
+                bad = self._unfair_nodes(component, arcs)
                 if not bad:
                     yield component
                 elif bad != component:
@@ -183,9 +183,9 @@ class _Product:
 
     def _accepting(self, arcs: Sequence[Arc]) -> bool:
         """True if the arcs cover every acceptance set and satisfy every weak fairness constraint."""
-        return all(any(self._serves(goal, arc) for arc in arcs) for goal in self._goals(strong=False))
+        return all(any(self._meets(goal, arc) for arc in arcs) for goal in self._goals(strong=False))
 
-    def _never_served(self, component: frozenset[Node], arcs: Sequence[Arc]) -> set[Node]:
+    def _unfair_nodes(self, component: frozenset[Node], arcs: Sequence[Arc]) -> set[Node]:
         """Return the nodes that enable a strongly fair step which no arc of the component takes."""
         bad: set[Node] = set()
         for constraint in self.fair:
@@ -193,7 +193,7 @@ class _Product:
                 bad |= {node for node in component if self.graph.enabled[node[0]] >> constraint.mark & 1}
         return bad
 
-    def _may_stop(self, node: Node) -> bool:
+    def _may_stutter(self, node: Node) -> bool:
         """True if stuttering forever at this node is fair and accepted by the automaton."""
         number, automaton_state = node
         if any(self.graph.enabled[number] >> constraint.mark & 1 for constraint in self.fair):
@@ -201,7 +201,7 @@ class _Product:
         stays = [
             [edge for edge in edges if self._reads(edge.bits, number, 0)] for edges in self.automaton.edges
         ]
-        return _accepts_for_ever(stays, automaton_state, (1 << self.automaton.sets) - 1)
+        return _has_accepting_run(stays, automaton_state, (1 << self.automaton.sets) - 1)
 
     # -- the loop --
 
@@ -215,15 +215,15 @@ class _Product:
             if strong and constraint.strength == "strong"
         ]
 
-    def _serves(self, goal: tuple[str, int], arc: Arc) -> bool:
+    def _meets(self, goal: tuple[str, int], arc: Arc) -> bool:
         kind, index = goal
         if kind == "accepts":
             return bool(arc[2] >> index & 1)
         taken = arc[1] >> index & 1
         return bool(taken or (kind == "weak" and not self.graph.enabled[arc[0][0]] >> index & 1))
 
-    def _serves_one(self, goals: Sequence[tuple[str, int]], arc: Arc) -> bool:
-        return any(self._serves(goal, arc) for goal in goals)
+    def _meets_any(self, goals: Sequence[tuple[str, int]], arc: Arc) -> bool:
+        return any(self._meets(goal, arc) for goal in goals)
 
     def _loop(self, start: Node, component: frozenset[Node]) -> list[Arc]:
         """Build a cycle that meets every goal, by repeatedly taking a shortest path to the next unmet one."""
@@ -239,12 +239,12 @@ class _Product:
         cycle: list[Arc] = []
         current = start
         while unmet:
-            segment = _way(current, outgoing, partial(self._serves_one, unmet))
+            segment = _shortest_path(current, outgoing, partial(self._meets_any, unmet))
             cycle += segment
-            unmet = [goal for goal in unmet if not any(self._serves(goal, arc) for arc in segment)]
+            unmet = [goal for goal in unmet if not any(self._meets(goal, arc) for arc in segment)]
             current = cycle[-1][3]
         if not cycle or current != start:
-            cycle += _way(current, outgoing, lambda arc: arc[3] == start)
+            cycle += _shortest_path(current, outgoing, lambda arc: arc[3] == start)
         return cycle
 
     def _path(self, node: Node, loop: Sequence[Arc]) -> Path:
@@ -257,7 +257,7 @@ class _Product:
         return Path(states, tuple(arc[1] for arc in arcs), len(stem))
 
 
-def _way(start: Node, outgoing: dict[Node, list[Arc]], wanted: Callable[[Arc], bool]) -> list[Arc]:
+def _shortest_path(start: Node, outgoing: dict[Node, list[Arc]], wanted: Callable[[Arc], bool]) -> list[Arc]:
     """Return a shortest path from a node that ends with an arc satisfying `wanted`. Such a path must exist."""
     parents: dict[Node, Arc | None] = {start: None}
     queue = deque([start])
@@ -274,7 +274,7 @@ def _way(start: Node, outgoing: dict[Node, list[Arc]], wanted: Callable[[Arc], b
                 queue.append(arc[3])
 
 
-def _accepts_for_ever(edges: Sequence[Sequence[Edge]], start: int, sets: int) -> bool:
+def _has_accepting_run(edges: Sequence[Sequence[Edge]], start: int, sets: int) -> bool:
     """True if some run from `start` along these edges visits every acceptance set infinitely often."""
     reach = {state: _reached(edges, state) for state in _reached(edges, start)}
     for state, reachable in reach.items():

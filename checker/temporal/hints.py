@@ -14,9 +14,9 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 
 from attrs import frozen
 
-from checker.lang.declarations import Declaration
-from checker.lang.parameters import Parameter
-from checker.lang.show import show
+from checker.display.show import show
+from checker.frontend.declarations import Declaration
+from checker.frontend.parameters import Parameter
 from checker.lang.temporal import Pattern, Strength, Taken
 from checker.lang.types import BoolType, EnumType, SortType
 from checker.lang.values import Sort
@@ -24,15 +24,15 @@ from checker.temporal.alphabet import Letters
 from checker.temporal.graph import Constraint
 from checker.temporal.lasso import Lasso
 
-MOST_VALUES = 8
+MAX_VALUES = 8
 """Maximum number of values of a parameter for which per-value fairness is tried."""
 
-MOST_HINT_MARKS = 64
+MAX_HINT_MARKS = 64
 """Maximum number of marks added for hints."""
 
-MOST_HINTS = 3
+MAX_HINTS = 3
 
-MOST_CONSTANTS = 4
+MAX_CONSTANTS = 4
 """Maximum number of constants listed in a hint. The report's header shows them all."""
 
 STRENGTHS: tuple[Strength, Strength] = ("weak", "strong")
@@ -61,7 +61,7 @@ def candidates(
     Per-member fairness is offered only for the sorts in `apart`, which are asymmetric anyway. None means all
     sorts.
     """
-    size = _size(declaration)
+    size = _describe_constants(declaration)
     offered = [
         Candidate(action.name, f"`{action.name}`", (number,), size)
         for number, action in enumerate(declaration.actions)
@@ -73,7 +73,7 @@ def candidates(
             values = _values(parameter)
             if apart is not None and isinstance(parameter.type, SortType) and parameter.type.cls not in apart:
                 continue
-            if not values or added + len(values) > MOST_HINT_MARKS:
+            if not values or added + len(values) > MAX_HINT_MARKS:
                 continue
             added += len(values)
             marks = tuple(
@@ -85,10 +85,10 @@ def candidates(
     return tuple(offered)
 
 
-def _size(declaration: Declaration) -> str:
+def _describe_constants(declaration: Declaration) -> str:
     """Describe the model's constants for a hint, listing them only if there are few."""
     constants = [f"{constant.name}={show(constant.value)}" for constant in declaration.constants]
-    if len(constants) > MOST_CONSTANTS:
+    if len(constants) > MAX_CONSTANTS:
         return " (tried with these constants only)"
     return f" (tried with {', '.join(constants)} only)" if constants else ""
 
@@ -97,7 +97,7 @@ def _values(parameter: Parameter) -> list[object]:
     if not isinstance(parameter.type, SortType | EnumType | BoolType):
         return []
     values = list(parameter.type.members())
-    return values if 1 < len(values) <= MOST_VALUES else []
+    return values if 1 < len(values) <= MAX_VALUES else []
 
 
 Helps = Callable[[tuple[Constraint, ...]], bool]
@@ -111,16 +111,16 @@ def hints(lasso: Lasso, offered: tuple[Candidate, ...], helps: Helps, seconds: f
     deadline = time.monotonic() + seconds
     size = offered[0].size if offered else ""
     for strength in STRENGTHS:
-        single = list(_helping(lasso, offered, helps, strength, deadline))
+        single = list(_find_single_assumptions(lasso, offered, helps, strength, deadline))
         if single:
             return tuple(
-                f"it holds under {strength} fairness of {title}{size}." for title in single[:MOST_HINTS]
+                f"it holds under {strength} fairness of {title}{size}." for title in single[:MAX_HINTS]
             )
-    together = _together(offered, helps, deadline)
+    together = _find_combination(offered, helps, deadline)
     return (f"it holds under {' and '.join(together)}{size}.",) if together else ()
 
 
-def _together(offered: tuple[Candidate, ...], helps: Helps, deadline: float) -> list[str]:
+def _find_combination(offered: tuple[Candidate, ...], helps: Helps, deadline: float) -> list[str]:
     """Return a minimal combination of assumptions that makes the claim hold; empty if all of them together do not."""
     actions: dict[str, list[Candidate]] = {}
     for candidate in offered:
@@ -131,7 +131,7 @@ def _together(offered: tuple[Candidate, ...], helps: Helps, deadline: float) -> 
             f"strong fairness of {variants[-1].title}",
             tuple(c for candidate in variants for c in candidate.constraints("strong")),
         )
-    if time.monotonic() > deadline or not helps(_all(kept.values())):
+    if time.monotonic() > deadline or not helps(_all_constraints(kept.values())):
         return []
     for action, variants in actions.items():
         options = [("", ())] + [
@@ -142,17 +142,17 @@ def _together(offered: tuple[Candidate, ...], helps: Helps, deadline: float) -> 
         for option in options:
             if time.monotonic() > deadline:
                 break
-            if helps(_all({**kept, action: option}.values())):
+            if helps(_all_constraints({**kept, action: option}.values())):
                 kept[action] = option
                 break
     return [title for title, _ in kept.values() if title]
 
 
-def _all(options: Iterable[tuple[str, tuple[Constraint, ...]]]) -> tuple[Constraint, ...]:
+def _all_constraints(options: Iterable[tuple[str, tuple[Constraint, ...]]]) -> tuple[Constraint, ...]:
     return tuple(constraint for _, constraints in options for constraint in constraints)
 
 
-def _helping(
+def _find_single_assumptions(
     lasso: Lasso,
     offered: tuple[Candidate, ...],
     helps: Helps,

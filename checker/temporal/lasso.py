@@ -55,12 +55,12 @@ class Lasso:
         return 0 if self.stops and position == self.loop else self.marks[position]
 
 
-def real_lasso(source: Source, path: Path, forms: Sequence[State]) -> Lasso:
+def replay_lasso(source: Source, path: Path, forms: Sequence[State]) -> Lasso:
     """Replay a path as a concrete lasso. `forms` are the stored states along the path.
 
     Raises InternalError, or a symmetry error, if the spec cannot take a step of the path.
     """
-    first = next((s for s in source.system.initial() if _is(source, s, forms[0])), None)
+    first = next((s for s in source.system.initial() if _has_stored_form(source, s, forms[0])), None)
     if first is None:
         raise InternalError(f"a lasso begins with {forms[0]!r}, no initial state")
     moves, marks = [Move(first)], list(path.marks)
@@ -82,14 +82,14 @@ def real_lasso(source: Source, path: Path, forms: Sequence[State]) -> Lasso:
 def _step(source: Source, before: State, marks: int, form: State, stored: State) -> Move:
     """Find a real step with these marks from `before` to a state whose stored form is `form`."""
     for step in steps_from(source.system, source.letters, before):
-        if step.marks == marks and _is(source, step.after, form):
+        if step.marks == marks and _has_stored_form(source, step.after, form):
             return Move(step.after, step.action, step.arguments)
     if source.symmetry is not None:
         raise source.symmetry.lost(stored, before)
     raise InternalError(f"a lasso has a step from {before!r} to {form!r} that the spec does not take")
 
 
-def _is(source: Source, state: State, form: State) -> bool:
+def _has_stored_form(source: Source, state: State, form: State) -> bool:
     if source.symmetry is None:
         return bool(state == form)
     return source.system.fault(state, None) is None and bool(source.stored(state) == form)

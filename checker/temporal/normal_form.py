@@ -90,7 +90,7 @@ def both(*parts: Normal) -> Normal:
     flat: set[Normal] = set()
     for part in parts:
         flat |= part.parts if isinstance(part, Both) else {part}
-    if FALSE in flat or _contrary(flat):
+    if FALSE in flat or _has_complementary_literals(flat):
         return FALSE
     return next(iter(flat)) if len(flat) == 1 else Both(frozenset(flat))
 
@@ -100,7 +100,7 @@ def either(*parts: Normal) -> Normal:
     flat: set[Normal] = set()
     for part in parts:
         flat |= part.parts if isinstance(part, Either) else {part}
-    if TRUE in flat or _contrary(flat):
+    if TRUE in flat or _has_complementary_literals(flat):
         return TRUE
     return next(iter(flat)) if len(flat) == 1 else Either(frozenset(flat))
 
@@ -125,13 +125,13 @@ def release(releasing: Normal, goal: Normal) -> Normal:
     return Release(releasing, goal)
 
 
-def _contrary(parts: set[Normal]) -> bool:
+def _has_complementary_literals(parts: set[Normal]) -> bool:
     return any(isinstance(part, Bit) and evolve(part, true=not part.true) in parts for part in parts)
 
 
 def normal(formula: Formula[Any], letters: Letters, *, negated: bool = False) -> Normal:
     """Convert a formula, or its negation, to negation normal form, registering its atoms and marks in `letters`."""
-    handler = _ROWS.get(type(formula))
+    handler = _HANDLERS.get(type(formula))
     if handler is None:
         raise InternalError(f"a formula of an unknown kind: {formula!r}")
     return handler(formula, letters, negated)
@@ -171,7 +171,7 @@ def _fair(formula: Fair[Any], letters: Letters, negated: bool) -> Normal:
     return normal(meaning, letters, negated=negated)
 
 
-_ROWS: dict[type[Any], Callable[[Any, Letters, bool], Normal]] = {
+_HANDLERS: dict[type[Any], Callable[[Any, Letters, bool], Normal]] = {
     Now: lambda f, letters, no: Bit("atom", letters.atom(f.predicate), not no),
     Taken: lambda f, letters, no: Bit("taken", letters.mark(f), not no),
     Enabled: lambda f, letters, no: Bit("enabled", letters.mark(f.steps), not no),

@@ -11,17 +11,17 @@ from itertools import pairwise
 
 from checker.explore.exploration import Move
 from checker.explore.system import State, System
-from checker.lang.declarations import Declaration, Temporal
+from checker.frontend.declarations import Declaration, Temporal
 from checker.temporal.alphabet import Letters
 from checker.temporal.claims import Claim, claims_of, model_fairness
 from checker.temporal.evaluate import Evaluation
 from checker.temporal.explain import why_false
 from checker.temporal.graph import Path, Source
-from checker.temporal.lasso import real_lasso
+from checker.temporal.lasso import replay_lasso
 from checker.temporal.steps import steps_from
 
 
-def told_of(
+def describe_lasso_verdict(
     declaration: Declaration,
     prop: Temporal,
     system: System,
@@ -55,7 +55,7 @@ def _evaluation(system: System, letters: Letters, moves: Sequence[Move], loop: i
     source = Source(system, letters, (), None, lambda: None)
     states = [move.state for move in moves]
     marks = tuple(_marks(system, letters, before.state, after.state) for before, after in pairwise(moves))
-    return Evaluation(real_lasso(source, Path(tuple(range(len(states))), marks, loop), states), letters)
+    return Evaluation(replay_lasso(source, Path(tuple(range(len(states))), marks, loop), states), letters)
 
 
 def _marks(system: System, letters: Letters, before: State, after: State) -> int:
@@ -68,5 +68,5 @@ def _unfair(claim: Claim, evaluation: Evaluation) -> list[str]:
     return [
         f"it breaks {assumption.title}"
         for assumption in claim.assumptions
-        if not evaluation.fair(assumption.constraint)
+        if not evaluation.is_fair(assumption.constraint)
     ]

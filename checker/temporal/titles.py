@@ -7,8 +7,8 @@ from collections.abc import Callable, Sequence
 from types import FunctionType
 from typing import Any
 
+from checker.display.show import call, show
 from checker.lang import source
-from checker.lang.show import call, show
 from checker.lang.temporal import (
     Always,
     Conjunction,
@@ -27,7 +27,7 @@ from checker.lang.temporal import (
     Until,
 )
 
-MOST = 100
+MAX_TITLE_LENGTH = 100
 """Maximum length of a lambda's source in a title; longer text is truncated."""
 
 
@@ -48,8 +48,8 @@ def predicate_title(predicate: Callable[..., Any], *, values: bool = True) -> st
     if parsed is None:
         return "a lambda"
     body = parsed[1].body
-    text = _cut(ast.unparse(parsed[1] if isinstance(body, ast.Constant) else body))
-    return text + (_with(inner) if values else "")
+    text = _truncate(ast.unparse(parsed[1] if isinstance(body, ast.Constant) else body))
+    return text + (_format_captured(inner) if values else "")
 
 
 def whole_title(predicate: Callable[..., Any]) -> str:
@@ -58,15 +58,15 @@ def whole_title(predicate: Callable[..., Any]) -> str:
     parsed = source.lambda_node(inner) if isinstance(inner, FunctionType) else None
     if parsed is None or inner.__name__ != "<lambda>":
         return predicate_title(predicate)
-    return _cut(ast.unparse(parsed[1]))
+    return _truncate(ast.unparse(parsed[1]))
 
 
-def _cut(text: str) -> str:
+def _truncate(text: str) -> str:
     text = " ".join(text.split())
-    return text if len(text) <= MOST else text[: MOST - 2] + " …"
+    return text if len(text) <= MAX_TITLE_LENGTH else text[: MAX_TITLE_LENGTH - 2] + " …"
 
 
-def _with(function: FunctionType) -> str:
+def _format_captured(function: FunctionType) -> str:
     """Format the values that a lambda captures."""
     values = []
     for name, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
@@ -134,9 +134,9 @@ def formula_title(formula: Formula[Any], *, values: bool = True) -> str:
         case Negation(operand):
             return f"~({of(operand)})"
         case Conjunction(parts):
-            return " & ".join(_inner(part, of(part)) for part in parts) or "true"
+            return " & ".join(_parenthesise(part, of(part)) for part in parts) or "true"
         case Disjunction(parts):
-            return " | ".join(_inner(part, of(part)) for part in parts) or "false"
+            return " | ".join(_parenthesise(part, of(part)) for part in parts) or "false"
         case Implication(premise, conclusion):
             return f"implies({of(premise)}, {of(conclusion)})"
         case NextState(operand):
@@ -163,5 +163,5 @@ def formula_title(formula: Formula[Any], *, values: bool = True) -> str:
             return repr(formula)
 
 
-def _inner(formula: Formula[Any], text: str) -> str:
+def _parenthesise(formula: Formula[Any], text: str) -> str:
     return f"({text})" if isinstance(formula, Conjunction | Disjunction | Now) and " " in text else text

@@ -21,7 +21,7 @@ from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
 from checker.lang.world import World
 from checker.temporal.counters import differ_only_in_counters
-from checker.temporal.explicit_graph import ListedGraph
+from checker.temporal.explicit_graph import ExplicitGraph
 from checker.temporal.graph import Path, Source
 from checker.temporal.growth import has_grown, magnitude
 from checker.temporal.steps import Step
@@ -179,9 +179,9 @@ class Unrolling:
             return False
         return after.crashes > model.crashes or (after.requests > model.requests and not marks & self._fair)
 
-    def _graph(self) -> ListedGraph:
+    def _graph(self) -> ExplicitGraph:
         source, numbers = self._source, self._numbers
-        graph = ListedGraph(source)
+        graph = ExplicitGraph(source)
         for node in self._nodes:
             edges = ((numbers[step.after], step.marks) for step in node.steps if step.after in numbers)
             graph.steps.append(tuple(dict.fromkeys(edges)))

@@ -18,36 +18,36 @@ from checker.temporal.claims import Claim
 from checker.temporal.normal_form import Normal, both, normal
 from checker.temporal.titles import formula_title, predicate_title
 
-MOST_VALUES = 4
+MAX_VALUES = 4
 """Maximum number of parameter values listed in a warning; the rest are counted."""
 
 NO_PREMISE = "no fair behaviour satisfies its premise"
 
 
 @frozen
-class Untested:
+class VacuousClaim:
     """A vacuous claim. `reasons` gives the explanation with and without parameter values."""
 
     claim: Claim
     reasons: tuple[str, str]
 
 
-def no_premise(claim: Claim) -> Untested:
+def no_premise(claim: Claim) -> VacuousClaim:
     """Mark a claim as vacuous because no fair behaviour satisfies its premise."""
-    return Untested(claim, (NO_PREMISE, NO_PREMISE))
+    return VacuousClaim(claim, (NO_PREMISE, NO_PREMISE))
 
 
-def no_cause(claim: Claim, letters: Letters, some: int) -> Untested | None:
+def no_cause(claim: Claim, letters: Letters, some: int) -> VacuousClaim | None:
     """Mark a claim as vacuous if its trigger is not in `some`, the atoms true in some state; otherwise return None."""
     cause = _cause(claim)
     if cause is None or some >> letters.atom(cause.predicate) & 1:
         return None
     titles = [predicate_title(cause.predicate, values=values) for values in (True, False)]
     with_values, without_values = (f"`{title}` is true in no reachable state" for title in titles)
-    return Untested(claim, (with_values, without_values))
+    return VacuousClaim(claim, (with_values, without_values))
 
 
-def what_tests(claim: Claim, letters: Letters) -> Normal:
+def trigger_formula(claim: Claim, letters: Letters) -> Normal:
     """Return the formula that a behaviour must satisfy to exercise a claim: its premise, and eventually its trigger.
 
     Extra fairness that excludes all such behaviours would make the claim vacuous.
@@ -70,11 +70,11 @@ def _cause(claim: Claim) -> Now[object] | None:
     return cause if isinstance(cause, Now) else None
 
 
-def vacuity_warnings(claims: Sequence[Claim], untested: Sequence[Untested]) -> tuple[Diagnostic, ...]:
+def vacuity_warnings(claims: Sequence[Claim], untested: Sequence[VacuousClaim]) -> tuple[Diagnostic, ...]:
     """Return the warnings for the vacuous claims of one property, grouped by reason."""
-    alike: dict[tuple[str, str], list[Untested]] = {}
+    alike: dict[tuple[str, str], list[VacuousClaim]] = {}
     for vacuous in untested:
-        key = vacuous.reasons[1], _part(vacuous.claim, claims, values=False)
+        key = vacuous.reasons[1], _describe_conjunct(vacuous.claim, claims, values=False)
         alike.setdefault(key, []).append(vacuous)
     every = len(untested) == len(claims)
     code = WarningCode.VACUOUS_PROPERTY if every else WarningCode.PARTLY_VACUOUS_PROPERTY
@@ -84,7 +84,7 @@ def vacuity_warnings(claims: Sequence[Claim], untested: Sequence[Untested]) -> t
     )
 
 
-def _format_warning(claims: Sequence[Claim], alike: Sequence[Untested], every: bool) -> str:
+def _format_warning(claims: Sequence[Claim], alike: Sequence[VacuousClaim], every: bool) -> str:
     """Format one warning for claims that are vacuous for the same reason. `every` means that all the
     property's claims are vacuous.
     """
@@ -92,7 +92,7 @@ def _format_warning(claims: Sequence[Claim], alike: Sequence[Untested], every: b
     instances = tuple(dict.fromkeys(item.claim.instance for item in alike))
     all_values = len(instances) == len({item.instance for item in claims})
     reason = alike[0].reasons[len(instances) > 1]
-    part = _part(claim, claims, values=len(instances) == 1)
+    part = _describe_conjunct(claim, claims, values=len(instances) == 1)
     subject = f"{part} of `{name}`" if part else f"`{name}`"
     if every and all_values:
         subject = f"`{name}`"
@@ -107,10 +107,10 @@ def _format_warning(claims: Sequence[Claim], alike: Sequence[Untested], every: b
         subject = "it"
     if all_values:
         return f"{reason}, so nothing tests {subject}."
-    return f"for {_few(instances)}: {reason}, so nothing tests {subject} there."
+    return f"for {_format_instances(instances)}: {reason}, so nothing tests {subject} there."
 
 
-def _part(claim: Claim, claims: Sequence[Claim], *, values: bool) -> str:
+def _describe_conjunct(claim: Claim, claims: Sequence[Claim], *, values: bool) -> str:
     """Describe which conjunct of the property a claim is; empty if there is only one."""
     if claim.kept is not None:
         return claim.kept.title if values else claim.kept.kind
@@ -119,7 +119,7 @@ def _part(claim: Claim, claims: Sequence[Claim], *, values: bool) -> str:
     return f"the part `{formula_title(claim.formula, values=values)}`"
 
 
-def _few(instances: Sequence[str]) -> str:
-    shown = "; ".join(instances[:MOST_VALUES])
-    more = len(instances) - MOST_VALUES
+def _format_instances(instances: Sequence[str]) -> str:
+    shown = "; ".join(instances[:MAX_VALUES])
+    more = len(instances) - MAX_VALUES
     return f"{shown}; {more:,} more" if more > 0 else shown

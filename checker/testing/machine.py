@@ -20,14 +20,14 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from checker.api import checks_of
-from checker.checking.choice import only_safety, select
+from checker.checking.selection import only_safety, select
+from checker.display.show import show
 from checker.explore.bounds import holds_out_of_bounds
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK, Checks
 from checker.explore.system import Arguments, Predicate, State, faults_of
-from checker.lang.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.model import Model
-from checker.lang.show import show
 from checker.lang.types import Fault
 
 CHOICE = "choice"
@@ -98,20 +98,20 @@ class SpecMachine(RuleBasedStateMachine):
         self.calls = (*self.calls, self.system.describe(action, arguments))
         after = self._enabled[action][arguments]
         for predicate in self.checks.steps:
-            self._holds(predicate, before, after)
+            self._assert_holds(predicate, before, after)
         self._enter(after)
 
     def rest(self) -> None:
         """Stutter in a state with no enabled action; fail if that state is a deadlock."""
         if self.checks.deadlock and not self._outside and not self.system.final(self.current):
             raise AssertionError(
-                self._message(DEADLOCK, "no action is enabled, and this is not a final state")
+                self._format_failure(DEADLOCK, "no action is enabled, and this is not a final state")
             )
 
     def _enter(self, state: State) -> None:
         self.current = state
         for predicate in self.checks.always:
-            self._holds(predicate, state)
+            self._assert_holds(predicate, state)
         for predicate in self.checks.sometimes:
             if predicate.holds(state):
                 event(f"reached: {predicate.name}")
@@ -144,14 +144,16 @@ class SpecMachine(RuleBasedStateMachine):
         for predicate, states in (*checks, *steps):
             if not holds_out_of_bounds(predicate, fault, *states):
                 self.calls, self.current = (*self.calls, self.system.describe(action, arguments)), after
-                raise AssertionError(self._message(predicate.name, _doc(self.declaration, predicate.name)))
+                raise AssertionError(
+                    self._format_failure(predicate.name, _find_docstring(self.declaration, predicate.name))
+                )
 
-    def _holds(self, predicate: Predicate, *states: State) -> None:
+    def _assert_holds(self, predicate: Predicate, *states: State) -> None:
         if not predicate.holds(*states):
-            description = _doc(self.declaration, predicate.name)
-            raise AssertionError(self._message(predicate.name, description))
+            description = _find_docstring(self.declaration, predicate.name)
+            raise AssertionError(self._format_failure(predicate.name, description))
 
-    def _message(self, name: str, description: str) -> str:
+    def _format_failure(self, name: str, description: str) -> str:
         steps = "\n".join(f"{index:4}  {call}" for index, call in enumerate(self.calls))
         headline = f"`{name}` of {self.declaration.name} is violated"
         return f"{headline}: {description}\n{steps}\nin the state {show(self.current)}"
@@ -176,17 +178,17 @@ def state_machine(
         "declaration": declaration,
         "system": system,
         "checks": checks_of(system, selection.properties, selection.deadlock),
-        "start": initialize(choice=st.deferred(lambda: st.sampled_from(_starts(system))))(_start),
+        "start": initialize(choice=st.deferred(lambda: st.sampled_from(_initial_choices(system))))(_start),
         "nothing_is_enabled": precondition(SpecMachine.is_stuck)(rule()(_rest)),
     }
     for index, action in enumerate(declaration.actions):
         clashes = action.name in body or hasattr(RuleBasedStateMachine, action.name)
         name = f"action_{action.name}" if clashes or hasattr(SpecMachine, action.name) else action.name
-        body[name] = _rule(index, name)
+        body[name] = _build_rule(index, name)
     return type(f"{declaration.name}Machine", (SpecMachine,), body)
 
 
-def _starts(system: ReferenceSystem) -> list[Choice]:
+def _initial_choices(system: ReferenceSystem) -> list[Choice]:
     return [Choice(state, f"start({show(state)})") for state in system.initial()]
 
 
@@ -202,7 +204,7 @@ _start.__name__ = "start"
 _rest.__name__ = "nothing_is_enabled"
 
 
-def _rule(action: int, title: str) -> Any:
+def _build_rule(action: int, title: str) -> Any:
     """Build the rule that takes one action with any of its enabled argument tuples."""
 
     def step(self: SpecMachine, choice: Choice) -> None:
@@ -215,6 +217,6 @@ def _rule(action: int, title: str) -> Any:
     return precondition(enabled)(make_rule(**{CHOICE: witness})(step))
 
 
-def _doc(declaration: Declaration, name: str) -> str:
+def _find_docstring(declaration: Declaration, name: str) -> str:
     properties = (*declaration.properties, *declaration.lemmas)
     return next(prop.doc for prop in properties if prop.name == name)

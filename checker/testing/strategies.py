@@ -21,7 +21,7 @@ import attrs
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 from checker.lang.errors import CallError
 from checker.lang.hints import Place
 from checker.lang.model import Model, resolver
@@ -116,7 +116,7 @@ def _sequence(kind: SeqType) -> Values:
 def _set(kind: SetType) -> Values:
     if kind.capacity is not None and kind.capacity < 0:
         return st.nothing()
-    item, limit = strategy(kind.item), _least(kind.capacity, _how_many(kind.item))
+    item, limit = strategy(kind.item), _min_limit(kind.capacity, _count_values(kind.item))
     return st.just(frozenset()) if item.is_empty else st.frozensets(item, max_size=limit)
 
 
@@ -132,11 +132,11 @@ def _bag(kind: BagType) -> Values:
         return st.nothing()
     item, limit = strategy(kind.item), kind.max_count
     if kind.capacity is not None:
-        return _lists(item, kind.capacity).map(lambda copies: _at_most(Bag(copies), limit))
+        return _lists(item, kind.capacity).map(lambda copies: _cap_copies(Bag(copies), limit))
     if limit == 0 or item.is_empty:
         return st.just(Bag())
     counts = st.integers(1, limit)
-    return st.dictionaries(item, counts, max_size=_how_many(kind.item)).map(Bag.of_counts)
+    return st.dictionaries(item, counts, max_size=_count_values(kind.item)).map(Bag.of_counts)
 
 
 def _lists(item: Values, limit: int | None) -> SearchStrategy[list[Any]]:
@@ -144,14 +144,14 @@ def _lists(item: Values, limit: int | None) -> SearchStrategy[list[Any]]:
     return st.just([]) if item.is_empty else st.lists(item, max_size=limit)
 
 
-def _at_most(bag: Bag[Any], limit: int | None) -> Bag[Any]:
+def _cap_copies(bag: Bag[Any], limit: int | None) -> Bag[Any]:
     """Cap the number of copies of each member of a bag."""
     if limit is None:
         return bag
     return Bag.of_counts({member: min(copies, limit) for member, copies in bag.items()})
 
 
-def _how_many(kind: FiniteType) -> int | None:
+def _count_values(kind: FiniteType) -> int | None:
     """Return the number of values of a type; None if it is infinite or too large to matter as a size limit."""
     try:
         count = kind.count()
@@ -160,7 +160,7 @@ def _how_many(kind: FiniteType) -> int | None:
     return count if count < 1 << 32 else None
 
 
-def _least(*limits: int | None) -> int | None:
+def _min_limit(*limits: int | None) -> int | None:
     return min((limit for limit in limits if limit is not None), default=None)
 
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import pairwise
 
+from checker.explore.deadlocks import is_deadlock
 from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
-from checker.explore.ways_out import is_deadlock
-from checker.lang.declarations import Declaration
-from checker.temporal.recorded_lasso import told_of
+from checker.frontend.declarations import Declaration
+from checker.temporal.recorded_lasso import describe_lasso_verdict
 from checker.temporal.refinement.abstract import abstract_of
 from checker.temporal.refinement.fairness import as_temporal
 from checker.temporal.refinement.mapping import Mapping
@@ -25,18 +25,18 @@ def conclusion(
     system = ReferenceSystem(declaration)
     temporal = next((prop for prop in declaration.temporal if prop.name == name), None)
     if temporal is not None:
-        return () if loop is None else told_of(declaration, temporal, system, behaviour, loop)
+        return () if loop is None else describe_lasso_verdict(declaration, temporal, system, behaviour, loop)
     parts = [part for each in declaration.refinements for part in (each, each.steps)]
     refinement = next((part for part in parts if part.name == name), None)
     if refinement is not None:
         mapping = Mapping(declaration, refinement, abstract_of(declaration, refinement))
         if loop is None:
-            return (_refined(mapping, behaviour),)
-        return _refined_for_ever(declaration, mapping, system, behaviour, loop)
-    return _judged(declaration, system, behaviour, name)
+            return (_evaluate_refinement(mapping, behaviour),)
+        return _evaluate_refinement_on_lasso(declaration, mapping, system, behaviour, loop)
+    return _evaluate_at_end(declaration, system, behaviour, name)
 
 
-def _judged(
+def _evaluate_at_end(
     declaration: Declaration, system: ReferenceSystem, behaviour: Sequence[Move], name: str
 ) -> tuple[str, ...]:
     """Describe the value of a state property in the last state, or of a step property on the last step."""
@@ -52,20 +52,20 @@ def _judged(
     if prop.kind == "step":
         if len(behaviour) < 2:
             return ()
-        return (f"`{name}` is {_word(predicate.holds(behaviour[-2].state, last))} for the last step",)
-    return (f"`{name}` is {_word(predicate.holds(last))} in the last state",)
+        return (f"`{name}` is {_format_bool(predicate.holds(behaviour[-2].state, last))} for the last step",)
+    return (f"`{name}` is {_format_bool(predicate.holds(last))} in the last state",)
 
 
-def _refined(mapping: Mapping, behaviour: Sequence[Move]) -> str:
+def _evaluate_refinement(mapping: Mapping, behaviour: Sequence[Move]) -> str:
     """Describe whether the last step, or the initial state if there is no step, is allowed by the abstract model."""
     last = behaviour[-1].state
     if len(behaviour) == 1:
-        return f"`{mapping.name}` is {_word(mapping.begins(last))} for the initial state"
+        return f"`{mapping.name}` is {_format_bool(mapping.begins(last))} for the initial state"
     before = behaviour[-2].state
-    return f"`{mapping.name}` is {_word(before == last or mapping.allows(before, last))} for the last step"
+    return f"`{mapping.name}` is {_format_bool(before == last or mapping.allows(before, last))} for the last step"
 
 
-def _refined_for_ever(
+def _evaluate_refinement_on_lasso(
     declaration: Declaration, mapping: Mapping, system: ReferenceSystem, behaviour: Sequence[Move], loop: int
 ) -> tuple[str, ...]:
     """Describe whether a lasso maps to a behaviour of the abstract model, and whether that behaviour is fair."""
@@ -80,8 +80,8 @@ def _refined_for_ever(
         return (f"`{mapping.name}` is true of this behaviour",)
     abstract = mapping.abstract.name
     meaning = f"it is mapped to steps of {abstract}, and the fairness of {abstract} is not kept"
-    return told_of(declaration, fairness, system, behaviour, loop, meaning)
+    return describe_lasso_verdict(declaration, fairness, system, behaviour, loop, meaning)
 
 
-def _word(value: bool) -> str:
+def _format_bool(value: bool) -> str:
     return str(value).lower()

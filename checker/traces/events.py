@@ -18,16 +18,16 @@ from typing import Any
 from attrs import frozen
 
 from checker.explore.system import Arguments, State
-from checker.files.kinds import kind_of_data
-from checker.lang.declarations import Action, Declaration
+from checker.files.kinds import describe_json
+from checker.frontend.declarations import Action, Declaration
 from checker.lang.errors import CallError, suggestion
 from checker.lang.model import Model
 from checker.library.constants import instantiate_recorded
-from checker.traces.partial_values import NOTHING_KNOWN, Known, fits, known_of
-from checker.traces.pieces import Line, Log, Piece, located, polled
-from checker.traces.unknown_names import OF_A_LOG, OF_A_STEP, check_names, is_telling, telling
+from checker.traces.log_values import Line, Log, LogValue, poll_while_reading, with_location
+from checker.traces.partial_values import WILDCARD, PartialValue, fits, parse_partial
+from checker.traces.unknown_keys import HEADER_KEYS, STEP_KEYS, check_keys, is_spec_line, select_spec_lines
 
-KnownArguments = Mapping[int, Known]
+KnownArguments = Mapping[int, PartialValue]
 """The logged arguments of an action, by parameter index."""
 
 
@@ -42,16 +42,16 @@ class Event:
 
     line: Line
     actions: Mapping[int, KnownArguments]
-    state: Known
-    observes: bool
+    state: PartialValue
+    is_observation: bool
     time: int | float | None
 
-    def meant(self, action: int) -> Callable[[Arguments], bool]:
+    def argument_filter(self, action: int) -> Callable[[Arguments], bool]:
         """Return a predicate that tests whether arguments of the action match the logged ones."""
         known = self.actions[action].items()
         return lambda arguments: all(fits(part, arguments[place]) for place, part in known)
 
-    def shows(self, state: State) -> bool:
+    def matches_state(self, state: State) -> bool:
         """True if a state matches the logged state."""
         return fits(self.state, state)
 
@@ -59,29 +59,31 @@ class Event:
 # -- the header --
 
 
-def heading(log: Log) -> Line | None:
+def find_header(log: Log) -> Line | None:
     """Return the first line if it is a header, which describes the log and not a step."""
-    first = next(iter(telling(log)), None)
-    is_header = first is not None and any(name in first.data for name in OF_A_LOG if name != "note")
+    first = next(iter(select_spec_lines(log)), None)
+    is_header = first is not None and any(name in first.data for name in HEADER_KEYS if name != "note")
     return first if is_header else None
 
 
-def model_of(cls: type[Model[Any]], logs: Sequence[Log], assignments: Sequence[str]) -> Model[Any]:
+def instantiate_from_logs(
+    cls: type[Model[Any]], logs: Sequence[Log], assignments: Sequence[str]
+) -> Model[Any]:
     """Instantiate the model with the constants in the log headers. `assignments` (NAME=VALUE) take precedence."""
-    constants = constants_of(logs)
+    constants = collect_constants(logs)
     try:
         recorded = {name: piece.data for name, piece in constants.items()}
         return instantiate_recorded(cls, recorded, assignments)
     except CallError as error:
         for piece in constants.values():
-            raise located(error, Piece(None, piece.line, ("constants",)).at) from None
+            raise with_location(error, LogValue(None, piece.line, ("constants",)).at) from None
         raise
 
 
-def constants_of(logs: Sequence[Log]) -> dict[str, Piece]:
+def collect_constants(logs: Sequence[Log]) -> dict[str, LogValue]:
     """Collect the constants in the log headers; raise CallError if two logs disagree."""
-    constants: dict[str, Piece] = {}
-    for piece in _given(logs, "constants"):
+    constants: dict[str, LogValue] = {}
+    for piece in _header_values(logs, "constants"):
         for name in piece.data:
             earlier = constants.setdefault(name, piece[name])
             if earlier.data != piece[name].data:
@@ -96,73 +98,79 @@ def constants_of(logs: Sequence[Log]) -> dict[str, Piece]:
     return constants
 
 
-def beginnings(declaration: Declaration, logs: Sequence[Log]) -> list[tuple[Line, Known]]:
+def parse_initial_states(declaration: Declaration, logs: Sequence[Log]) -> list[tuple[Line, PartialValue]]:
     """Return the logs' constraints on the initial state, each with its line."""
-    for line in filter(None, map(heading, logs)):
-        check_names(line.piece, OF_A_LOG, "the header line", declaration)
-    return [(piece.line, known_of(piece, declaration.state)) for piece in _given(logs, "initial")]
+    for line in filter(None, map(find_header, logs)):
+        check_keys(line.root, HEADER_KEYS, "the header line", declaration)
+    return [
+        (piece.line, parse_partial(piece, declaration.state)) for piece in _header_values(logs, "initial")
+    ]
 
 
-def _given(logs: Sequence[Log], name: str) -> Iterator[Piece]:
+def _header_values(logs: Sequence[Log], name: str) -> Iterator[LogValue]:
     """Yield the value of a key in each log header that has it."""
     for log in logs:
-        line = heading(log)
+        line = find_header(log)
         if line is not None and name in line.data:
-            yield _object(line.piece[name])
+            yield _require_object(line.root[name])
 
 
 # -- steps --
 
 
-def events_of(
+def parse_events(
     declaration: Declaration, logs: Sequence[Log], poll: Callable[[], None] = lambda: None
 ) -> list[list[Event]]:
     """Parse the events of each log; raise CallError, with its location, for a malformed line."""
     events = []
     for log in logs:
-        for line in polled(log.lines, poll):
-            if not is_telling(line):
-                check_names(line.piece, OF_A_STEP, "a line", declaration)
-        lines = telling(log)[heading(log) is not None :]
-        events.append([_event(declaration, line) for line in polled(lines, poll)])
+        for line in poll_while_reading(log.lines, poll):
+            if not is_spec_line(line):
+                check_keys(line.root, STEP_KEYS, "a line", declaration)
+        lines = select_spec_lines(log)[find_header(log) is not None :]
+        events.append([_parse_event(declaration, line) for line in poll_while_reading(lines, poll)])
     if not any(events):
         raise CallError(
             "log/empty",
             f"no step is logged in {', '.join(f'`{log.file}`' for log in logs)}",
-            why="An empty log would match every spec." + _looks(logs),
+            why="An empty log would match every spec." + _guess_format(logs),
             instead='Write one line for each step, as in {"action": "tm_commits"}.',
         )
     return events
 
 
-def _looks(logs: Sequence[Log]) -> str:
+def _guess_format(logs: Sequence[Log]) -> str:
     """Return a sentence that guesses the format of logs that contain no steps, or an empty string."""
     first = next(
-        (line.data for log in logs for line in log.lines if not set(line.data) <= {*OF_A_LOG, *OF_A_STEP}),
+        (line.data for log in logs for line in log.lines if not set(line.data) <= {*HEADER_KEYS, *STEP_KEYS}),
         None,
     )
-    return "" if first is None else f" What is there looks like {kind_of_data(first)}."
+    return "" if first is None else f" What is there looks like {describe_json(first)}."
 
 
-def _event(declaration: Declaration, line: Line) -> Event:
-    piece = line.piece
-    check_names(piece, OF_A_STEP, "a line", declaration)
-    arguments = _object(piece["arguments"]) if "arguments" in line.data else None
+def _parse_event(declaration: Declaration, line: Line) -> Event:
+    piece = line.root
+    check_keys(piece, STEP_KEYS, "a line", declaration)
+    arguments = _require_object(piece["arguments"]) if "arguments" in line.data else None
     if "action" in line.data:
-        index = _action(declaration, piece["action"])
-        actions: Mapping[int, KnownArguments] = {index: _arguments(declaration.actions[index], arguments)}
+        index = _parse_action(declaration, piece["action"])
+        actions: Mapping[int, KnownArguments] = {
+            index: _parse_arguments(declaration.actions[index], arguments)
+        }
     else:
-        actions = _any_action(declaration, arguments)
+        actions = _find_candidate_actions(declaration, arguments)
     return Event(
         line=line,
         actions=actions,
-        state=known_of(_object(piece["state"]), declaration.state) if "state" in line.data else NOTHING_KNOWN,
-        observes="action" not in line.data and not (arguments and arguments.data),
-        time=_time(piece["time"]) if "time" in line.data else None,
+        state=parse_partial(_require_object(piece["state"]), declaration.state)
+        if "state" in line.data
+        else WILDCARD,
+        is_observation="action" not in line.data and not (arguments and arguments.data),
+        time=_parse_time(piece["time"]) if "time" in line.data else None,
     )
 
 
-def _object(piece: Piece) -> Piece:
+def _require_object(piece: LogValue) -> LogValue:
     if not isinstance(piece.data, dict):
         raise CallError(
             "log/no-object",
@@ -173,7 +181,7 @@ def _object(piece: Piece) -> Piece:
     return piece
 
 
-def _action(declaration: Declaration, piece: Piece) -> int:
+def _parse_action(declaration: Declaration, piece: LogValue) -> int:
     names = [action.name for action in declaration.actions]
     if piece.data not in names:
         raise CallError(
@@ -186,7 +194,7 @@ def _action(declaration: Declaration, piece: Piece) -> int:
     return names.index(piece.data)
 
 
-def _arguments(action: Action, logged: Piece | None) -> KnownArguments:
+def _parse_arguments(action: Action, logged: LogValue | None) -> KnownArguments:
     """Parse the logged arguments of an action."""
     positions = {parameter.name: place for place, parameter in enumerate(action.parameters)}
     arguments = {}
@@ -199,17 +207,17 @@ def _arguments(action: Action, logged: Piece | None) -> KnownArguments:
                 instead=suggestion(name, positions),
                 at=logged[name].key_at,
             )
-        arguments[positions[name]] = known_of(logged[name], action.parameters[positions[name]].type)
+        arguments[positions[name]] = parse_partial(logged[name], action.parameters[positions[name]].type)
     return arguments
 
 
-def _any_action(declaration: Declaration, logged: Piece | None) -> dict[int, KnownArguments]:
+def _find_candidate_actions(declaration: Declaration, logged: LogValue | None) -> dict[int, KnownArguments]:
     """Return every action that accepts these arguments; raise CallError if none does."""
     candidates: dict[int, KnownArguments] = {}
     failure: CallError | None = None
     for index, action in enumerate(declaration.actions):
         try:
-            candidates[index] = _arguments(action, logged)
+            candidates[index] = _parse_arguments(action, logged)
         except CallError as error:
             if error.problem.code == "trace/outside-type":
                 raise  # with larger bounds it might be this action
@@ -221,7 +229,7 @@ def _any_action(declaration: Declaration, logged: Piece | None) -> dict[int, Kno
     return candidates
 
 
-def _time(piece: Piece) -> int | float | None:
+def _parse_time(piece: LogValue) -> int | float | None:
     """Return a line's numeric timestamp. A textual timestamp gives None, since the loggers' clocks may not be
     synchronised.
     """
@@ -238,7 +246,7 @@ def _time(piece: Piece) -> int | float | None:
     return piece.data
 
 
-def in_time(events: Sequence[Sequence[Event]]) -> bool:
+def is_timestamped(events: Sequence[Sequence[Event]]) -> bool:
     """True if every line has a timestamp, which then orders the lines. Raise CallError if the timestamps of a
     log decrease.
     """
@@ -252,6 +260,6 @@ def in_time(events: Sequence[Sequence[Event]]) -> bool:
                     f"this line is from {after.time}, and the one before it from {before.time}",
                     why="Every line has a `time`, so the timestamps must agree with the order of the lines.",
                     instead="Sort the lines, or leave `time` out where clocks cannot be trusted.",
-                    at=after.line.piece["time"].at,
+                    at=after.line.root["time"].at,
                 )
     return True

@@ -17,40 +17,40 @@ from typing import Any
 
 from attrs import define, field, frozen
 
+from checker.display.changes import Change
+from checker.display.show import show
 from checker.explore.budget import Meter
 from checker.explore.reference.watchdog import Watchdog
 from checker.explore.system import OutOfBudget
 from checker.lang import NodeProtocol, source
-from checker.lang.changes import Change
 from checker.lang.errors import CallError, SpecError
 from checker.lang.logged_node import Event, Incomplete, LoggedNode, NotExplained, NotSent, Together
 from checker.lang.model import identify
-from checker.lang.show import show
+from checker.traces.log_values import Line, Log, poll_while_reading
 from checker.traces.outcome import Refusal, Validation
-from checker.traces.pieces import Line, Log, polled
-from checker.traces.refusal import SEEN_FROM_THE_LOG
+from checker.traces.refusal import DIFFERENCES_HEADING
 
-Kind = type[LoggedNode[Any, Any]]
+MappingClass = type[LoggedNode[Any, Any]]
 
 
 @frozen(eq=False)
-class Told:
+class NodeLine:
     """A log line about a node, with its position among all lines and its parsed event."""
 
-    place: int
+    position: int
     line: Line
     event: Event
     node: str
 
 
-def judge(mapping: Kind, logs: Sequence[Log], meter: Meter) -> Validation:
+def validate_mapped(mapping: MappingClass, logs: Sequence[Log], meter: Meter) -> Validation:
     """Check that the mapping's protocol explains every line, and report the first line that it does not."""
-    return Watchdog(meter.budget.timeout_s, meter.stopped).run(lambda: _judge(mapping, logs, meter))
+    return Watchdog(meter.budget.timeout_s, meter.stopped).run(lambda: _validate(mapping, logs, meter))
 
 
-def _judge(mapping: Kind, logs: Sequence[Log], meter: Meter) -> Validation:
-    entries, names, notes = _told(mapping, logs, meter)
-    run = _Run(mapping, entries, names, meter)
+def _validate(mapping: MappingClass, logs: Sequence[Log], meter: Meter) -> Validation:
+    entries, names, notes = _parse_lines(mapping, logs, meter)
+    run = _Replay(mapping, entries, names, meter)
     stopped: str | None = None
     refusal: Refusal | None = None
     try:
@@ -71,17 +71,19 @@ def _judge(mapping: Kind, logs: Sequence[Log], meter: Meter) -> Validation:
     )
 
 
-def _told(mapping: Kind, logs: Sequence[Log], meter: Meter) -> tuple[list[Told], list[str], list[str]]:
+def _parse_lines(
+    mapping: MappingClass, logs: Sequence[Log], meter: Meter
+) -> tuple[list[NodeLine], list[str], list[str]]:
     """Return the lines that the mapping recognises, the sorted names of all nodes, and notes on the ignored lines."""
-    entries: list[Told] = []
+    entries: list[NodeLine] = []
     names: set[str] = set()
     notes: list[str] = []
     for log in logs:
         unknown = [*log.others]
-        for line in polled(log.lines, meter.poll):
+        for line in poll_while_reading(log.lines, meter.poll):
             event = mapping.event_in(line.data)
             if event is None:
-                unknown.append((line.number, line.shown))
+                unknown.append((line.number, line.source))
                 continue
             try:
                 own, *others = mapping.names_in(event)
@@ -90,12 +92,12 @@ def _told(mapping: Kind, logs: Sequence[Log], meter: Meter) -> tuple[list[Told],
                     "log/unknown-part",
                     f"the mapping cannot determine the node of this line: {type(error).__name__}: {error}",
                     instead="Give the line as the system wrote it.",
-                    at=line.piece.at,
+                    at=line.root.at,
                 ) from error
             names.update((own, *others))
-            entries.append(Told(len(entries), line, event, own))
+            entries.append(NodeLine(len(entries), line, event, own))
         if unknown:
-            notes.append(_left_out(log, unknown))
+            notes.append(_format_ignored(log, unknown))
     if not entries:
         raise CallError(
             "log/empty",
@@ -105,13 +107,13 @@ def _told(mapping: Kind, logs: Sequence[Log], meter: Meter) -> tuple[list[Told],
     return entries, sorted(names, key=lambda name: (len(name), name)), notes
 
 
-def _differences(mapping: Kind) -> Iterator[str]:
+def _differences(mapping: MappingClass) -> Iterator[str]:
     """Yield a note on where the mapping's rules follow the system instead of the spec."""
     if mapping.differences:
         yield f"the rules follow the system where it differs from the spec: {'; '.join(mapping.differences)}"
 
 
-def _left_out(log: Log, others: Sequence[tuple[int, str]]) -> str:
+def _format_ignored(log: Log, others: Sequence[tuple[int, str]]) -> str:
     """Format a note on the lines of a log that the mapping ignores."""
     number, text = min(others)
     return (
@@ -121,15 +123,15 @@ def _left_out(log: Log, others: Sequence[tuple[int, str]]) -> str:
 
 
 @define(eq=False)
-class _Run:
+class _Replay:
     """Replays the lines of all nodes, and tracks the lines that each node has left."""
 
-    mapping: Kind
-    told: Sequence[Told]
+    mapping: MappingClass
+    entries: Sequence[NodeLine]
     names: Sequence[str]
     meter: Meter
     nodes: dict[str, LoggedNode[Any, Any]] = field(factory=dict)
-    ahead: dict[str, deque[Told]] = field(factory=dict)  # the lines of each node that are left
+    remaining: dict[str, deque[NodeLine]] = field(factory=dict)  # the lines of each node that are left
     waiting: dict[str, NotSent] = field(factory=dict)  # nodes whose next message is not sent yet
     explained: int = 0
 
@@ -139,28 +141,30 @@ class _Run:
         together = Together(
             self.mapping.protocol(len(known)), known, {node: name for name, node in known.items()}
         )
-        for entry in self.told:
+        for entry in self.entries:
             if entry.node not in self.nodes:
                 self.nodes[entry.node] = self.mapping(entry.node, together)
-            self.ahead.setdefault(entry.node, deque()).append(entry)
+            self.remaining.setdefault(entry.node, deque()).append(entry)
 
     def refusal(self) -> Refusal | None:
         """Replay all lines, and return the first one that is not explained, or None."""
-        for entry in self.told:
-            if self.meter.due() and (stopped := self.meter.look(entry.place, entry.place, self.explained, 0)):
+        for entry in self.entries:
+            if self.meter.due() and (
+                stopped := self.meter.look(entry.position, entry.position, self.explained, 0)
+            ):
                 raise OutOfBudget(stopped)
             names = [entry.node]
             while names:
-                wrong = self._catch_up(names.pop(), entry.place)
+                wrong = self._catch_up(names.pop(), entry.position)
                 if wrong is not None:
-                    return self._first(*wrong)
-                names += self._released()
-        return self._first(None, None) if self.waiting else None
+                    return self._blame(*wrong)
+                names += self._wake_nodes()
+        return self._blame(None, None) if self.waiting else None
 
-    def _catch_up(self, name: str, until: int) -> tuple[Told, Exception] | None:
+    def _catch_up(self, name: str, until: int) -> tuple[NodeLine, Exception] | None:
         """Replay a node's lines up to position `until`. If a line fails, return it with the error."""
-        node, lines = self.nodes[name], self.ahead[name]
-        while name not in self.waiting and lines and lines[0].place <= until:
+        node, lines = self.nodes[name], self.remaining[name]
+        while name not in self.waiting and lines and lines[0].position <= until:
             entry = lines.popleft()
             try:
                 node.explain(entry.event, lines[0].event if lines else None)
@@ -170,9 +174,9 @@ class _Run:
             except OutOfBudget:
                 raise
             except Incomplete as error:
-                raise _incomplete(str(error), entry) from error
+                raise _incomplete_log_error(str(error), entry) from error
             except (AttributeError, NameError) as error:
-                raise _mistaken(node, error, entry) from error
+                raise _mapping_error(node, error, entry) from error
             except (
                 Exception
             ) as error:  # a log may contain anything, and rules need not handle impossible input
@@ -181,7 +185,7 @@ class _Run:
                 self.explained += 1
         return None
 
-    def _released(self) -> list[str]:
+    def _wake_nodes(self) -> list[str]:
         """Wake the waiting nodes whose message has now been sent, and return their names."""
         ready = [name for name, missing in self.waiting.items() if self.nodes[name].was_sent(missing.said)]
         for name in ready:
@@ -190,34 +194,35 @@ class _Run:
 
     # -- reasons --
 
-    def _first(self, entry: Told | None, error: Exception | None) -> Refusal:
+    def _blame(self, entry: NodeLine | None, error: Exception | None) -> Refusal:
         """Choose the line to blame: the line that failed, or an earlier one that receives a message that is
         never sent.
         """
         blamed = [] if entry is None else [entry]
         blamed += [
-            self.ahead[name][0]
+            self.remaining[name][0]
             for name, missing in self.waiting.items()
-            if self._is_never_said(name, missing)
+            if self._is_never_sent(name, missing)
         ]
         first = min(
-            blamed or [self.ahead[name][0] for name in self.waiting], key=lambda candidate: candidate.place
+            blamed or [self.remaining[name][0] for name in self.waiting],
+            key=lambda candidate: candidate.position,
         )
         if first is entry and error is not None:
-            return self._refused(first, error)
+            return self._explain_failure(first, error)
         silent = [name for name in self.mapping.names_in(first.event) if name not in self.nodes]
         if silent:
-            raise _incomplete(f"a message is received, and no line is of node {silent[0]}", first)
+            raise _incomplete_log_error(f"a message is received, and no line is of node {silent[0]}", first)
         return _refusal(first, "a message is received before any node has sent it")
 
-    def _is_never_said(self, name: str, missing: NotSent) -> bool:
+    def _is_never_sent(self, name: str, missing: NotSent) -> bool:
         """True if no remaining line of another node contains the message that a node is waiting for."""
-        if missing.said not in self.ahead[name][0].event.values():
+        if missing.said not in self.remaining[name][0].event.values():
             return False  # the node is not waiting for a message
-        remaining = (entry for other, lines in self.ahead.items() if other != name for entry in lines)
+        remaining = (entry for other, lines in self.remaining.items() if other != name for entry in lines)
         return not any(missing.said in entry.event.values() for entry in remaining)
 
-    def _refused(self, entry: Told, error: Exception) -> Refusal:
+    def _explain_failure(self, entry: NodeLine, error: Exception) -> Refusal:
         """Build the refusal for a line that the protocol does not explain, with the guards that were false."""
         node = self.nodes[entry.node]
         why = () if node.asked is None else _find_false_guards(node.asked)
@@ -227,27 +232,27 @@ class _Run:
             return _refusal(
                 entry, f"the rules raise an error on this line: {type(error).__name__}: {error} ({at})", why
             )
-        expected, logged = dict(_flat(error.ours)), dict(_flat(error.logged))
+        expected, logged = dict(_flatten(error.ours)), dict(_flatten(error.logged))
         changes = [
             Change(path, logged.get(path), value)
             for path, value in expected.items()
             if logged.get(path) != value
         ]
-        return _refusal(entry, error.why, (*why, *([SEEN_FROM_THE_LOG] if changes else [])), changes)
+        return _refusal(entry, error.why, (*why, *([DIFFERENCES_HEADING] if changes else [])), changes)
 
 
-def _incomplete(what: str, entry: Told) -> CallError:
+def _incomplete_log_error(what: str, entry: NodeLine) -> CallError:
     """Build the error for logs that lack the events leading up to a line."""
     return CallError(
         "log/empty",
         what,
         why="What a node may do depends on its earlier steps and on the messages that it was sent.",
         instead="Give the logs of all nodes, from their first start on.",
-        at=entry.line.piece.at,
+        at=entry.line.root.at,
     )
 
 
-def _mistaken(node: LoggedNode[Any, Any], error: Exception, entry: Told) -> SpecError:
+def _mapping_error(node: LoggedNode[Any, Any], error: Exception, entry: NodeLine) -> SpecError:
     """Build the error for a mapping that refers to an undefined name. The log is not at fault."""
     return SpecError(
         "action/raises",
@@ -258,16 +263,18 @@ def _mistaken(node: LoggedNode[Any, Any], error: Exception, entry: Told) -> Spec
     )
 
 
-def _refusal(entry: Told, what: str, why: Sequence[str] = (), differences: Sequence[Change] = ()) -> Refusal:
+def _refusal(
+    entry: NodeLine, what: str, why: Sequence[str] = (), differences: Sequence[Change] = ()
+) -> Refusal:
     text = json.dumps(entry.event, ensure_ascii=False)
     return Refusal(entry.line.file, entry.line.number, text, what, tuple(why), tuple(differences))
 
 
-def _flat(data: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Any]]:
+def _flatten(data: Mapping[str, Any], path: str = "") -> Iterator[tuple[str, Any]]:
     """Flatten nested mappings into (dotted path, value) pairs."""
     for name, value in data.items():
         if isinstance(value, Mapping):
-            yield from _flat(value, f"{path}{name}.")
+            yield from _flatten(value, f"{path}{name}.")
         else:
             yield f"{path}{name}", value
 
@@ -284,7 +291,7 @@ def _find_false_guards(rule: Callable[[], Any]) -> tuple[str, ...]:
 
     def listen(frame: FrameType, event: str, result: Any) -> None:
         if event == "return" and result is False and isinstance(frame.f_locals.get("self"), NodeProtocol):
-            calls[_call(frame)] = None
+            calls[_format_call(frame)] = None
 
     before = sys.getprofile()
     sys.setprofile(listen)
@@ -297,7 +304,7 @@ def _find_false_guards(rule: Callable[[], Any]) -> tuple[str, ...]:
     return tuple(f"{call} is false" for call in [*calls][:MAX_GUARDS])
 
 
-def _call(frame: FrameType) -> str:
+def _format_call(frame: FrameType) -> str:
     """Format the call of a stack frame, omitting long arguments."""
     code = frame.f_code
     names = code.co_varnames[1 : code.co_argcount]

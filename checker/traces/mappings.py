@@ -14,15 +14,15 @@ from typing import Any
 from checker.lang.errors import CallError, SpecError, suggestion
 from checker.lang.logged_node import LoggedNode
 from checker.lang.model import Model, identify
-from checker.library.finding import is_path, load_file, on_command_line
+from checker.library.discovery import is_path, load_file, on_command_line
 
 Mapping = type[LoggedNode[Any, Any]]
 
 
-def mapping_for(spec: type[Model[Any]], source: str) -> Mapping:
+def find_mapping(spec: type[Model[Any]], source: str) -> Mapping:
     """Return the named mapping for a spec, or raise an error that lists the available mappings."""
     file, _, name = source.rpartition(":") if ".py:" in source else (source, "", "")
-    module = load_file(Path(file), source) if is_path(file) else _in_library(spec, source)
+    module = load_file(Path(file), source) if is_path(file) else _import_builtin_mapping(spec, source)
     mappings = {cls.__name__: cls for cls in vars(module).values() if _is_mapping(cls, module)}
     if name not in mappings and (name or len(mappings) != 1):
         raise SpecError(
@@ -49,7 +49,7 @@ def _is_mapping(value: Any, module: ModuleType) -> bool:
     return isinstance(value, type) and issubclass(value, LoggedNode) and value.__module__ == module.__name__
 
 
-def _in_library(spec: type[Model[Any]], system: str) -> ModuleType:
+def _import_builtin_mapping(spec: type[Model[Any]], system: str) -> ModuleType:
     """Import the mapping module that is in the same folder as the spec."""
     spec_file = Path(str(sys.modules[spec.__module__].__file__))
     prefix = f"{spec_file.stem}_from_"

@@ -18,8 +18,8 @@ from typing import Any
 
 from attrs import define, field, fields, frozen
 
+from checker.files.journal import JournalEntry, Started, Stepped
 from checker.lang import CancelTimer, NodeProtocol, Receive, Send, SetTimer, Start, Timeout
-from checker.lang.journal import Noted, Started, Stepped
 
 Digest = Callable[[Any], Any]
 """A function that gives the digest that a journal records in place of a state."""
@@ -49,34 +49,34 @@ class Unexplained:
 
 
 def validate(
-    protocol: Protocol, logs: Mapping[Any, Sequence[Noted]], digest: Digest = lambda state: state
+    protocol: Protocol, logs: Mapping[Any, Sequence[JournalEntry]], digest: Digest = lambda state: state
 ) -> Explained | Unexplained:
     """Check the journals of some nodes against their protocol."""
     followers = {}
     for node, log in logs.items():
-        follower = Follower(protocol, node, digest)
-        failure = follower.follow(log)
+        follower = NodeReplayer(protocol, node, digest)
+        failure = follower.replay(log)
         if failure is not None:
             return failure
         followers[node] = follower
-    return in_order(followers)
+    return check_causal_order(followers)
 
 
 @define
-class Follower:
+class NodeReplayer:
     """Replays the journal of one node."""
 
     protocol: Protocol
     me: Any
     digest: Digest
     states: dict[str, Any] = field(factory=dict)
-    begun: set[str] = field(factory=set)  # instances started since the last restart
+    started: set[str] = field(factory=set)  # instances started since the last restart
     timers: set[tuple[str, Any]] = field(factory=set)
     turns: list[list[tuple[int, Stepped]]] = field(factory=list)  # written turns; [] marks a gap
     before: dict[str, Any] = field(factory=dict)  # the states before the last turn
-    over: set[str] = field(factory=set)  # instances that the node has discarded
+    discarded: set[str] = field(factory=set)  # instances that the node has discarded
 
-    def follow(self, log: Sequence[Noted]) -> Unexplained | None:
+    def replay(self, log: Sequence[JournalEntry]) -> Unexplained | None:
         """Replay a journal, and return the first entry that the protocol does not explain, or None."""
         turn = None
         for index, entry in enumerate(log):
@@ -96,7 +96,7 @@ class Follower:
         if started.missing:
             self.turns.append([])
         elif index:
-            with_last, without = self._kept(self.states), self._kept(self.before)
+            with_last, without = self._durable_states(self.states), self._durable_states(self.before)
             recovered = {name: state for name, state in started.states.items() if state != self._fresh()}
             if recovered not in (with_last, without):
                 return Unexplained(
@@ -108,12 +108,12 @@ class Follower:
                     self.turns.append(left)  # others may have received these messages
         self.states = dict(started.states)
         self.before = dict(self.states)
-        self.over -= self.states.keys()  # a crash has lost the turn in which they were forgotten
-        self.begun.clear()
+        self.discarded -= self.states.keys()  # a crash has lost the turn in which they were forgotten
+        self.started.clear()
         self.timers.clear()
         return None
 
-    def _kept(self, states: Mapping[str, Any]) -> dict[str, Any]:
+    def _durable_states(self, states: Mapping[str, Any]) -> dict[str, Any]:
         """Return the states that survive a crash. Instances whose durable fields are unchanged are omitted."""
         kept = {name: self.protocol.recover(self.me, state) for name, state in states.items()}
         return {name: state for name, state in kept.items() if state != self._fresh()}
@@ -124,13 +124,13 @@ class Follower:
     def _step(self, index: int, entry: Stepped) -> Unexplained | None:
         """Check that the protocol produces the journalled effects and state for an event."""
         event, instance = entry.event, entry.instance
-        if instance in self.over:
+        if instance in self.discarded:
             return Unexplained(self.me, index, f"it takes a step in {instance}, which it has forgotten")
-        if instance in self.begun and isinstance(event, Start):
+        if instance in self.started and isinstance(event, Start):
             return Unexplained(self.me, index, "an instance starts again, and the node has not")
-        if instance not in self.begun and not isinstance(event, Start):
+        if instance not in self.started and not isinstance(event, Start):
             return Unexplained(self.me, index, f"an instance begins with {event} and not with its start")
-        self.begun.add(instance)
+        self.started.add(instance)
         self.states.setdefault(instance, self.protocol.boot(self.me))
         if isinstance(event, Timeout):
             if (instance, event.timer) not in self.timers:
@@ -149,7 +149,7 @@ class Follower:
                 self.me, index, f"the protocol refuses {event} in this state", None, entry.effects
             )
         self.states[instance], effects = step
-        if not self._same(instance, effects, entry.effects):
+        if not self._has_same_effects(instance, effects, entry.effects):
             return Unexplained(
                 self.me, index, f"the protocol answers {event} otherwise", effects, entry.effects
             )
@@ -158,7 +158,7 @@ class Follower:
                 self.me,
                 index,
                 f"{event} leads to another state",
-                changed(before, self.states[instance]),
+                diff_fields(before, self.states[instance]),
                 entry.after,
             )
         self.timers = self._timers_after(instance, effects)
@@ -167,14 +167,14 @@ class Follower:
 
     def _forget(self, index: int, instances: Sequence[str]) -> Unexplained | None:
         """Discard finished instances, checking that none of them has a timer set."""
-        self.over.update(instances)
+        self.discarded.update(instances)
         for instance in instances:
             if any(waiting == instance for waiting, _ in self.timers):
                 return Unexplained(self.me, index, f"it forgets {instance}, which still waits")
             self.states.pop(instance, None)
         return None
 
-    def _same(self, instance: str, effects: Sequence[Any], others: Sequence[Any]) -> bool:
+    def _has_same_effects(self, instance: str, effects: Sequence[Any], others: Sequence[Any]) -> bool:
         """True if two lists of effects have the same messages and replies in the same order, and leave the
         same timers set.
         """
@@ -200,13 +200,13 @@ class Follower:
         return timers
 
 
-def changed(before: Any, after: Any) -> dict[str, Any]:
+def diff_fields(before: Any, after: Any) -> dict[str, Any]:
     """Return the fields of `after` that differ from `before`."""
     names = [attribute.name for attribute in fields(type(after))]
     return {name: getattr(after, name) for name in names if getattr(after, name) != getattr(before, name)}
 
 
-def in_order(followers: Mapping[Any, Follower]) -> Explained | Unexplained:
+def check_causal_order(followers: Mapping[Any, NodeReplayer]) -> Explained | Unexplained:
     """Check that the turns of all nodes can be ordered so that every message is sent before it is received."""
     remaining = {node: [*reversed(follower.turns)] for node, follower in followers.items()}
     complete = {*followers}  # nodes whose journals have no gap so far
@@ -216,17 +216,17 @@ def in_order(followers: Mapping[Any, Follower]) -> Explained | Unexplained:
         ready = [
             node
             for node, turns in remaining.items()
-            if turns and missing(node, turns[-1], complete, sent) is None
+            if turns and find_unsent(node, turns[-1], complete, sent) is None
         ]
         if not ready:
-            return never_sent(remaining, complete, sent)
+            return _blame_unsent(remaining, complete, sent)
         for node in ready:
             turn = remaining[node].pop()
             if not turn:
                 complete.discard(node)
             steps += len(turn)
             for _, entry in turn:
-                unseen += isinstance(entry.event, Receive) and received(node, entry) not in sent
+                unseen += isinstance(entry.event, Receive) and message_key(node, entry) not in sent
                 sent.update(
                     (node, out.to, entry.instance, out.message)
                     for out in entry.effects
@@ -235,24 +235,24 @@ def in_order(followers: Mapping[Any, Follower]) -> Explained | Unexplained:
     return Explained(steps, unseen)
 
 
-def received(node: Any, entry: Stepped) -> tuple[Any, Any, str, Any]:
+def message_key(node: Any, entry: Stepped) -> tuple[Any, Any, str, Any]:
     """Return the key of the message that a step receives: (sender, receiver, instance, message)."""
     return entry.event.sender, node, entry.instance, entry.event.message
 
 
-def missing(
+def find_unsent(
     node: Any, turn: Sequence[tuple[int, Stepped]], complete: Container[Any], sent: Container[Any]
 ) -> int | None:
     """Return the journal index of the first message in a turn that has not been sent yet, or None."""
     for index, entry in turn:
         if not isinstance(entry.event, Receive) or entry.event.sender not in complete:
             continue
-        if received(node, entry) not in sent:
+        if message_key(node, entry) not in sent:
             return index
     return None
 
 
-def never_sent(remaining: Mapping[Any, Any], complete: Container[Any], sent: set[Any]) -> Unexplained:
+def _blame_unsent(remaining: Mapping[Any, Any], complete: Container[Any], sent: set[Any]) -> Unexplained:
     """Choose the entry to blame when every node waits for a message, preferring a message that is never sent at all."""
     later = {
         (node, out.to, entry.instance, out.message)
@@ -264,7 +264,7 @@ def never_sent(remaining: Mapping[Any, Any], complete: Container[Any], sent: set
     }
     for messages in (sent | later, sent):
         for node, turns in remaining.items():
-            index = missing(node, turns[-1], complete, messages) if turns else None
+            index = find_unsent(node, turns[-1], complete, messages) if turns else None
             if index is not None:
                 event = dict(turns[-1])[index].event
                 return Unexplained(node, index, f"{event} is received, and was not sent before", None, event)

@@ -6,7 +6,7 @@ from typing import Any, Literal
 
 from attrs import frozen
 
-from checker.lang.changes import Change
+from checker.display.changes import Change
 from checker.result.trace import Trace
 
 Verdict = Literal["explained", "violated", "not explained", "unknown"]
@@ -36,7 +36,7 @@ class Refusal:
 
 
 @frozen
-class Broken:
+class LogViolation:
     """A property that is violated by the behaviour that explains a log, with the step and, if the step was
     logged, its line.
 
@@ -74,7 +74,7 @@ class Validation:
     state: tuple[tuple[str, Any], ...] = ()
     available: tuple[str, ...] = ()
     others: int = 0
-    broken: Broken | None = None
+    broken: LogViolation | None = None
     bounds: tuple[tuple[str, str], ...] = ()
     stopped: str | None = None
     notes: tuple[str, ...] = ()

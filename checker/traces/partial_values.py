@@ -18,10 +18,10 @@ from typing import Any, cast
 import attrs
 from attrs import frozen
 
+from checker.display.changes import ABSENT, Change, changes
+from checker.display.show import show
 from checker.files.strict_json import DECODER
-from checker.lang.changes import ABSENT, Change, changes
 from checker.lang.errors import CallError, suggestion
-from checker.lang.show import show
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -37,16 +37,16 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.lang.values import Bag, Map, order
-from checker.result.codec import decode, within
+from checker.result.codec import decode, require_in_bounds
 from checker.result.tags import is_nothing, optional, tags
-from checker.traces.pieces import Piece, located
+from checker.traces.log_values import LogValue, with_location
 
 HAS = "#has"
 """The key that lists a subset of the members of a set or bag."""
 
 
 @frozen
-class Written:
+class PartialText:
     """The text of a partial value, for use in messages."""
 
     text: str
@@ -70,7 +70,7 @@ class Exactly:
 class Parts:
     """Some fields of a record or entries of a map, each as (key, path suffix, logged value)."""
 
-    parts: tuple[tuple[Any, str, Known], ...]
+    parts: tuple[tuple[Any, str, PartialValue], ...]
     record: bool
 
     def differences(self, value: Any, path: str) -> Iterator[Change]:
@@ -80,15 +80,15 @@ class Parts:
             if self.record or key in value:
                 yield from part.differences(getattr(value, key) if self.record else value[key], below)
             else:
-                yield Change(below, Written("a value"), ABSENT)
+                yield Change(below, PartialText("a value"), ABSENT)
 
 
 @frozen
 class Items:
     """The items of a sequence or tuple, some of which are partial."""
 
-    items: tuple[Known, ...]
-    written: Written
+    items: tuple[PartialValue, ...]
+    written: PartialText
 
     def differences(self, value: Any, path: str) -> Iterator[Change]:
         """Yield the differences item by item, or one for the whole value if the lengths differ."""
@@ -117,8 +117,8 @@ class Option:
     """A partial value of one alternative of a union."""
 
     option: FiniteType
-    inner: Known
-    written: Written
+    inner: PartialValue
+    written: PartialText
 
     def differences(self, value: Any, path: str) -> Iterator[Change]:
         """Yield the differences within the alternative, or one for the whole value if it is another alternative."""
@@ -128,49 +128,49 @@ class Option:
             yield Change(path, self.written, value)
 
 
-Known = Exactly | Parts | Items | Members | Option
+PartialValue = Exactly | Parts | Items | Members | Option
 
-NOTHING_KNOWN = Parts((), record=True)
+WILDCARD = Parts((), record=True)
 """The partial value that matches everything."""
 
 
-def fits(known: Known, value: Any) -> bool:
+def fits(known: PartialValue, value: Any) -> bool:
     """True if a value matches the logged partial value."""
     return next(known.differences(value, ""), None) is None
 
 
-def known_of(piece: Piece, kind: FiniteType) -> Known:
+def parse_partial(piece: LogValue, kind: FiniteType) -> PartialValue:
     """Parse logged JSON as a partial value of a type; raise CallError, with its location, if it does not fit
     the type.
     """
     data = piece.data
     match kind:
         case RecordType() if isinstance(data, dict):
-            return _fields(piece, kind)
+            return _parse_record(piece, kind)
         case MapType() if isinstance(data, dict):
-            return _entries(piece, kind)
+            return _parse_map(piece, kind)
         case UnionType():
-            return _option(piece, kind)
+            return _parse_union(piece, kind)
         case SeqType(item=item) if isinstance(data, list):
-            return _items(piece, kind, [item] * len(data))
+            return _parse_items(piece, kind, [item] * len(data))
         case TupleType(items=items) if isinstance(data, list) and len(data) == len(items):
-            return _items(piece, kind, list(items))
+            return _parse_items(piece, kind, list(items))
         case SetType() | BagType() if isinstance(data, dict) and set(data) == {HAS}:
-            return _members(piece, kind)
+            return _parse_subset(piece, kind)
         case SetType() if isinstance(data, list):
-            return Exactly(_instead(piece, {"#set": data}, kind))
+            return Exactly(_decode_rewritten(piece, {"#set": data}, kind))
     return Exactly(piece.decode(kind))
 
 
-def _instead(piece: Piece, data: Any, kind: FiniteType) -> Any:
+def _decode_rewritten(piece: LogValue, data: Any, kind: FiniteType) -> Any:
     """Decode `data`, a rewritten form of `piece`, and report errors at the location of `piece`."""
     try:
         return decode(data, kind, piece.name)
     except CallError as error:
-        raise located(error, piece.at) from None
+        raise with_location(error, piece.at) from None
 
 
-def _fields(piece: Piece, kind: RecordType) -> Known:
+def _parse_record(piece: LogValue, kind: RecordType) -> PartialValue:
     types = dict(kind.fields)
     for name in piece.data:
         if name not in types:
@@ -181,31 +181,31 @@ def _fields(piece: Piece, kind: RecordType) -> Known:
                 instead=suggestion(name, types),
                 at=piece[name].key_at,
             )
-    parts = {name: known_of(piece[name], types[name]) for name in piece.data}
-    if len(parts) == len(types) and (values := _whole(parts.values())) is not None:
+    parts = {name: parse_partial(piece[name], types[name]) for name in piece.data}
+    if len(parts) == len(types) and (values := _exact_values(parts.values())) is not None:
         aliases = {attribute.name: attribute.alias or attribute.name for attribute in attrs.fields(kind.cls)}
         return Exactly(kind.cls(**{aliases[name]: value for name, value in zip(parts, values, strict=True)}))
     return Parts(tuple((name, f".{name}", part) for name, part in parts.items()), record=True)
 
 
-def _whole(parts: Any) -> list[Any] | None:
+def _exact_values(parts: Any) -> list[Any] | None:
     """Return the values of the parts if all are fully logged, and otherwise None."""
     items = list(parts)
     return [part.value for part in items] if all(isinstance(part, Exactly) for part in items) else None
 
 
-def _entries(piece: Piece, kind: MapType) -> Known:
+def _parse_map(piece: LogValue, kind: MapType) -> PartialValue:
     if set(piece.data) == {"#map"}:
         pairs = piece["#map"]
         if not isinstance(pairs.data, list) or any(not _is_pair(pair) for pair in pairs.data):
             piece.decode(kind)  # raises the appropriate error
         entries = [(pairs[n][0].decode(kind.key), pairs[n][1]) for n in range(len(pairs.data))]
     else:
-        entries = [(_key(piece[name], name, kind.key), piece[name]) for name in piece.data]
-    parts = {key: known_of(inner, kind.value) for key, inner in entries}
+        entries = [(_parse_key(piece[name], name, kind.key), piece[name]) for name in piece.data]
+    parts = {key: parse_partial(inner, kind.value) for key, inner in entries}
     if len(parts) != len(entries):
         piece.decode(kind)  # raises an error for the duplicate key
-    if len(parts) == kind.key.count() and (values := _whole(parts.values())) is not None:
+    if len(parts) == kind.key.count() and (values := _exact_values(parts.values())) is not None:
         return Exactly(Map(zip(parts, values, strict=True)))
     return Parts(tuple((key, f"[{show(key)}]", part) for key, part in parts.items()), record=False)
 
@@ -214,7 +214,7 @@ def _is_pair(data: Any) -> bool:
     return isinstance(data, list) and len(data) == 2
 
 
-def _key(piece: Piece, name: str, kind: FiniteType) -> Any:
+def _parse_key(piece: LogValue, name: str, kind: FiniteType) -> Any:
     """Decode the key of a JSON object as the key of a map."""
     data: Any = name
     if isinstance(kind, IntType | BoolType):
@@ -233,10 +233,10 @@ def _key(piece: Piece, name: str, kind: FiniteType) -> Any:
     try:
         return decode(data, kind, piece.name)
     except CallError as error:
-        raise located(error, piece.key_at) from None
+        raise with_location(error, piece.key_at) from None
 
 
-def _option(piece: Piece, kind: UnionType) -> Known:
+def _parse_union(piece: LogValue, kind: UnionType) -> PartialValue:
     data = piece.data
     if is_nothing(data):
         return Exactly(piece.decode(kind))
@@ -246,13 +246,13 @@ def _option(piece: Piece, kind: UnionType) -> Known:
     if not tagged and single is None:
         return Exactly(piece.decode(kind))
     option = options[data["tag"]] if tagged else cast(FiniteType, single)
-    inner = known_of(piece["value"] if tagged else piece, option)
-    return inner if isinstance(inner, Exactly) else Option(option, inner, _written(data))
+    inner = parse_partial(piece["value"] if tagged else piece, option)
+    return inner if isinstance(inner, Exactly) else Option(option, inner, _format_partial(data))
 
 
-def _items(piece: Piece, kind: FiniteType, items: list[FiniteType]) -> Known:
-    parts = tuple(known_of(piece[place], item) for place, item in enumerate(items))
-    values = _whole(parts)
+def _parse_items(piece: LogValue, kind: FiniteType, items: list[FiniteType]) -> PartialValue:
+    parts = tuple(parse_partial(piece[place], item) for place, item in enumerate(items))
+    values = _exact_values(parts)
     if values is None:
         if isinstance(kind, SeqType) and kind.limit is not None and len(parts) > kind.limit:
             raise CallError(
@@ -261,26 +261,26 @@ def _items(piece: Piece, kind: FiniteType, items: list[FiniteType]) -> Known:
                 instead="Give the constants that go with the log.",
                 at=piece.at,
             )
-        return Items(parts, _written(piece.data))
-    return Exactly(_bounded(piece, tuple(values), kind))
+        return Items(parts, _format_partial(piece.data))
+    return Exactly(_check_bounds(piece, tuple(values), kind))
 
 
-def _bounded(piece: Piece, value: Any, kind: FiniteType) -> Any:
+def _check_bounds(piece: LogValue, value: Any, kind: FiniteType) -> Any:
     """Return the value; raise CallError, with its location, if it exceeds the bounds of its type."""
     try:
-        return within(value, kind, piece.name)
+        return require_in_bounds(value, kind, piece.name)
     except CallError as error:
-        raise located(error, piece.at) from None
+        raise with_location(error, piece.at) from None
 
 
-def _members(piece: Piece, kind: SetType | BagType) -> Known:
+def _parse_subset(piece: LogValue, kind: SetType | BagType) -> PartialValue:
     if not isinstance(piece.data[HAS], list):
         piece.decode(kind)  # raises the appropriate error
     if isinstance(kind, SetType):
-        return Members(Bag(_instead(piece, {"#set": piece.data[HAS]}, kind)))
+        return Members(Bag(_decode_rewritten(piece, {"#set": piece.data[HAS]}, kind)))
     members = Bag(piece[HAS][place].decode(kind.item) for place in range(len(piece.data[HAS])))
-    return Members(_bounded(piece, members, kind))
+    return Members(_check_bounds(piece, members, kind))
 
 
-def _written(data: Any) -> Written:
-    return Written(json.dumps(data, ensure_ascii=False))
+def _format_partial(data: Any) -> PartialText:
+    return PartialText(json.dumps(data, ensure_ascii=False))

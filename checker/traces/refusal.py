@@ -10,52 +10,54 @@ from typing import Any
 
 from attrs import evolve
 
+from checker.display.changes import Change
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import OutOfBudget, State
-from checker.lang.changes import Change
-from checker.lang.declarations import Declaration
-from checker.result.why.refused import explain_refused
+from checker.frontend.declarations import Declaration
+from checker.result.why.named_steps import explain_refused
 from checker.traces.events import Event, KnownArguments
+from checker.traces.log_values import Line
 from checker.traces.outcome import Refusal
-from checker.traces.partial_values import Known, fits
-from checker.traces.pieces import Line
-from checker.traces.search import Node, Search, described
+from checker.traces.partial_values import PartialValue, fits
+from checker.traces.search import Node, Search, describe_move
 
 MAX_OTHERS = 3
 """Maximum number of alternative steps listed that would reach the logged state."""
 
-SEEN_FROM_THE_LOG = "differences, from the logged value to the spec's:"
+DIFFERENCES_HEADING = "differences, from the logged value to the spec's:"
 
 
-def refusal(system: ReferenceSystem, event: Event, state: State) -> Refusal:
+def explain_line(system: ReferenceSystem, event: Event, state: State) -> Refusal:
     """Explain why no step from `state` matches a line."""
-    nearest = min(_nearly(system, event, state), key=lambda result: len(result[1]), default=None)
+    nearest = min(_find_near_misses(system, event, state), key=lambda result: len(result[1]), default=None)
     if nearest is None:
-        return _not_enabled(system, event, state)
+        return _explain_disabled(system, event, state)
     what, differences = nearest
     if not differences:
-        return _refused(event.line, what, [])
-    result = _refused(event.line, what, [SEEN_FROM_THE_LOG], differences)
-    return evolve(result, others=_would_do(system, event, state))
+        return _build_refusal(event.line, what, [])
+    result = _build_refusal(event.line, what, [DIFFERENCES_HEADING], differences)
+    return evolve(result, others=_find_alternatives(system, event, state))
 
 
-def _would_do(system: ReferenceSystem, event: Event, state: State) -> tuple[str, ...]:
+def _find_alternatives(system: ReferenceSystem, event: Event, state: State) -> tuple[str, ...]:
     """Describe the steps that reach the logged state, although the line names a different action."""
     steps = (
         system.describe(index, arguments)
         for index, arguments, after in system.successors(state)
-        if system.fault(after, state) is None and event.shows(after)
+        if system.fault(after, state) is None and event.matches_state(after)
     )
     return tuple(islice(dict.fromkeys(steps), MAX_OTHERS))
 
 
-def _nearly(system: ReferenceSystem, event: Event, state: State) -> Iterator[tuple[str, tuple[Change, ...]]]:
+def _find_near_misses(
+    system: ReferenceSystem, event: Event, state: State
+) -> Iterator[tuple[str, tuple[Change, ...]]]:
     """Yield the steps that match the line's action and arguments, each with its differences from the logged state."""
-    if event.observes:
+    if event.is_observation:
         unchanged = tuple(event.state.differences(state, ""))
         yield "the state is not as it was logged, and no step makes it so", unchanged
     for index in event.actions:
-        for arguments, after in system.transitions(index, state, event.meant(index)):
+        for arguments, after in system.transitions(index, state, event.argument_filter(index)):
             step, fault = system.describe(index, arguments), system.fault(after, state)
             if fault is None:
                 differences = tuple(event.state.differences(after, ""))
@@ -64,10 +66,10 @@ def _nearly(system: ReferenceSystem, event: Event, state: State) -> Iterator[tup
                 yield f"{step} would leave the bounds of a type: {fault.path}: {fault.bound}", ()
 
 
-def _not_enabled(system: ReferenceSystem, event: Event, state: State) -> Refusal:
+def _explain_disabled(system: ReferenceSystem, event: Event, state: State) -> Refusal:
     """Explain why none of the line's candidate actions is enabled with the logged arguments."""
     disabled = {
-        system.action_names[index]: explain_refused(system, index, state, partial(_may_be, known))
+        system.action_names[index]: explain_refused(system, index, state, partial(_matches_argument, known))
         for index, known in event.actions.items()
     }
     if len(disabled) == 1:
@@ -78,47 +80,49 @@ def _not_enabled(system: ReferenceSystem, event: Event, state: State) -> Refusal
         why = tuple(f"{name}: {reason.lines[0]}" for name, reason in disabled.items())
     guards = [reason.guard for reason in disabled.values() if reason.guard is not None]
     attributes = frozenset(name for guard in guards for name in guard.attributes)
-    return evolve(_refused(event.line, what, why), guard_attributes=attributes)
+    return evolve(_build_refusal(event.line, what, why), guard_attributes=attributes)
 
 
-def _may_be(known: KnownArguments, position: int, value: Any) -> bool:
+def _matches_argument(known: KnownArguments, position: int, value: Any) -> bool:
     return position not in known or fits(known[position], value)
 
 
-def _refused(line: Line, what: str, why: Sequence[str], differences: Sequence[Change] = ()) -> Refusal:
-    return Refusal(line.file, line.number, line.shown, what, tuple(why), tuple(differences))
+def _build_refusal(line: Line, what: str, why: Sequence[str], differences: Sequence[Change] = ()) -> Refusal:
+    return Refusal(line.file, line.number, line.source, what, tuple(why), tuple(differences))
 
 
-def no_beginning(system: ReferenceSystem, headers: Sequence[tuple[Line, Known]]) -> tuple[Refusal, ...]:
+def explain_no_initial_state(
+    system: ReferenceSystem, headers: Sequence[tuple[Line, PartialValue]]
+) -> tuple[Refusal, ...]:
     """Explain why no initial state matches the log headers, by comparing each header with the closest initial state."""
     refusals = []
     for line, known in headers:
         nearest = min((tuple(known.differences(state, "")) for state in system.initial()), key=len)
-        refusals.append(_refused(line, "no initial state is as logged", [SEEN_FROM_THE_LOG], nearest))
+        refusals.append(_build_refusal(line, "no initial state is as logged", [DIFFERENCES_HEADING], nearest))
     return tuple(refusals)
 
 
-def missing_steps(search: Search, node: Node, refusals: Sequence[Refusal]) -> list[Refusal]:
+def add_missing_steps(search: Search, node: Node, refusals: Sequence[Refusal]) -> list[Refusal]:
     """Return the refusals, adding to one of them the fewest unlogged steps that would explain its line.
 
     `search` must allow more unlogged steps than the search that failed.
     """
     try:
-        path, _ = next(search.onward(node), ((), None))
+        path, _ = next(search.expand(node), ((), None))
     except OutOfBudget:
         return list(refusals)
     if not path or path[-1].event is None:
         return list(refusals)
     line = path[-1].event.line
     moves = [taken.move for taken in path[:-1] if taken.move is not None]
-    steps = tuple(described(search.system, move) for move in moves)
+    steps = tuple(describe_move(search.system, move) for move in moves)
     return [
         evolve(item, missing=steps) if (item.file, item.line) == (line.file, line.number) else item
         for item in refusals
     ]
 
 
-def what_matters(
+def select_relevant_fields(
     declaration: Declaration, state: State, refusals: Sequence[Refusal]
 ) -> tuple[tuple[str, Any], ...]:
     """Return the state fields that the failed guards or the differences mention, or all fields if they mention none."""

@@ -12,18 +12,18 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.display.changes import Change, changes
 from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
-from checker.explore.reference.watchdog import in_time
+from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.system import Arguments, State
-from checker.lang.changes import Change, changes
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 from checker.lang.errors import CallError
-from checker.result.codec import decode, within
-from checker.result.why.refused import (
+from checker.result.codec import decode, require_in_bounds
+from checker.result.why.named_steps import (
     StepRefused,
-    available_instead,
     decode_arguments,
+    describe_enabled_steps,
     find_action,
     find_step,
     take_step,
@@ -32,7 +32,7 @@ from checker.traces.conclusion import conclusion
 from checker.traces.recorded import RESULT_SCHEMA as RESULT_SCHEMA
 from checker.traces.recorded import RUN_SCHEMA as RUN_SCHEMA
 from checker.traces.recorded import TRACE_SCHEMA as TRACE_SCHEMA
-from checker.traces.recorded import Recorded as Recorded
+from checker.traces.recorded import RecordedTrace as RecordedTrace
 from checker.traces.recorded import read_trace as read_trace
 
 
@@ -76,16 +76,16 @@ class Replay:
 # -- replaying --
 
 
-@in_time
-def replay(declaration: Declaration, recorded: Recorded) -> Replay:
+@with_watchdog
+def replay(declaration: Declaration, recorded: RecordedTrace) -> Replay:
     """Replay a trace in a model; raise CallError if its values do not fit the model's types."""
-    return _Run(declaration, recorded).run()
+    return _Replayer(declaration, recorded).run()
 
 
-class _Run:
+class _Replayer:
     """The state of a replay in progress."""
 
-    def __init__(self, declaration: Declaration, recorded: Recorded) -> None:
+    def __init__(self, declaration: Declaration, recorded: RecordedTrace) -> None:
         self.declaration = declaration
         self.recorded = recorded
         self.system = ReferenceSystem(declaration)
@@ -98,16 +98,16 @@ class _Run:
             is_end = number == len(self.recorded.steps) - 1 and self.recorded.loop is None
             kind, path = self.declaration.state, f"steps[{number}].state"
             state = decode(step["state"], kind, path, bounded=not is_end) if "state" in step else None
-            divergence = self._first(state) if number == 0 else self._next(number, step, state)
+            divergence = self._match_initial(state) if number == 0 else self._replay_step(number, step, state)
             if divergence is not None:
                 if state is not None:
-                    within(state, kind, path)
-                return self._end(divergence)
+                    require_in_bounds(state, kind, path)
+                return self._finish(divergence)
             if number == self.recorded.loop:
                 self.loop = len(self.behaviour) - 1
-        return self._end(self._not_for_ever())
+        return self._finish(self._check_lasso())
 
-    def _end(self, divergence: Divergence | None) -> Replay:
+    def _finish(self, divergence: Divergence | None) -> Replay:
         return Replay(
             self.declaration.name,
             len(self.recorded.steps) - 1,
@@ -117,11 +117,11 @@ class _Run:
             if divergence
             else conclusion(self.declaration, self.behaviour, self.recorded.property, self.loop),
             self.loop,
-            () if divergence else self._round(),
+            () if divergence else self._describe_loop(),
             tuple(self.behaviour),
         )
 
-    def _first(self, state: State | None) -> Divergence | None:
+    def _match_initial(self, state: State | None) -> Divergence | None:
         initial = list(dict.fromkeys(self.system.initial()))
         if state is None:
             if len(initial) > 1:
@@ -140,7 +140,7 @@ class _Run:
             0, "the recorded state is not an initial state", (f"{subject} of the spec differs:",), closest
         )
 
-    def _next(self, number: int, step: Mapping[str, Any], state: State | None) -> Divergence | None:
+    def _replay_step(self, number: int, step: Mapping[str, Any], state: State | None) -> Divergence | None:
         name = step["action"]
         if name is None:
             assert state is not None, "the reader has refused a step with neither"
@@ -151,7 +151,7 @@ class _Run:
             arguments = decode_arguments(action, step.get("arguments", {}), f"steps[{number}].arguments.")
             return self._take(number, index, arguments, state)
         except StepRefused as refusal:
-            available = available_instead(self.system, self.behaviour[-1].state)
+            available = describe_enabled_steps(self.system, self.behaviour[-1].state)
             return Divergence(
                 number, f"the spec cannot {refusal.what}", refusal.why, (), available, refused=True
             )
@@ -187,12 +187,12 @@ class _Run:
         differs = () if closest is None else ("the nearest next state of the spec differs:",)
         what = "no action leads to the recorded state"
         return Divergence(
-            number, what, differs, closest or (), available_instead(self.system, before), refused=True
+            number, what, differs, closest or (), describe_enabled_steps(self.system, before), refused=True
         )
 
     # -- lassos --
 
-    def _not_for_ever(self) -> Divergence | None:
+    def _check_lasso(self) -> Divergence | None:
         """Check that a lasso has no stuttering step and that its loop closes; return the divergence if not."""
         loop = self.loop
         if loop is None:
@@ -200,7 +200,7 @@ class _Run:
         states = [move.state for move in self.behaviour]
         for number, (before, after) in enumerate(pairwise(states), start=1):
             if before == after:
-                what = f"{self._described(number)} changes nothing, so it cannot be a step of a lasso"
+                what = f"{self._describe_step(number)} changes nothing, so it cannot be a step of a lasso"
                 return Divergence(number, what, ("every step of a lasso must change the state",))
         if states[loop] == states[-1]:
             return None
@@ -209,13 +209,13 @@ class _Run:
             len(states) - 1, "the loop does not close", (why,), tuple(changes(states[loop], states[-1]))
         )
 
-    def _described(self, number: int) -> str:
+    def _describe_step(self, number: int) -> str:
         move = self.behaviour[number]
         assert move.action is not None
         return self.system.describe(move.action, move.arguments)
 
-    def _round(self) -> tuple[str, ...]:
+    def _describe_loop(self) -> tuple[str, ...]:
         """Describe the steps of the loop."""
         if self.loop is None:
             return ()
-        return tuple(self._described(n) for n in range(self.loop + 1, len(self.behaviour)))
+        return tuple(self._describe_step(n) for n in range(self.loop + 1, len(self.behaviour)))

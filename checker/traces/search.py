@@ -22,24 +22,24 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Arguments, OutOfBudget, State
 from checker.lang.cluster import Cluster
 from checker.traces.events import Event
-from checker.traces.partial_values import Known, fits
+from checker.traces.partial_values import PartialValue, fits
 
 
 @frozen
 class Node:
     """A search node: the number of explained lines in each log, and the state of the spec."""
 
-    places: tuple[int, ...]
+    positions: tuple[int, ...]
     state: State
 
     @property
     def explained(self) -> int:
         """The total number of explained lines."""
-        return sum(self.places)
+        return sum(self.positions)
 
 
 @frozen
-class Taken:
+class PathStep:
     """One element of a path: a step and the line that describes it.
 
     `event` is None for an unlogged step, and `move` is None for a line that only observes the state.
@@ -49,22 +49,22 @@ class Taken:
     event: Event | None
 
 
-Way = tuple[Taken, ...]
-Allows = Callable[[State | None, State], bool]
+SearchPath = tuple[PathStep, ...]
+StepFilter = Callable[[State | None, State], bool]
 """A filter on steps. For an initial state, the first argument is None."""
 
 
-def anything(before: State | None, after: State) -> bool:
+def allow_all(before: State | None, after: State) -> bool:
     """The filter that allows every step."""
     return True
 
 
-def described(system: ReferenceSystem, move: Move) -> str:
+def describe_move(system: ReferenceSystem, move: Move) -> str:
     """Format a step with its arguments."""
     return system.describe(-1 if move.action is None else move.action, move.arguments)
 
 
-SPENDING = {"network_loses": ("requests",), "node_crashes_while_sending": ("crashes", "requests")}
+ACTION_BUDGETS = {"network_loses": ("requests",), "node_crashes_while_sending": ("crashes", "requests")}
 """The environment actions that a used-up budget disables without reaching the bound of a type, each with its
 budgets.
 """
@@ -76,13 +76,13 @@ class Search:
     def __init__(
         self,
         system: ReferenceSystem,
-        initial: Sequence[Known],
+        initial: Sequence[PartialValue],
         logs: Sequence[Sequence[Event]],
         *,
         skip: int,
         timed: bool,
         meter: Meter,
-        allows: Allows = anything,
+        allows: StepFilter = allow_all,
     ) -> None:
         self.system = system
         self.logs = logs
@@ -94,10 +94,10 @@ class Search:
         self._timed = timed
         self._meter = meter
         self._allows = allows
-        self._before: dict[Node, tuple[Node | None, Way]] = {}
+        self._parents: dict[Node, tuple[Node | None, SearchPath]] = {}
         self._everything = range(len(system.action_names))
 
-    def run(self) -> Way | None:
+    def run(self) -> SearchPath | None:
         """Return a path that explains every line, or None. `stopped` and `bounds` record why a search was not
         exhaustive.
         """
@@ -105,14 +105,14 @@ class Search:
             last = self._depth_first()
         except OutOfBudget as error:
             self.stopped, last = error.reason, None
-        return None if last is None else self.way_to(last)
+        return None if last is None else self.path_to(last)
 
-    def way_to(self, node: Node) -> Way:
+    def path_to(self, node: Node) -> SearchPath:
         """Return the path from an initial state to a node."""
-        parts: list[Way] = []
+        parts: list[SearchPath] = []
         current: Node | None = node
         while current is not None:
-            current, segment = self._before[current]
+            current, segment = self._parents[current]
             parts.append(segment)
         return tuple(taken for segment in reversed(parts) for taken in segment)
 
@@ -120,21 +120,21 @@ class Search:
 
     def _depth_first(self) -> Node | None:
         ends = tuple(len(log) for log in self.logs)
-        stack: list[tuple[Node | None, Iterator[tuple[Way, Node]]]] = [(None, self._beginnings())]
+        stack: list[tuple[Node | None, Iterator[tuple[SearchPath, Node]]]] = [(None, self._initial_nodes())]
         while stack:
             parent, successors = stack[-1]
             path, node = next(successors, ((), None))
             if node is None:
                 stack.pop()
-            elif node not in self._before:
-                self._before[node] = parent, path
-                self._measure(node)
-                if node.places == ends:
+            elif node not in self._parents:
+                self._parents[node] = parent, path
+                self._record_progress(node)
+                if node.positions == ends:
                     return node
-                stack.append((node, self.onward(node)))
+                stack.append((node, self.expand(node)))
         return None
 
-    def _measure(self, node: Node) -> None:
+    def _record_progress(self, node: Node) -> None:
         """Update `furthest`, and check the budget."""
         most = self.furthest[0].explained if self.furthest else -1
         if node.explained > most:
@@ -142,11 +142,11 @@ class Search:
         if node.explained >= most:
             self.furthest.append(node)
         if self._meter.due():
-            stopped = self._meter.look(len(self._before), len(self._before), most, 0)
+            stopped = self._meter.look(len(self._parents), len(self._parents), most, 0)
             if stopped is not None:
                 raise OutOfBudget(stopped)
 
-    def _beginnings(self) -> Iterator[tuple[Way, Node]]:
+    def _initial_nodes(self) -> Iterator[tuple[SearchPath, Node]]:
         """Yield the initial states that match the log headers."""
         start = (0,) * len(self.logs)
         for state in self.system.initial():
@@ -154,15 +154,15 @@ class Search:
             if fault is not None:
                 raise self.system.not_in_type(fault, state, None, -1, ())
             if all(fits(known, state) for known in self._initial) and self._allows(None, state):
-                yield (Taken(Move(state), None),), Node(start, state)
+                yield (PathStep(Move(state), None),), Node(start, state)
 
-    def onward(self, node: Node) -> Iterator[tuple[Way, Node]]:
+    def expand(self, node: Node) -> Iterator[tuple[SearchPath, Node]]:
         """Yield every way to explain one more line, those with the fewest unlogged steps first."""
         lines = list(self.next_lines(node))
-        for unlogged, state in self._filled(node.state):
+        for unlogged, state in self._skip_steps(node.state):
             for log, event in lines:
-                places = (*node.places[:log], node.places[log] + 1, *node.places[log + 1 :])
-                for taken, after in self._explaining(event, state):
+                places = (*node.positions[:log], node.positions[log] + 1, *node.positions[log + 1 :])
+                for taken, after in self._matching_steps(event, state):
                     yield (*unlogged, taken), Node(places, after)
 
     def next_lines(self, node: Node) -> Iterator[tuple[int, Event]]:
@@ -171,7 +171,7 @@ class Search:
         """
         heads = [
             (n, log[at])
-            for n, (log, at) in enumerate(zip(self.logs, node.places, strict=True))
+            for n, (log, at) in enumerate(zip(self.logs, node.positions, strict=True))
             if at < len(log)
         ]
         earliest = min((event.time or 0 for _, event in heads), default=0) if self._timed else None
@@ -179,42 +179,42 @@ class Search:
 
     # -- steps --
 
-    def _filled(self, state: State) -> Iterator[tuple[Way, State]]:
+    def _skip_steps(self, state: State) -> Iterator[tuple[SearchPath, State]]:
         """Yield the states reachable within `skip` unlogged steps, each with a shortest path."""
         seen, layer = {state}, [((), state)]  # type: tuple[set[State], list[tuple[tuple[Taken, ...], State]]]
         for steps in range(self.skip + 1):
             yield from layer
-            next_layer: list[tuple[Way, State]] = []
+            next_layer: list[tuple[SearchPath, State]] = []
             for path, before in layer if steps < self.skip else ():
                 for move in self._moves(before):
                     if move.state not in seen:
                         seen.add(move.state)
-                        next_layer.append(((*path, Taken(move, None)), move.state))
+                        next_layer.append(((*path, PathStep(move, None)), move.state))
             layer = next_layer
 
-    def _explaining(self, event: Event, state: State) -> Iterator[tuple[Taken, State]]:
+    def _matching_steps(self, event: Event, state: State) -> Iterator[tuple[PathStep, State]]:
         """Yield the steps that match a line, and the empty step if the line only observes a matching state."""
-        if event.observes and event.shows(state):
-            yield Taken(None, event), state
+        if event.is_observation and event.matches_state(state):
+            yield PathStep(None, event), state
         for move in self._moves(state, event):
-            if event.shows(move.state):
-                yield Taken(move, event), move.state
+            if event.matches_state(move.state):
+                yield PathStep(move, event), move.state
 
     def _moves(self, state: State, event: Event | None = None) -> Iterator[Move]:
         """Yield the steps from a state that stay within bounds. With `event`, only its actions and arguments
         are tried.
         """
         for index in self._everything if event is None else event.actions:
-            self._spent(index, state)
+            self._record_spent_budgets(index, state)
             for arguments, after in self.system.transitions(
-                index, state, None if event is None else event.meant(index)
+                index, state, None if event is None else event.argument_filter(index)
             ):
-                if self._within(state, index, arguments, after) and self._allows(state, after):
+                if self._is_within_bounds(state, index, arguments, after) and self._allows(state, after):
                     yield Move(after, index, arguments)
 
     # -- bounds --
 
-    def _within(self, state: State, index: int, arguments: Arguments, after: State) -> bool:
+    def _is_within_bounds(self, state: State, index: int, arguments: Arguments, after: State) -> bool:
         """True if a successor is within the bounds of its types. Otherwise, record the bound that it exceeds."""
         try:
             hash(after)
@@ -228,11 +228,11 @@ class Search:
         self.bounds.setdefault(bound_text(fault), self.system.describe(index, arguments))
         return False
 
-    def _spent(self, index: int, state: State) -> None:
+    def _record_spent_budgets(self, index: int, state: State) -> None:
         """Record the used-up environment budgets that may be disabling an action."""
         model, name = self.system.model, self.system.action_names[index]
         if isinstance(model, Cluster):
-            for budget in SPENDING.get(name, ()):
+            for budget in ACTION_BUDGETS.get(name, ()):
                 limit = getattr(model, budget)
                 if getattr(state, budget) >= limit:
                     self.bounds.setdefault(f"{budget}: 0..{limit} ({budget})", name)

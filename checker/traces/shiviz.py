@@ -13,30 +13,30 @@ from collections.abc import Iterator, Mapping, Sequence
 from enum import Enum
 from typing import Any
 
+from checker.display.show import show
+from checker.files.journal import JournalEntry, Started, Stepped
 from checker.lang import Receive, Request, Send, Start, Timeout
-from checker.lang.journal import Noted, Started, Stepped
-from checker.lang.show import show
-from checker.traces.nodes import received
+from checker.traces.nodes import message_key
 
 EXPRESSION = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)"
 """The regular expression with which ShiViz parses an event. GoVector uses the same one."""
 
-LONGEST = 200
+MAX_EVENT_LENGTH = 200
 """Maximum length of an event's text. A message may contain thousands of entries."""
 
 Clock = dict[Any, int]
 
 
-def shiviz(logs: Mapping[Any, Sequence[Noted]], names: Mapping[Any, str]) -> str:
+def shiviz(logs: Mapping[Any, Sequence[JournalEntry]], names: Mapping[Any, str]) -> str:
     """Format journals as a ShiViz log. `names` gives the display name of each node."""
     lines = [EXPRESSION, ""]
     for node, entry, clock in in_causal_order(logs):
         clock_text = json.dumps({names.get(other, show(other)): count for other, count in clock.items()})
-        lines += [f"{names[node]} {clock_text}", _said(entry, names)]
+        lines += [f"{names[node]} {clock_text}", _format_event(entry, names)]
     return "\n".join(lines) + "\n"
 
 
-def in_causal_order(logs: Mapping[Any, Sequence[Noted]]) -> Iterator[tuple[Any, Stepped, Clock]]:
+def in_causal_order(logs: Mapping[Any, Sequence[JournalEntry]]) -> Iterator[tuple[Any, Stepped, Clock]]:
     """Yield every step with its node and vector clock, in an order consistent with causality."""
     remaining = {node: deque(item for item in log if isinstance(item, Stepped)) for node, log in logs.items()}
     complete = {
@@ -46,14 +46,14 @@ def in_causal_order(logs: Mapping[Any, Sequence[Noted]]) -> Iterator[tuple[Any, 
     sent: dict[Any, deque[Clock]] = {}
     while any(remaining.values()):
         ready = [
-            node for node, steps in remaining.items() if steps and _may_come(node, steps[0], sent, complete)
+            node for node, steps in remaining.items() if steps and _is_ready(node, steps[0], sent, complete)
         ]
         if not ready:  # no journal has the send, so any order will do
             ready = [next(node for node, steps in remaining.items() if steps)]
         for node in ready:
             entry = remaining[node].popleft()
             clock = clocks[node]
-            if isinstance(entry.event, Receive) and (sender_clocks := sent.get(received(node, entry))):
+            if isinstance(entry.event, Receive) and (sender_clocks := sent.get(message_key(node, entry))):
                 # keep the last clock, since the message may be duplicated
                 for other, count in (
                     sender_clocks.popleft() if len(sender_clocks) > 1 else sender_clocks[0]
@@ -67,13 +67,13 @@ def in_causal_order(logs: Mapping[Any, Sequence[Noted]]) -> Iterator[tuple[Any, 
                     sent.setdefault(key, deque()).append(dict(clock))
 
 
-def _may_come(node: Any, entry: Stepped, sent: Mapping[Any, Any], complete: set[Any]) -> bool:
+def _is_ready(node: Any, entry: Stepped, sent: Mapping[Any, Any], complete: set[Any]) -> bool:
     """True unless a step receives a message that has yet to be sent."""
     event = entry.event
-    return not isinstance(event, Receive) or event.sender not in complete or received(node, entry) in sent
+    return not isinstance(event, Receive) or event.sender not in complete or message_key(node, entry) in sent
 
 
-def _said(entry: Stepped, names: Mapping[Any, str]) -> str:
+def _format_event(entry: Stepped, names: Mapping[Any, str]) -> str:
     """Format an event on one line, as sequence charts label it."""
     match entry.event:
         case Receive(sender, message):
@@ -87,4 +87,4 @@ def _said(entry: Stepped, names: Mapping[Any, str]) -> str:
         case other:
             text = show(other)
     text = " ".join(f"{entry.instance}: {text}".removeprefix(": ").split())
-    return text if len(text) <= LONGEST else f"{text[: LONGEST - 1]}…"
+    return text if len(text) <= MAX_EVENT_LENGTH else f"{text[: MAX_EVENT_LENGTH - 1]}…"

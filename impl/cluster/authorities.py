@@ -16,18 +16,18 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from checker.lang.errors import CallError
 from impl.cluster import certificates
-from impl.cluster.files import AUTHORITY, content
-from impl.storage.atomic_files import write_whole
+from impl.cluster.files import AUTHORITY, read_required
+from impl.storage.atomic_files import write_atomically
 
 
-def begin(folder: Path) -> None:
+def add_authority(folder: Path) -> None:
     """Create a new CA, trusted alongside the old one. Its key replaces the old key.
 
     Raises:
         CallError: if two are trusted already.
     """
     file = folder / AUTHORITY
-    content(file)
+    read_required(file)
     trusted = x509.load_pem_x509_certificates(file.read_bytes())
     if len(trusted) > 1:
         raise CallError(
@@ -40,17 +40,17 @@ def begin(folder: Path) -> None:
     name = f"Quorate cluster {folder.resolve().name}, {now:%Y-%m-%d %H:%M:%S}"
     authority = certificates.new_authority(name, certificates.identity(file))
     certificates.save_key(authority.key, file)
-    write_whole(file, _joined([authority.certificate, *trusted]), 0o644)
+    write_atomically(file, _to_pem([authority.certificate, *trusted]), 0o644)
 
 
-def end(folder: Path, nodes: Iterable[str]) -> None:
+def drop_old_authority(folder: Path, nodes: Iterable[str]) -> None:
     """Drop the old CA.
 
     Raises:
         CallError: if a node still has a certificate from the old CA, or there is only one CA.
     """
     file = folder / AUTHORITY
-    content(file)
+    read_required(file)
     new, *old = x509.load_pem_x509_certificates(file.read_bytes())
     if not old:
         raise CallError(
@@ -72,8 +72,8 @@ def end(folder: Path, nodes: Iterable[str]) -> None:
             why="The other nodes would refuse it.",
             instead=f"Run `quorate cluster certify {' '.join(outdated)}` first.",
         )
-    write_whole(file, _joined([new]), 0o644)
+    write_atomically(file, _to_pem([new]), 0o644)
 
 
-def _joined(chain: Iterable[x509.Certificate]) -> bytes:
+def _to_pem(chain: Iterable[x509.Certificate]) -> bytes:
     return b"".join(certificate.public_bytes(Encoding.PEM) for certificate in chain)

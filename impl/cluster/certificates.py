@@ -30,11 +30,11 @@ from cryptography.hazmat.primitives.serialization import (
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from checker.lang.errors import CallError
-from impl.network.tls import Security, ShownCertificate
-from impl.storage.atomic_files import write_whole
+from impl.network.tls import CertificateInfo, Security
+from impl.storage.atomic_files import write_atomically
 
 VALID = timedelta(days=3650)
-SIGNS = x509.KeyUsage(
+CA_KEY_USAGE = x509.KeyUsage(
     digital_signature=True,
     content_commitment=False,
     key_encipherment=False,
@@ -64,7 +64,7 @@ def new_authority(name: str, identity: str = "") -> Authority:
     builder = (
         _unsigned(subject, subject, key, key)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
-        .add_extension(SIGNS, critical=True)
+        .add_extension(CA_KEY_USAGE, critical=True)
     )
     if identity:
         names = x509.SubjectAlternativeName([x509.UniformResourceIdentifier(CLUSTER + identity)])
@@ -118,13 +118,13 @@ def _general_name(host: str) -> x509.GeneralName:
 def save(certificate: x509.Certificate, key: ec.EllipticCurvePrivateKey, stem: Path) -> None:
     """Atomically write `<stem>.pem` and `<stem>.key`. Only the owner can read the key."""
     save_key(key, stem)
-    write_whole(stem.with_suffix(".pem"), certificate.public_bytes(Encoding.PEM), 0o644)
+    write_atomically(stem.with_suffix(".pem"), certificate.public_bytes(Encoding.PEM), 0o644)
 
 
 def save_key(key: ec.EllipticCurvePrivateKey, stem: Path) -> None:
     """Write `<stem>.key`."""
     secret = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
-    write_whole(stem.with_suffix(".key"), secret)
+    write_atomically(stem.with_suffix(".key"), secret)
 
 
 def identity(authority: Path) -> str:
@@ -144,7 +144,7 @@ def identity(authority: Path) -> str:
     return sha256(key).hexdigest()
 
 
-def authority_of(folder: Path) -> Authority:
+def load_authority(folder: Path) -> Authority:
     """Load the CA that signs new certificates: the one that matches `authority.key`.
 
     Raises:
@@ -172,7 +172,7 @@ def renew(folder: Path, name: str) -> datetime:
             *alt_names.get_values_for_type(x509.DNSName),
             *map(str, alt_names.get_values_for_type(x509.IPAddress)),
         ]
-        certificate, key = certify(authority_of(folder), name, [host for host in hosts if host != name])
+        certificate, key = certify(load_authority(folder), name, [host for host in hosts if host != name])
         save(certificate, key, stem)
     except (OSError, ValueError, x509.ExtensionNotFound) as error:
         raise CallError(
@@ -184,17 +184,17 @@ def renew(folder: Path, name: str) -> datetime:
     return certificate.not_valid_after_utc
 
 
-def objection(authority: Path, stem: Path) -> str:
+def find_certificate_problem(authority: Path, stem: Path) -> str:
     """Return the reason why peers would reject a node's certificate, or an empty string if it is valid.
 
     Raises:
         OSError, ValueError: if a file is missing or wrong.
     """
     certificate = x509.load_pem_x509_certificate(stem.with_suffix(".pem").read_bytes())
-    info = ShownCertificate.read(certificate)
+    info = CertificateInfo.read(certificate)
     if info.name != stem.parent.name:
         return f"it is the certificate of {info.name}"
-    if problem := info.doubt("the", info.name):
+    if problem := info.validity_problem("the", info.name):
         return problem
     for issuer in x509.load_pem_x509_certificates(authority.read_bytes()):
         if is_signed_by(certificate, issuer):
@@ -217,7 +217,7 @@ def trusted(authority: Path) -> frozenset[bytes]:
     return frozenset(certificate.public_bytes(Encoding.DER) for certificate in authorities)
 
 
-def for_clients(stem: Path) -> ssl.SSLContext:
+def client_port_context(stem: Path) -> ssl.SSLContext:
     """Build the TLS context for a node's client port. Clients present no certificate."""
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     context.load_cert_chain(stem.with_suffix(".pem"), stem.with_suffix(".key"))
@@ -233,7 +233,7 @@ def certify_new(
         CallError: if the key of the cluster's authority is missing, or a file is not valid.
     """
     try:
-        authority = authority_of(folder)
+        authority = load_authority(folder)
     except (OSError, ValueError) as error:
         raise CallError(
             "cluster/cannot-certify",
@@ -244,7 +244,7 @@ def certify_new(
     return certify(authority, name, hosts)
 
 
-def security(authority: Path, stem: Path) -> Security:
+def load_security(authority: Path, stem: Path) -> Security:
     """Build a node's mutual TLS contexts for peer connections."""
     contexts = []
     for purpose in (ssl.Purpose.CLIENT_AUTH, ssl.Purpose.SERVER_AUTH, ssl.Purpose.SERVER_AUTH):
@@ -258,5 +258,5 @@ def security(authority: Path, stem: Path) -> Security:
         False,
         ssl.CERT_NONE,
     )  # this context only reads certificates
-    own = ShownCertificate.read(x509.load_pem_x509_certificate(stem.with_suffix(".pem").read_bytes()))
+    own = CertificateInfo.read(x509.load_pem_x509_certificate(stem.with_suffix(".pem").read_bytes()))
     return Security(server, client, unverified, own)

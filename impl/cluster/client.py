@@ -17,7 +17,7 @@ import httpx
 from checker.lang.errors import CallError
 from impl.cluster import files, local, settings
 from impl.cluster.places import place_of
-from impl.services.assembly import Place
+from impl.services.assembly import NodeConfig
 
 ABSENT_S = 1.0
 """Seconds after which a client gives up if every node refuses connections and none is starting on this machine."""
@@ -58,8 +58,8 @@ class Client:
         self._folder, self._authority = folder, folder / files.AUTHORITY
         self._votes = cluster.service in {"store", "failover"}
         self._cleanup = ExitStack()
-        self._stamps = self._present_stamps()
-        self._take(cluster, place_of(folder, cluster, next(iter(cluster.nodes))))
+        self._stamps = self._current_stamps()
+        self._configure(cluster, place_of(folder, cluster, next(iter(cluster.nodes))))
 
     def __enter__(self) -> Self:
         return self
@@ -67,12 +67,12 @@ class Client:
     def __exit__(self, *_: object) -> None:
         self._cleanup.close()
 
-    def follow_folder(self) -> bool:
+    def reload(self) -> bool:
         """Reload the nodes, the CA and the token from the folder, provided that it still holds the same cluster.
 
         Returns True if the files have changed.
         """
-        stamps = self._present_stamps()
+        stamps = self._current_stamps()
         if stamps == self._stamps:
             return False
         self._stamps = stamps
@@ -82,22 +82,22 @@ class Client:
             # A different cluster has different revisions, and may have given this session id to another
             # client.
             if self._cluster and place.cluster == self._cluster and self.node in {None, *cluster.nodes}:
-                self._take(cluster, place)
+                self._configure(cluster, place)
         return True
 
-    def _present_stamps(self) -> list[tuple[int, ...]]:
+    def _current_stamps(self) -> list[tuple[int, ...]]:
         """Return the version stamps of the files that may change while a client is running."""
         return [files.stamp(self._folder / name) for name in (settings.FILE, files.AUTHORITY, files.TOKEN)]
 
-    def _take(self, cluster: settings.Settings, place: Place) -> None:
+    def _configure(self, cluster: settings.Settings, place: NodeConfig) -> None:
         """Switch to the nodes in these settings. Existing connections stay open, since a response may still
         be streaming.
         """
         http = httpx.Client(
-            verify=files.trusting(self._folder) if cluster.tls else False,
+            verify=files.client_tls_context(self._folder) if cluster.tls else False,
             headers={"Authorization": f"Bearer {place.token}"},
             timeout=6,
-            event_hooks={"response": [partial(_let_in, self._folder / files.TOKEN)]},
+            event_hooks={"response": [partial(_check_authorised, self._folder / files.TOKEN)]},
         )
         self._http = self._cleanup.enter_context(http)
         self.urls, self._nodes, self._cluster = dict(place.urls), [*cluster.nodes], place.cluster
@@ -108,7 +108,7 @@ class Client:
         try:
             response = self._http.get(f"{self.urls[name]}/v1/status", timeout=2)
         except httpx.TransportError as error:
-            tls_error = doubted(error)
+            tls_error = certificate_error(error)
             return {"role": SILENT} if tls_error is None else {"role": SILENT, "why": tls_error}
         body: dict[str, Any] = (
             response.json() if response.is_success else {"role": SILENT}
@@ -120,7 +120,7 @@ class Client:
         try:
             return self._http.get(f"{self.urls[name]}{path}", timeout=2).text.strip()
         except httpx.TransportError as error:
-            return doubted(error) or SILENT
+            return certificate_error(error) or SILENT
 
     def persist(
         self,
@@ -147,7 +147,7 @@ class Client:
         deadline, why, maybe_done = time.monotonic() + self.patience_s, "nothing", False
         refused: dict[str, float] = {}
         self.tries = 0
-        while time.monotonic() < deadline and (again or not maybe_done) and not self._nobody_runs(refused):
+        while time.monotonic() < deadline and (again or not maybe_done) and not self._all_down(refused):
             first = self._order[0]
             self.tries += 1
             try:
@@ -159,11 +159,11 @@ class Client:
             except httpx.TransportError as error:
                 why = "nothing listens there" if note_refusal(refused, first, error) else str(error)
                 maybe_done |= not isinstance(error, httpx.ConnectError | httpx.ConnectTimeout)
-                if self.follow_folder():
+                if self.reload():
                     refused.clear()
             else:
                 refused.clear()
-                earlier = newer and is_of_earlier_version(response)
+                earlier = newer and is_unknown_path(response)
                 if response.status_code < 500 and response.status_code != 307 and not earlier:
                     return response
                 maybe_done |= response.status_code not in {307, 503} and not earlier
@@ -172,7 +172,11 @@ class Client:
                 elif response.status_code == 504:
                     why = "no answer in time"
                 else:
-                    why = self._sent_on(response) if response.status_code == 307 else reason(response)
+                    why = (
+                        self._follow_redirect(response)
+                        if response.status_code == 307
+                        else error_message(response)
+                    )
                 if response.status_code == 307 and len(self._order) == 1:
                     raise Unanswered(f"this node does not lead: {why}", done=None if maybe_done else False)
             if self._order[0] == first:
@@ -207,14 +211,14 @@ class Client:
                     responses[name] = response
             if 2 * len(responses) > len(self.urls):
                 break
-            if time.monotonic() > deadline or self._nobody_runs(refused):
+            if time.monotonic() > deadline or self._all_down(refused):
                 raise self._unanswered("most of them have to answer", done=False)
             time.sleep(0.05)
-            if self.follow_folder():
+            if self.reload():
                 refused.clear()
         return [*responses.values()]
 
-    def _nobody_runs(self, refused: Mapping[str, float]) -> bool:
+    def _all_down(self, refused: Mapping[str, float]) -> bool:
         """True if all nodes have refused connections for `ABSENT_S`, and no local node process might be about
         to listen.
         """
@@ -224,7 +228,7 @@ class Client:
             and all(local.running(self._folder, name) is None for name in self._nodes)
         )
 
-    def _sent_on(self, answer: httpx.Response) -> str:
+    def _follow_redirect(self, answer: httpx.Response) -> str:
         """Follow a redirect by trying its target next, unless the client is pinned to one node. Returns a
         hint that names the target.
 
@@ -246,7 +250,7 @@ class Client:
     def _poll_nodes(self) -> dict[str, dict[str, Any]]:
         return {name: self.status(name) for name in ([self.node] if self.node else self.urls)}
 
-    def who_runs(self) -> str:
+    def describe_reachability(self) -> str:
         """Describe how many nodes are reachable, and whose certificates are rejected."""
         return self._describe(self._poll_nodes())
 
@@ -279,7 +283,7 @@ def note_refusal(refused: dict[str, float], url: str, error: httpx.TransportErro
     return refuses
 
 
-def _let_in(token: Path, response: httpx.Response) -> None:
+def _check_authorised(token: Path, response: httpx.Response) -> None:
     """Check that a node accepted the client token.
 
     Raises:
@@ -294,7 +298,7 @@ def _let_in(token: Path, response: httpx.Response) -> None:
         )
 
 
-def doubted(error: BaseException | None) -> str | None:
+def certificate_error(error: BaseException | None) -> str | None:
     """Return the reason why a node's certificate was rejected, or None if the error has another cause."""
     while error is not None:
         if isinstance(error, ssl.SSLCertVerificationError):
@@ -303,12 +307,12 @@ def doubted(error: BaseException | None) -> str | None:
     return None
 
 
-def is_of_earlier_version(answer: httpx.Response) -> bool:
+def is_unknown_path(answer: httpx.Response) -> bool:
     """True if the response says that the node does not know the request's path."""
-    return answer.status_code == 404 and reason(answer).startswith(UNKNOWN)
+    return answer.status_code == 404 and error_message(answer).startswith(UNKNOWN)
 
 
-def reason(response: httpx.Response) -> str:
+def error_message(response: httpx.Response) -> str:
     """Extract the error message from a response."""
     try:
         return str(response.json()["error"])

@@ -14,7 +14,7 @@ from impl.cluster.files import AUTHORITY, TOKEN
 from impl.cluster.ports import LOCAL, free_ports, reserved
 from impl.cluster.settings import FILE, NodeSettings, Settings, write
 from impl.network.addresses import Address
-from impl.storage.file_errors import reason
+from impl.storage.file_errors import explain_file_error
 
 __all__ = ["LOCAL", "free_ports", "make"]
 
@@ -40,7 +40,7 @@ def make(
         folder.mkdir(parents=True, exist_ok=True, mode=0o700)
         folder.chmod(0o700)  # the folder existed, and was empty
         try:
-            begin(_fill(folder, nodes, service, hosts or {}))
+            begin(_write_files(folder, nodes, service, hosts or {}))
         except BaseException:
             shutil.rmtree(folder, ignore_errors=True)  # a partial cluster would block the next attempt
             raise
@@ -48,7 +48,7 @@ def make(
         path = Path(error.filename or folder)
         raise CallError(
             "cluster/no-folder",
-            f"the cluster cannot be made in `{folder}`: {reason(error, path)}",
+            f"the cluster cannot be made in `{folder}`: {explain_file_error(error, path)}",
             why=f"`{path}` cannot be written.",
             instead="Name another folder with --cluster.",
         ) from error
@@ -76,7 +76,7 @@ def check_empty(folder: Path) -> None:
         )
 
 
-def _fill(folder: Path, nodes: Sequence[str], service: str, hosts: Mapping[str, str]) -> Settings:
+def _write_files(folder: Path, nodes: Sequence[str], service: str, hosts: Mapping[str, str]) -> Settings:
     """Write all files of a new cluster."""
     (folder / ".gitignore").write_text("*\n", encoding="utf-8")  # the folder holds keys
     authority = certificates.new_authority(f"Quorate cluster {folder.resolve().name}")
@@ -89,12 +89,12 @@ def _fill(folder: Path, nodes: Sequence[str], service: str, hosts: Mapping[str, 
     token.touch(mode=0o600)
     token.write_text(secrets.token_urlsafe(24) + "\n", encoding="utf-8")
     with reserved(2 * sum(name not in hosts for name in nodes), folder) as ports:
-        cluster = Settings(service, addresses_of(nodes, hosts, iter(ports)))
+        cluster = Settings(service, assign_addresses(nodes, hosts, iter(ports)))
         write(folder, cluster)
     return cluster
 
 
-def addresses_of(
+def assign_addresses(
     nodes: Sequence[str], hosts: Mapping[str, str], ports: Iterator[int]
 ) -> dict[str, NodeSettings]:
     """Assign peer and client addresses to each node."""

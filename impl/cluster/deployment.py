@@ -58,11 +58,11 @@ def unit(folder: Path, name: str) -> str:
         folder=folder.resolve(),
         name=name,
         user=getpwuid((folder / name).stat().st_uid).pw_name,
-        command=" ".join(map(_word, local.command(folder, name))),
+        command=" ".join(map(_quote, local.command(folder, name))),
     )
 
 
-def _word(text: str) -> str:
+def _quote(text: str) -> str:
     """Quote an argument for a systemd command line."""
     text = text.replace("%", "%%").replace("$", "$$")
     if text and not any(letter in text for letter in " \t\"'\\;"):

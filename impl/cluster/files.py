@@ -8,15 +8,15 @@ from pathlib import Path
 
 from checker.lang.errors import CallError
 from impl.cluster.settings import Settings
-from impl.storage.integrity import NEW_NODE
+from impl.storage.integrity import REPLACE_ADVICE
 
 AUTHORITY = "authority.pem"
 TOKEN = "token"  # noqa: S105 - the name of the file that holds it
 
 SHARED = "Copy it from another machine of this cluster, or put it back."
-OWN = f"Put it back. There is no other copy. If it is lost, {NEW_NODE}."
+OWN = f"Put it back. There is no other copy. If it is lost, {REPLACE_ADVICE}."
 NEW_KEY = "Put it back, or run `quorate cluster certify` where `authority.key` is, which makes a new one."
-ABOUT = {
+PURPOSES = {
     AUTHORITY: ("Nodes and clients need it to verify certificates.", SHARED),
     TOKEN: ("Clients authenticate with it.", SHARED),
     "node.pem": ("It is the node's TLS certificate.", OWN),
@@ -32,7 +32,7 @@ REFUSED = "refused"
 """File with the reason why the other nodes refused this node at startup."""
 
 
-def content(file: Path) -> str:
+def read_required(file: Path) -> str:
     """Read one of the files listed in `PURPOSES`.
 
     Raises:
@@ -41,7 +41,7 @@ def content(file: Path) -> str:
     try:
         return file.read_text(encoding="utf-8")
     except (OSError, ValueError) as error:
-        why, instead = ABOUT[file.name]
+        why, instead = PURPOSES[file.name]
         missing = isinstance(error, FileNotFoundError)
         raise CallError(
             "cluster/no-file",
@@ -58,9 +58,9 @@ def read_token(folder: Path) -> str:
         CallError: if the token is missing or empty. An empty token would let any client in.
     """
     file = folder / TOKEN
-    if token := content(file).strip():
+    if token := read_required(file).strip():
         return token
-    raise CallError("cluster/no-file", f"`{file}` is empty", why=ABOUT[TOKEN][0], instead=SHARED)
+    raise CallError("cluster/no-file", f"`{file}` is empty", why=PURPOSES[TOKEN][0], instead=SHARED)
 
 
 def stamp(file: Path) -> tuple[int, ...]:
@@ -72,23 +72,23 @@ def stamp(file: Path) -> tuple[int, ...]:
     return info.st_mtime_ns, info.st_ino, info.st_size
 
 
-def trusting(folder: Path) -> ssl.SSLContext:
+def client_tls_context(folder: Path) -> ssl.SSLContext:
     """Build a client TLS context that trusts the cluster's CA.
 
     Raises:
         CallError: if the authority's certificate is missing or not valid.
     """
     file = folder / AUTHORITY
-    content(file)
+    read_required(file)
     try:
         return ssl.create_default_context(cafile=str(file))
     except ssl.SSLError as error:
         raise CallError(
-            "cluster/no-file", f"`{file}` holds no certificate", why=ABOUT[AUTHORITY][0], instead=SHARED
+            "cluster/no-file", f"`{file}` holds no certificate", why=PURPOSES[AUTHORITY][0], instead=SHARED
         ) from error
 
 
-def keep_private(folder: Path, name: str) -> list[str]:
+def restrict_permissions(folder: Path, name: str) -> list[str]:
     """Restrict a node's data, keys, journals and logs, and the cluster's secrets, to their owner.
 
     Returns the files that others can still read because their mode could not be changed.
@@ -124,20 +124,20 @@ def check(folder: Path, cluster: Settings, name: str) -> None:
             "cluster/no-folder",
             f"there is no folder for the node `{name}` in {folder}",
             why="It has the node's certificate, which names the node.",
-            instead=f"If it is lost, {NEW_NODE.replace('NODE', name)}. On several machines each has the folder of its own node: name that node.",
+            instead=f"If it is lost, {REPLACE_ADVICE.replace('NODE', name)}. On several machines each has the folder of its own node: name that node.",
         )
     read_token(folder)
     if not cluster.tls:
         return
     certificate, key = folder / name / "node.pem", folder / name / "node.key"
-    content(certificate)
-    content(key)
+    read_required(certificate)
+    read_required(key)
     try:
-        trusting(folder).load_cert_chain(certificate, key)
+        client_tls_context(folder).load_cert_chain(certificate, key)
     except ssl.SSLError as error:
         raise CallError(
             "cluster/no-file",
             f"`{certificate}` and `{key.name}` are not a matching certificate and key",
-            why=ABOUT[certificate.name][0],
+            why=PURPOSES[certificate.name][0],
             instead=OWN.replace("NODE", name),
         ) from error

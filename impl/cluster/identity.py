@@ -27,7 +27,7 @@ from typing import Any
 
 from attrs import Factory, evolve, fields, frozen
 
-from impl.codec import Codec, Malformed, unpacked
+from impl.codec import Codec, Malformed, unpack_plain
 from impl.labels import name_in
 from impl.node import Changes, Records
 
@@ -37,7 +37,7 @@ REPLACE = "quorate cluster replace"
 CODEC = Codec({})
 
 
-class Forgotten(Malformed):
+class DataLost(Malformed):
     """The node `name` has lost its data and must not participate."""
 
     def __init__(self, name: str, why: str) -> None:
@@ -53,7 +53,7 @@ class Identity:
     born: tuple[str, ...]  # incarnation ids; more than one means that the node has lost its data
     knows: tuple[str, ...] = ()  # the incarnation ids that the node reports having stored
 
-    def joined(self, other: Identity) -> Identity:
+    def merge(self, other: Identity) -> Identity:
         """Merge two nodes' knowledge of the same node."""
         return Identity(union(self.born, other.born), union(self.knows, other.knows))
 
@@ -83,7 +83,7 @@ class Introduction:
         Raises:
             Malformed: if the bytes are not an introduction.
         """
-        data = unpacked(packed)
+        data = unpack_plain(packed)
         if not isinstance(data, dict):
             raise Malformed("an introduction expected")
         names = [field.name for field in fields(cls)]
@@ -117,7 +117,7 @@ class Identities:
         """Set this node's incarnation id. Returns records that must be durable before anything is sent."""
         return self.learn({self.me: Identity((born,))})
 
-    def has_lost_memory(self) -> bool:
+    def has_lost_data(self) -> bool:
         """True if this node has learnt that it had an earlier incarnation."""
         return len(self.known[self.me].born) > 1
 
@@ -127,7 +127,7 @@ class Identities:
         `knows` is included only for the current `nodes`. Otherwise the size would be quadratic in the number
         of nodes that the cluster has ever had.
         """
-        if self.has_lost_memory():
+        if self.has_lost_data():
             return Introduction(self.me, self.cluster, lost=True)
         known = {
             name: identity if name in nodes else Identity(identity.born)
@@ -147,7 +147,7 @@ class Identities:
         is accepted.
 
         Raises:
-            Forgotten: if the peer must be refused, or this node must halt.
+            DataLost: if the peer must be refused, or this node must halt.
             Malformed: if the introduction is inconsistent.
         """
         if "" not in {introduction.cluster, self.cluster} and introduction.cluster != self.cluster:
@@ -167,17 +167,17 @@ class Identities:
             claimed, knows=tuple(sorted(b for entry in introduction.known.values() for b in entry.born))
         )
         joined = {
-            other: self.known[other].joined(identity) if other in self.known else identity
+            other: self.known[other].merge(identity) if other in self.known else identity
             for other, identity in others.items()
         }
         self.refused.pop(name, None)
         return {other: identity for other, identity in joined.items() if identity != self.known.get(other)}
 
-    def _refusal(self, name: str) -> Forgotten:
+    def _refusal(self, name: str) -> DataLost:
         self.refused[name] = f"has lost its data: {REPLACE} {name_in(name)}"
-        return Forgotten(name, self.refused[name])
+        return DataLost(name, self.refused[name])
 
-    def lose(self, introduction: Introduction) -> Changes:
+    def record_data_loss(self, introduction: Introduction) -> Changes:
         """Record that an introduction proves this node has lost its data. Returns records that preserve the
         fact across restarts.
         """
@@ -194,7 +194,7 @@ class Identities:
         """Encode identities as disk records."""
         return {f"{PREFIX}{name}": CODEC.pack(identity, Identity) for name, identity in news.items()}
 
-    def refusal(self, name: str) -> Forgotten | None:
+    def refusal(self, name: str) -> DataLost | None:
         """Return the error for a node that is known to have had an earlier incarnation, or None. The node may
         have been admitted before.
         """
@@ -222,7 +222,7 @@ class Identities:
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
         """Return the refused and unguarded nodes for `quorate cluster status`, keyed by name rather than by label."""
-        if self.has_lost_memory():
+        if self.has_lost_data():
             return {"role": "refused", "refused": {name_in(self.me): self._refusal(self.me).why}}
         problems = {
             "refused": {name: why for name, why in self.refused.items() if name in nodes},

@@ -7,10 +7,10 @@ import secrets
 from collections.abc import Callable, Collection, Coroutine
 from typing import Any
 
-from impl.cluster.identity import PREFIX, Forgotten, Identities, Introduction
+from impl.cluster.identity import PREFIX, DataLost, Identities, Introduction
 from impl.codec import Malformed
 from impl.host import Host
-from impl.labels import are_namesakes
+from impl.labels import has_same_name
 from impl.monitoring.logs import Log
 from impl.network.peers import Namesake
 from impl.node import Changes
@@ -33,7 +33,7 @@ class Introductions:
         self._halt = halt
         self._log = log
         self._lock = asyncio.Lock()  # admit no peer while its record is still being written
-        if identities.has_lost_memory():
+        if identities.has_lost_data():
             self._stop(str(identities.refusal(identities.me)))
 
     def introduction(self, nodes: Collection[str]) -> bytes:
@@ -48,16 +48,16 @@ class Introductions:
         """
         received = Introduction.read(introduction)
         if received.name != name:
-            if are_namesakes(name, received.name):
+            if has_same_name(name, received.name):
                 raise Namesake(name, received.name)
             raise Malformed(f"{name} introduces itself as {received.name!r:.40}")
         async with self._lock:
             try:
                 news = self._identities.news(received)
-            except Forgotten as error:
-                if error.name == self._identities.me and not self._identities.has_lost_memory():
+            except DataLost as error:
+                if error.name == self._identities.me and not self._identities.has_lost_data():
                     self._stop(str(error))
-                    await self._write(self._identities.lose(received))
+                    await self._write(self._identities.record_data_loss(received))
                 raise
             if news:
                 await self._write(self._identities.records(news))
@@ -72,7 +72,7 @@ class Introductions:
         """Check that an admitted peer has not since been found to have lost its data.
 
         Raises:
-            Forgotten: if it has.
+            DataLost: if it has.
         """
         if refusal := self._identities.refusal(name):
             raise refusal
@@ -82,7 +82,7 @@ class Introductions:
         self._log("this node takes no part", level="error", why=why)
 
 
-def guard_of(host: Host, disk: SQLiteDisk, owner: Owner, log: Log) -> Introductions:
+def create_guard(host: Host, disk: SQLiteDisk, owner: Owner, log: Log) -> Introductions:
     """Create the guard for a starting node. At its first start the node gets an incarnation id and is held
     until `Host.resume`.
 
@@ -95,4 +95,4 @@ def guard_of(host: Host, disk: SQLiteDisk, owner: Owner, log: Log) -> Introducti
     if identities.is_new():
         disk.write(identities.begin(f"{secrets.randbits(BITS):016x}"))
         host.hold()
-    return Introductions(identities, host.keep, host.halt, log)
+    return Introductions(identities, host.persist, host.halt, log)

@@ -11,9 +11,9 @@ from pathlib import Path
 from checker.lang.errors import CallError
 from impl.cluster.settings import Settings
 from impl.labels import label_of
-from impl.storage.atomic_files import write_whole
+from impl.storage.atomic_files import write_atomically
 from impl.storage.disk import DiskError
-from impl.storage.integrity import INSTEAD, Files
+from impl.storage.integrity import DATA_LOSS_ADVICE, Files
 
 BORN = "born"
 """File in a node's folder that lists its service, the initial nodes and its own number, one per line."""
@@ -29,7 +29,7 @@ def number_of(folder: Path) -> int | None:
     return int(file.read_text(encoding="utf-8")) if file.exists() else None
 
 
-def first_nodes(cluster: Settings) -> list[str]:
+def initial_nodes(cluster: Settings) -> list[str]:
     """Return the cluster's initial nodes, in order."""
     return cluster.began_with or [*cluster.nodes]
 
@@ -40,16 +40,16 @@ def own_label(folder: Path, name: str) -> str:
     return name if number is None else label_of(name, number)
 
 
-def begin(folder: Path, cluster: Settings) -> None:
+def record_lineage(folder: Path, cluster: Settings) -> None:
     """Record a node's service and initial cluster, at its first start."""
     if not (folder / BORN).exists():
-        write_whole(folder / BORN, "\n".join([cluster.service, *_lineage(folder, cluster)]))
+        write_atomically(folder / BORN, "\n".join([cluster.service, *_lineage(folder, cluster)]))
 
 
 def _lineage(folder: Path, cluster: Settings) -> list[str]:
     """Return the facts that must never change during a node's lifetime."""
     number = number_of(folder)
-    return [*first_nodes(cluster), *([] if number is None else [f"{NUMBER} {number}"])]
+    return [*initial_nodes(cluster), *([] if number is None else [f"{NUMBER} {number}"])]
 
 
 def check_data(folder: Path, cluster: Settings) -> None:
@@ -74,28 +74,28 @@ def check_data(folder: Path, cluster: Settings) -> None:
         )
     if not database.exists() or not database.stat().st_size:
         raise DiskError(
-            f"{database} is gone, and this node has run before: its votes and acknowledged writes are lost. {INSTEAD}"
+            f"{database} is gone, and this node has run before: its votes and acknowledged writes are lost. {DATA_LOSS_ADVICE}"
         )
 
 
-def check_place(folder: Path, cluster: Settings, name: str) -> None:
+def check_membership(folder: Path, cluster: Settings, name: str) -> None:
     """Check that a node belongs to its cluster.
 
     Raises:
         CallError: if it was removed, or has never joined.
     """
     if (folder / name / REMOVED).exists():
-        raise removed(name)
-    if name not in first_nodes(cluster) and number_of(folder / name) is None:
+        raise removed_error(name)
+    if name not in initial_nodes(cluster) and number_of(folder / name) is None:
         raise CallError(
             "cluster/not-joined",
             f"`{name}` has not joined this cluster",
-            why=f"The initial nodes are {', '.join(first_nodes(cluster))}, and there is no file `{NUMBER}` in {folder / name}.",
+            why=f"The initial nodes are {', '.join(initial_nodes(cluster))}, and there is no file `{NUMBER}` in {folder / name}.",
             instead=f"`quorate cluster add {name}` makes its folder. On several machines, copy that folder to the machine of the node.",
         )
 
 
-def removed(name: str) -> CallError:
+def removed_error(name: str) -> CallError:
     """Build the error for a node that was removed from its cluster."""
     return CallError(
         "cluster/removed",

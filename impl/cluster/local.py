@@ -22,10 +22,10 @@ from impl.cluster import files
 from impl.cluster.files import LISTENS, PID, REFUSED
 from impl.cluster.log_file import FILE as LOG
 from impl.cluster.settings import FILE, Settings
-from impl.storage.atomic_files import write_whole
-from impl.storage.file_errors import REASONS, hindrance, reason
+from impl.storage.atomic_files import write_atomically
+from impl.storage.file_errors import REASONS, explain_file_error, probe_errno
 
-STARTS_S = 60.0
+START_TIMEOUT_S = 60.0
 """Seconds within which a started node must be listening."""
 
 
@@ -38,12 +38,12 @@ def running(folder: Path, name: str) -> int | None:
     """Return the node's process id, or None if its pid file does not point to a live process of this node."""
     try:
         pid = int((folder / name / PID).read_text(encoding="utf-8"))
-        return pid if _runs(psutil.Process(pid).cmdline(), folder, name) else None
+        return pid if _is_node_command(psutil.Process(pid).cmdline(), folder, name) else None
     except (OSError, ValueError, psutil.Error):
         return None
 
 
-def _runs(argv: Sequence[str], folder: Path, name: str) -> bool:
+def _is_node_command(argv: Sequence[str], folder: Path, name: str) -> bool:
     """True if a command line belongs to this node.
 
     A pid alone is not enough: pids are reused, and a copied folder has the original's pid files.
@@ -55,7 +55,7 @@ def _runs(argv: Sequence[str], folder: Path, name: str) -> bool:
     return False
 
 
-def chosen(cluster: Settings, names: Sequence[str]) -> list[str]:
+def select_nodes(cluster: Settings, names: Sequence[str]) -> list[str]:
     """Validate and return the named nodes, or all nodes if `names` is empty.
 
     Raises:
@@ -83,28 +83,28 @@ def start(folder: Path, cluster: Settings, names: Sequence[str], *, tied: bool =
     Raises:
         CallError: if a node lacks a file or exits at once. The message includes the last line of its log.
     """
-    lacking = _lacking(folder, cluster, names)
+    lacking = _find_missing_files(folder, cluster, names)
     startable = [name for name in names if name not in lacking]
-    with _alone(folder):
+    with _cluster_lock(folder):
         for name in startable:
             if running(folder, name) is None:
                 try:
                     _spawn(folder, name, tied=tied)
                 except OSError as error:
                     raise _cannot_write(folder / name, error) from error
-    deadline = time.monotonic() + STARTS_S
-    failed = [name for name in startable if not _comes_up(folder, name, deadline)]
+    deadline = time.monotonic() + START_TIMEOUT_S
+    failed = [name for name in startable if not _wait_until_listening(folder, name, deadline)]
     others = [name for name in cluster.nodes if listens(folder, name)]
     if failed:
-        raise does_not_start(folder, failed[0], failed[1:], others)
+        raise start_error(folder, failed[0], failed[1:], others)
     if lacking:
         first, *more = lacking.values()
-        for note in (*(error.problem.what for error in more), _who_runs(others)):
+        for note in (*(error.problem.what for error in more), _format_running(others)):
             first.add(note)
         raise first
 
 
-def _lacking(folder: Path, cluster: Settings, names: Sequence[str]) -> dict[str, CallError]:
+def _find_missing_files(folder: Path, cluster: Settings, names: Sequence[str]) -> dict[str, CallError]:
     """Return the error for each node that lacks a required file."""
     errors = {}
     for name in names:
@@ -119,13 +119,13 @@ def _cannot_write(folder: Path, error: OSError) -> CallError:
     path = Path(error.filename or folder)
     return CallError(
         "cluster/cannot-write",
-        f"the node `{folder.name}` does not start: {reason(error, path)}",
+        f"the node `{folder.name}` does not start: {explain_file_error(error, path)}",
         why=f"`{path}` cannot be written, and a node needs a log and a disk.",
         instead="Nodes that have started before it go on: `quorate cluster status` shows them.",
     )
 
 
-def _comes_up(folder: Path, name: str, deadline: float) -> bool:
+def _wait_until_listening(folder: Path, name: str, deadline: float) -> bool:
     """Wait until a node listens. If it does not, kill it, and return False."""
     while not listens(folder, name):
         if running(folder, name) is None or time.monotonic() > deadline:
@@ -136,7 +136,7 @@ def _comes_up(folder: Path, name: str, deadline: float) -> bool:
 
 
 @contextmanager
-def _alone(folder: Path) -> Iterator[None]:
+def _cluster_lock(folder: Path) -> Iterator[None]:
     """Lock the cluster while nodes are started, so that two commands do not start the same node."""
     with (folder / FILE).open(encoding="utf-8") as shared:
         fcntl.flock(shared, fcntl.LOCK_EX)
@@ -163,7 +163,7 @@ def refusals(folder: Path, names: Sequence[str]) -> dict[str, str]:
 def _spawn(folder: Path, name: str, *, tied: bool) -> None:
     """Start a node's process and write its pid file, in case the process fails before writing it."""
     parent = [str(os.getpid())] if tied else []
-    write_whole(folder / name / PID, "0\n")  # if that fails, no process has started
+    write_atomically(folder / name / PID, "0\n")  # if that fails, no process has started
     (folder / name / LOG).touch(mode=0o600)
     with (folder / name / LOG).open("ab") as log:
         process = subprocess.Popen(  # noqa: S603 - our own module
@@ -173,40 +173,40 @@ def _spawn(folder: Path, name: str, *, tied: bool) -> None:
             stderr=log,
             start_new_session=True,
         )
-    write_whole(folder / name / PID, f"{process.pid}\n")
+    write_atomically(folder / name / PID, f"{process.pid}\n")
 
 
-def become(folder: Path, name: str) -> NoReturn:
+def exec_node(folder: Path, name: str) -> NoReturn:
     """Exec a node in this process, so that the pid known to the parent stays valid."""
     sys.stdout.flush()
     sys.stderr.flush()
     os.execv(sys.executable, command(folder, name))  # noqa: S606 - our own module
 
 
-def does_not_start(folder: Path, name: str, more: Sequence[str], others: Sequence[str]) -> CallError:
+def start_error(folder: Path, name: str, more: Sequence[str], others: Sequence[str]) -> CallError:
     """Build the error for nodes that failed to start. It also lists the nodes that are running."""
     return CallError(
         "cluster/does-not-start",
         f"the node `{name}` does not start",
-        why=f"Its log ends with: {_last_words(folder, name)}",
+        why=f"Its log ends with: {_last_log_line(folder, name)}",
         notes=[
-            *(f"`{other}` does not start either: {_last_words(folder, other)}" for other in more),
-            _who_runs(others),
+            *(f"`{other}` does not start either: {_last_log_line(folder, other)}" for other in more),
+            _format_running(others),
         ],
         instead=f"The whole log is in {folder / name / LOG}.",
     )
 
 
-def _who_runs(names: Sequence[str]) -> str:
+def _format_running(names: Sequence[str]) -> str:
     run = ", ".join(f"`{name}`" for name in names)
     return f"These nodes run here: {run}." if run else "No node of this cluster runs here."
 
 
-def _last_words(folder: Path, name: str) -> str:
+def _last_log_line(folder: Path, name: str) -> str:
     """Return the last line of a node's log, formatted for display if it is a JSON event."""
     file = folder / name / LOG
     lines = file.read_text(encoding="utf-8", errors="replace").splitlines() if file.exists() else []
-    code = hindrance(file)
+    code = probe_errno(file)
     last = lines[-1] if lines else REASONS.get(code or 0, "nothing")
     with suppress(ValueError, KeyError, TypeError):
         entry = json.loads(last)
@@ -223,7 +223,7 @@ def stop(folder: Path, names: Sequence[str], *, patience_s: float = 10) -> None:
     for process in alive:
         process.kill()
     psutil.wait_procs(alive)
-    with _alone(folder):
+    with _cluster_lock(folder):
         for name in names:
             if running(folder, name) is None:
                 with suppress(OSError):  # the file may stay, on a read-only disk for example

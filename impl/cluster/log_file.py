@@ -10,7 +10,7 @@ import os
 from contextlib import suppress
 from pathlib import Path
 
-from impl.monitoring.logs import ERR, put_away
+from impl.monitoring.logs import ERR, rotate
 
 FILE = "log.jsonl"
 OUT = 1
@@ -24,25 +24,25 @@ class LogFile:
         self._file = folder / FILE
         self._most = most
         self._keeps = keeps
-        self._is_ours = self._is_there()  # in the foreground a node logs to a terminal, or to its parent
+        self._is_ours = self._is_current()  # in the foreground a node logs to a terminal, or to its parent
 
-    def _is_there(self) -> bool:
+    def _is_current(self) -> bool:
         """True if standard error still points to the log file."""
         try:
             return os.path.samestat(os.fstat(ERR), self._file.stat())
         except OSError:
             return False
 
-    def look(self) -> None:
+    def rotate_if_needed(self) -> None:
         """Rotate or reopen the file if necessary. On failure, keep the old file until the next call."""
         if not self._is_ours:
             return
-        is_current = self._is_there()
+        is_current = self._is_current()
         if is_current and not 0 < self._most <= os.fstat(ERR).st_size:
             return
         with suppress(OSError):
             if is_current:
-                put_away(self._file, self._keeps)
+                rotate(self._file, self._keeps)
             new = os.open(self._file, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
             for descriptor in (OUT, ERR):
                 os.dup2(new, descriptor)

@@ -20,7 +20,7 @@ from attrs import evolve, frozen
 
 from checker.lang.errors import CallError, counted
 from impl.cluster import certificates, files, lineage, local, settings, settings_editor
-from impl.cluster.client import Client, is_of_earlier_version, reason
+from impl.cluster.client import Client, error_message, is_unknown_path
 from impl.cluster.creation import CLIENTS, PEERS
 from impl.cluster.lineage import NUMBER, REMOVED
 from impl.cluster.log_file import FILE as LOG
@@ -32,32 +32,32 @@ from impl.network.addresses import Address
 Say = Callable[[str], None]
 """Prints progress text without appending a newline."""
 MEMBERS = "/v1/members"
-NEARLY = 100
+MAX_PROMOTION_LAG = 100
 """Maximum lag, in log entries, at which a learner's promotion is requested."""
-LOOKS_S = 0.2
+POLL_S = 0.2
 """Seconds between polls of a node that is catching up."""
-TELLS_S = 5.0
+PROGRESS_S = 5.0
 """Seconds between progress reports."""
-ENDS_S = 5.0
+EXIT_WAIT_S = 5.0
 """Seconds to wait for a removed local node to exit by itself."""
 
 KEPT = "The old node's data is still in {}. Delete that folder when you no longer need it.\n"
 """Printed after a node has left, with the path of its folder."""
 
 
-class Unchanged(Exception):
+class ChangeRejected(Exception):
     """The membership change was rejected. The message gives the reason."""
 
 
 @frozen
-class Standing:
+class MembershipView:
     """The current membership of a cluster, keyed by label."""
 
     members: Mapping[str, Mapping[str, Any]]
     began_with: list[str]
     bytes: int  # of the whole store
 
-    def named(self, name: str) -> list[str]:
+    def labels_of(self, name: str) -> list[str]:
         """Return the labels of the members with this name, oldest first. There are two during a replacement."""
         return [label for label in self.members if name_in(label) == name]
 
@@ -76,7 +76,7 @@ class Standing:
                 return f"{lacks:,} entries to go"
         return f"{self.bytes / 1e6:,.0f} MB to copy"
 
-    def told(self) -> str:
+    def summary(self) -> str:
         """Describe the number of voters and the size of a majority."""
         votes = sum(map(self.votes, self.members))
         majority = votes // 2 + 1
@@ -95,32 +95,34 @@ class Operator(Client):
         """The settings, freshly read from the folder."""
         return settings.read(self.folder)
 
-    def standing(self) -> Standing:
+    def fetch_membership(self) -> MembershipView:
         """Fetch the current membership."""
-        return Standing(**self.changed("GET", MEMBERS))
+        return MembershipView(**self.request("GET", MEMBERS))
 
-    def changed(self, method: str, path: str, **request: Any) -> dict[str, Any]:
+    def request(self, method: str, path: str, **request: Any) -> dict[str, Any]:
         """Send an idempotent membership request to the leader, and return the response body.
 
         Raises:
-            Unchanged: if it refuses.
+            ChangeRejected: if it refuses.
             Unanswered: if there is no leader.
         """
         response = self.persist(method, path, **request)
-        if is_of_earlier_version(response):
+        if is_unknown_path(response):
             leader = next((name for name, url in self.urls.items() if url == self._order[0]), "the leader")
-            raise Unchanged(f"{leader} runs an earlier version, which has fixed members. Upgrade it first")
+            raise ChangeRejected(
+                f"{leader} runs an earlier version, which has fixed members. Upgrade it first"
+            )
         if not response.is_success:
-            raise Unchanged(reason(response).removeprefix("not done: "))
+            raise ChangeRejected(error_message(response).removeprefix("not done: "))
         body: dict[str, Any] = response.json()
         return body
 
     def dismiss(self, label: str) -> None:
         """Remove a member. Does nothing if it has already left."""
         try:
-            self.changed("DELETE", f"{MEMBERS}/{label}")
-        except Unchanged:
-            if label in self.standing().members:
+            self.request("DELETE", f"{MEMBERS}/{label}")
+        except ChangeRejected:
+            if label in self.fetch_membership().members:
                 raise
 
 
@@ -132,16 +134,16 @@ def add(folder: Path, name: str, host: str | None, say: Say, *, tied: bool = Fal
         CallError: if the key of the authority is missing, or the node does not start.
     """
     with Operator(folder) as operator:
-        membership = operator.standing()
-        labels = membership.named(name)
+        membership = operator.fetch_membership()
+        labels = membership.labels_of(name)
         if len(labels) > 1:
-            raise Unchanged(
+            raise ChangeRejected(
                 f"{name} is being replaced. `quorate cluster replace {name}` resumes the replacement"
             )
         if labels and membership.votes(labels[0]):
-            say(f"{name}: votes already. {membership.told()}")
+            say(f"{name}: votes already. {membership.summary()}")
         else:
-            _bring_in(operator, name, host, None, say, tied=tied)
+            _join(operator, name, host, None, say, tied=tied)
 
 
 def replace(folder: Path, name: str, say: Say, *, tied: bool = False) -> None:
@@ -152,11 +154,11 @@ def replace(folder: Path, name: str, say: Say, *, tied: bool = False) -> None:
         CallError: if there is no such node, the key of the authority is missing, or the new node does not start.
     """
     with Operator(folder) as operator:
-        membership = operator.standing()
-        local.chosen(operator.cluster, [name])
-        labels = membership.named(name)
+        membership = operator.fetch_membership()
+        local.select_nodes(operator.cluster, [name])
+        labels = membership.labels_of(name)
         has_old = len(labels) > 1 or (bool(labels) and membership.votes(labels[0]))
-        _bring_in(operator, name, None, labels[0] if has_old else None, say, tied=tied)
+        _join(operator, name, None, labels[0] if has_old else None, say, tied=tied)
 
 
 def remove(folder: Path, name: str, say: Say) -> None:
@@ -167,22 +169,22 @@ def remove(folder: Path, name: str, say: Say) -> None:
         CallError: if there was never such a node.
     """
     with Operator(folder) as operator:
-        membership, cluster = operator.standing(), operator.cluster
-        labels = membership.named(name)
+        membership, cluster = operator.fetch_membership(), operator.cluster
+        labels = membership.labels_of(name)
         if not labels and not (folder / name / REMOVED).exists():
-            local.chosen(cluster, [name])
+            local.select_nodes(cluster, [name])
         for label in reversed(labels):
             operator.dismiss(label)
-        remaining = operator.standing()
+        remaining = operator.fetch_membership()
     rest = {other: node for other, node in cluster.nodes.items() if other != name}
     settings_editor.update(folder, evolve(cluster, nodes=rest, began_with=membership.began_with))
     if (folder / name).is_dir():
-        end = time.monotonic() + ENDS_S
+        end = time.monotonic() + EXIT_WAIT_S
         while local.running(folder, name) is not None and time.monotonic() < end:
             time.sleep(0.05)
         local.stop(folder, [name])
         (folder / name / REMOVED).touch(mode=0o600)
-    say(f"{name}: removed. {remaining.told()}")
+    say(f"{name}: removed. {remaining.summary()}")
     if (folder / name).is_dir():
         say(KEPT.format(folder / name))
 
@@ -190,11 +192,9 @@ def remove(folder: Path, name: str, say: Say) -> None:
 # -- a new node -----------------------------------------------------------------------------------
 
 
-def _bring_in(
-    operator: Operator, name: str, host: str | None, old: str | None, say: Say, *, tied: bool
-) -> None:
+def _join(operator: Operator, name: str, host: str | None, old: str | None, say: Say, *, tied: bool) -> None:
     """Join a new node as a learner, wait for it to catch up, remove `old` if given, and promote the new node."""
-    folder, cluster, membership = operator.folder, operator.cluster, operator.standing()
+    folder, cluster, membership = operator.folder, operator.cluster, operator.fetch_membership()
     with _addresses(folder, cluster, membership, name, host) as addresses:
         certificate = certificates.certify_new(folder, name, [LOCAL, "localhost", addresses.peers.host])
         request = {
@@ -203,12 +203,12 @@ def _bring_in(
             "clients": str(addresses.clients),
             "replaces": old,
         }
-        label = str(operator.changed("POST", MEMBERS, json=request)["member"])
+        label = str(operator.request("POST", MEMBERS, json=request)["member"])
         say(f"{name}: ")
         old_folder = None
         if lineage.own_label(folder, name) != label:
             local.stop(folder, [name])
-            old_folder = _put_aside(folder, name)
+            old_folder = _rename_old_folder(folder, name)
             (folder / name).mkdir(mode=0o700)
             certificates.save(*certificate, folder / name / "node")
             (folder / name / NUMBER).write_text(str(number_in(label)), encoding="utf-8")
@@ -225,20 +225,22 @@ def _bring_in(
     if old is not None:
         operator.dismiss(old)
         say("takes the place of the old node ... ")
-    _vote(operator, label, say)
-    say(f"votes. {operator.standing().told()}")
+    _promote(operator, label, say)
+    say(f"votes. {operator.fetch_membership().summary()}")
     if old_folder is not None:
         say(KEPT.format(old_folder))
 
 
 @contextmanager
 def _addresses(
-    folder: Path, cluster: Settings, membership: Standing, name: str, host: str | None
+    folder: Path, cluster: Settings, membership: MembershipView, name: str, host: str | None
 ) -> Iterator[NodeSettings]:
     """Yield a new node's addresses: those it already joined with, those of the node it replaces, or fresh ones."""
-    known = [member for label in membership.named(name) if "peers" in (member := membership.members[label])]
+    known = [
+        member for label in membership.labels_of(name) if "peers" in (member := membership.members[label])
+    ]
     if known:
-        yield NodeSettings(*(settings.address_of(known[-1][kind]) for kind in ("peers", "clients")))
+        yield NodeSettings(*(settings.parse_address(known[-1][kind]) for kind in ("peers", "clients")))
     elif name in cluster.nodes:
         yield cluster.nodes[name]
     elif host is not None:
@@ -250,7 +252,7 @@ def _addresses(
             yield NodeSettings(*(Address(LOCAL, port) for port in ports))
 
 
-def _put_aside(folder: Path, name: str) -> Path | None:
+def _rename_old_folder(folder: Path, name: str) -> Path | None:
     """Rename an old node's folder to a name that no node can have. Returns the new path, or None if there was
     no folder.
     """
@@ -270,9 +272,9 @@ def _catch_up(operator: Operator, name: str, label: str, say: Say) -> None:
     """
     is_local, reported_at = local.running(operator.folder, name) is not None, time.monotonic()
     while True:
-        membership = operator.standing()
+        membership = operator.fetch_membership()
         has, lacks = membership.members[label]["has"], membership.members[label]["lacks"]
-        if has and lacks <= NEARLY:
+        if has and lacks <= MAX_PROMOTION_LAG:
             return
         if is_local and local.running(operator.folder, name) is None:
             raise CallError(
@@ -281,23 +283,23 @@ def _catch_up(operator: Operator, name: str, label: str, say: Say) -> None:
                 why=f"It was stopped or killed, or it has failed: {operator.folder / name / LOG} says which.",
                 instead="It is a non-voting member, so the cluster does not depend on it. Run the same command to restart it.",
             )
-        if time.monotonic() - reported_at > TELLS_S:
+        if time.monotonic() - reported_at > PROGRESS_S:
             reported_at = time.monotonic()
             say(f"{membership.progress(label)} ... ")
-        time.sleep(LOOKS_S)
+        time.sleep(POLL_S)
 
 
-def _vote(operator: Operator, label: str, say: Say) -> None:
+def _promote(operator: Operator, label: str, say: Say) -> None:
     """Promote a learner to a voter as soon as it has all committed entries."""
     reported_at = time.monotonic()
     while True:
         try:
-            operator.changed("PUT", f"{MEMBERS}/{label}")
+            operator.request("PUT", f"{MEMBERS}/{label}")
             return
-        except Unchanged as error:
+        except ChangeRejected as error:
             if not str(error).startswith("not done yet"):
                 raise
-        if time.monotonic() - reported_at > TELLS_S:
+        if time.monotonic() - reported_at > PROGRESS_S:
             reported_at = time.monotonic()
             say("lacks the last entries ... ")
-        time.sleep(LOOKS_S)
+        time.sleep(POLL_S)

@@ -7,15 +7,15 @@ from pathlib import Path
 
 from impl.cluster import certificates, files, lineage
 from impl.cluster.settings import Settings
-from impl.services.assembly import Place
+from impl.services.assembly import NodeConfig
 
 
-def place_of(folder: Path, cluster: Settings, label: str) -> Place:
+def place_of(folder: Path, cluster: Settings, label: str) -> NodeConfig:
     """Return a node's view of its cluster: the members, their URLs, the timing and the token."""
     scheme = "https" if cluster.tls else "http"
-    return Place(
+    return NodeConfig(
         name=label,
-        nodes=tuple(lineage.first_nodes(cluster)),
+        nodes=tuple(lineage.initial_nodes(cluster)),
         urls={other: f"{scheme}://{node.clients}" for other, node in cluster.nodes.items()},
         timing=cluster.timing,
         token=files.read_token(folder),

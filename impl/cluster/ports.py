@@ -24,26 +24,26 @@ from impl.cluster.settings import FILE
 from impl.network.addresses import Address
 
 LOCAL = "127.0.0.1"
-LENT = Path("/proc/sys/net/ipv4/ip_local_port_range")
-LENT_FROM = 32768
+EPHEMERAL_RANGE_FILE = Path("/proc/sys/net/ipv4/ip_local_port_range")
+EPHEMERAL_START = 32768
 """Start of the ephemeral port range, if the system does not report it."""
-MOST = 30_000
+PORT_LIMIT = 30_000
 """Start of the Kubernetes NodePort range, which nodes stay below."""
 SPAN = 10_000
-LEAST = 1024
+MIN_PORT = 1024
 """The lowest unprivileged port."""
 
 
-def room() -> range:
+def port_range() -> range:
     """Return the range of ports that nodes may use."""
     try:
-        ephemeral_start = int(LENT.read_text(encoding="utf-8").split()[0])
+        ephemeral_start = int(EPHEMERAL_RANGE_FILE.read_text(encoding="utf-8").split()[0])
     except (OSError, ValueError, IndexError):
-        ephemeral_start = LENT_FROM
-    end = min(MOST, ephemeral_start)
-    if end < LEAST + 100:  # the ephemeral range covers nearly all ports
-        end = MOST
-    return range(max(LEAST, end - SPAN), end)
+        ephemeral_start = EPHEMERAL_START
+    end = min(PORT_LIMIT, ephemeral_start)
+    if end < MIN_PORT + 100:  # the ephemeral range covers nearly all ports
+        end = PORT_LIMIT
+    return range(max(MIN_PORT, end - SPAN), end)
 
 
 @contextmanager
@@ -56,7 +56,7 @@ def reserved(count: int, folder: Path | None = None) -> Iterator[list[int]]:
         CallError: if there are not enough.
     """
     holder = str(os.getpid() if folder is None else folder.resolve())
-    with _register() as file:
+    with _open_registry() as file:
         lines = (line.rstrip("\n").partition(" ") for line in file or ())
         held = {port: owner for port, _, owner in lines if _holds(owner, port)}
         ports = _free(count, held)
@@ -76,7 +76,7 @@ def free_ports(count: int) -> list[int]:
 
 
 @contextmanager
-def _register() -> Iterator[IO[str] | None]:
+def _open_registry() -> Iterator[IO[str] | None]:
     """Open and lock this user's port registry. Yields None if it is unusable."""
     folder = Path(tempfile.gettempdir()) / f"quorate-ports-{os.getuid()}"
     file = None
@@ -105,7 +105,7 @@ def _holds(holder: str, port: str) -> bool:
 
 def _free(count: int, held: Collection[str]) -> list[int]:
     ports: list[int] = []
-    candidates = [port for port in room() if str(port) not in held]
+    candidates = [port for port in port_range() if str(port) not in held]
     SystemRandom().shuffle(candidates)
     for port in candidates:
         if len(ports) == count:
@@ -115,7 +115,7 @@ def _free(count: int, held: Collection[str]) -> list[int]:
     if len(ports) < count:
         raise CallError(
             "cluster/no-ports",
-            f"there are no {count} free ports between {room().start} and {room().stop - 1}",
+            f"there are no {count} free ports between {port_range().start} and {port_range().stop - 1}",
             why="Each node of this machine listens on two.",
             instead="Delete clusters that are not needed any more; or name the ports in cluster.toml.",
         )
@@ -135,7 +135,7 @@ def is_free(port: int) -> bool:
         return True
 
 
-def user_of(port: int) -> str:
+def describe_listener(port: int) -> str:
     """Describe the process that listens on a port, as in ` (process 123, python)`, or return an empty string."""
     with suppress(psutil.Error, OSError):
         for connection in psutil.net_connections("tcp"):
@@ -150,7 +150,7 @@ def user_of(port: int) -> str:
 
 
 @contextmanager
-def listening(name: str, setting: str, address: Address) -> Iterator[None]:
+def explain_bind_errors(name: str, setting: str, address: Address) -> Iterator[None]:
     """Turn an `OSError` from binding into an error that names the address and its setting.
 
     Raises:
@@ -162,7 +162,7 @@ def listening(name: str, setting: str, address: Address) -> Iterator[None]:
         port = address.port
         why, instead = {
             errno.EADDRINUSE: (
-                f"port {port} is in use by another program{user_of(port)}",
+                f"port {port} is in use by another program{describe_listener(port)}",
                 "Stop that program",
             ),
             errno.EADDRNOTAVAIL: (f"{address.host} is not an address of this machine", "Name one that is"),

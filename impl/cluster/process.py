@@ -22,17 +22,17 @@ from attrs import evolve, frozen
 from checker.lang.errors import CallError
 from impl.cluster import certificates, files, lineage, settings
 from impl.cluster.files import LISTENS, PID, REFUSED
-from impl.cluster.introductions import guard_of
+from impl.cluster.introductions import create_guard
 from impl.cluster.log_file import LogFile
+from impl.cluster.maintenance import HealthLogger, Maintenance
 from impl.cluster.places import place_of
-from impl.cluster.ports import listening
+from impl.cluster.ports import explain_bind_errors
 from impl.cluster.renewal import Renewal
 from impl.cluster.settings import Settings
 from impl.cluster.supervisor import notify
-from impl.cluster.upkeep import Notices, Upkeep
 from impl.gc_tuning import SHORT_PAUSES
 from impl.host import Host
-from impl.http.server import Server, server_at
+from impl.http.server import Server, create_server
 from impl.labels import name_in
 from impl.monitoring.logs import Log, logger
 from impl.network.addresses import Address
@@ -42,16 +42,16 @@ from impl.network.tls import Security
 from impl.services.assembly import Assembly
 from impl.services.registry import assemble
 from impl.storage.archive import Archive
-from impl.storage.atomic_files import write_whole
+from impl.storage.atomic_files import write_atomically
 from impl.storage.disk import DiskError, SQLiteDisk
-from impl.storage.file_errors import REASONS, reason
+from impl.storage.file_errors import REASONS, explain_file_error
 from impl.storage.integrity import Owner
-from impl.storage.journal import Journal, Silence
-from impl.system import allow_files, end_with
+from impl.storage.journal import Journal, NullJournal
+from impl.system import die_with_parent, raise_file_limit
 
-OTHERS_S = 2.0
+PEER_WAIT_S = 2.0
 """Seconds that a starting node waits for its peers, which may be starting too."""
-SWITCHES_S = 0.0002
+SWITCH_INTERVAL_S = 0.0002
 """The interpreter's thread switch interval. It is short so that request handling does not delay disk writes,
 nor snapshots delay requests.
 """
@@ -60,20 +60,20 @@ DISK_FAILS = "the disk cannot be used: this node stops"
 
 
 @frozen
-class Running:
+class RunningNode:
     """The components of a running node."""
 
     parts: Assembly  # its protocol and its service
     host: Host  # takes the steps
     links: Links  # to other nodes
     server: Server  # for clients
-    upkeep: Upkeep
+    upkeep: Maintenance
 
 
-async def live(folder: Path, cluster: Settings, name: str, log: Log) -> None:
+async def serve(folder: Path, cluster: Settings, name: str, log: Log) -> None:
     """Run a node until it is told to stop."""
     check(folder, cluster, name, log)
-    node = await started(folder, cluster, name, log)
+    node = await start_node(folder, cluster, name, log)
     await run(node, folder / name, log)
     log("stops")
 
@@ -85,24 +85,24 @@ def check(folder: Path, cluster: Settings, name: str, log: Log) -> None:
         CallError, DiskError: if the node must not run with them.
     """
     files.check(folder, cluster, name)
-    lineage.check_place(folder, cluster, name)
-    if others := files.keep_private(folder, name):
+    lineage.check_membership(folder, cluster, name)
+    if others := files.restrict_permissions(folder, name):
         log("others can read files of this node", level="warning", files=others)
     lineage.check_data(folder / name, cluster)
 
 
-async def started(folder: Path, cluster: Settings, name: str, log: Log) -> Running:
+async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> RunningNode:
     """Assemble a node and start listening."""
     own, authority, stem = cluster.nodes[name], folder / files.AUTHORITY, folder / name / "node"
     label = lineage.own_label(folder, name)
-    secure = certificates.security(authority, stem) if cluster.tls else Security(None, None)
+    secure = certificates.load_security(authority, stem) if cluster.tls else Security(None, None)
     parts = assemble(cluster.service, evolve(place_of(folder, cluster, label), log=log))
 
     owner = Owner(label, certificates.identity(authority))
     disk = SQLiteDisk(folder / name, owner)
     # Write the pid only after locking the disk: another process might be running this node.
-    write_whole(folder / name / PID, f"{os.getpid()}\n")
-    lineage.begin(folder / name, cluster)
+    write_atomically(folder / name / PID, f"{os.getpid()}\n")
+    lineage.record_lineage(folder / name, cluster)
 
     host = Host(
         parts.node,
@@ -112,87 +112,89 @@ async def started(folder: Path, cluster: Settings, name: str, log: Log) -> Runni
         parts.delays,
         parts.names,
         lambda to, instance, message: links.send(to, instance, message),
-        journal_of(folder / name, cluster, label, parts, log),
-        parts.patient,
+        open_journal(folder / name, cluster, label, parts, log),
+        parts.deferrable_timers,
         parts.heartbeat,
     )
-    guard = TRUSTING if parts.forgets else guard_of(host, disk, owner, log)
-    links = await opened_links(cluster, label, parts, host, secure, guard, log)
+    guard = TRUSTING if parts.tolerates_disk_loss else create_guard(host, disk, owner, log)
+    links = await open_links(cluster, label, parts, host, secure, guard, log)
 
-    with listening(name, "clients", own.clients):
+    with explain_bind_errors(name, "clients", own.clients):
         application = parts.application(host)
-        server = server_at(own.clients, application, stem if cluster.tls else None)
-    host.figures.refusals = server.refusals
+        server = create_server(own.clients, application, stem if cluster.tls else None)
+    host.metrics.refusals = server.refusals
 
     async def connect_again() -> None:
         await links.close()
         await links.open(own.peers)
 
-    upkeep = Upkeep(
+    upkeep = Maintenance(
         disk,
         LogFile(folder / name, cluster.logs.log * MEGABYTE, cluster.logs.files),
-        Notices(log),
-        Renewal(authority, stem, secure, partial(show, server, stem), connect_again, log)
+        HealthLogger(log),
+        Renewal(authority, stem, secure, partial(reload_certificate, server, stem), connect_again, log)
         if cluster.tls
         else None,
         application.state.vitals,
-        host.figures,
+        host.metrics,
     )
     log("starts", service=cluster.service, peers=str(own.peers), clients=str(own.clients))
     server.open()
-    return Running(parts, host, links, server, upkeep)
+    return RunningNode(parts, host, links, server, upkeep)
 
 
-async def opened_links(
+async def open_links(
     cluster: Settings, label: str, parts: Assembly, host: Host, secure: Security, guard: Guard, log: Log
 ) -> Links:
     """Open a node's peer links, and connect them to its membership and metrics."""
     name = name_in(label)
     own, routes = cluster.nodes[name].peers, cluster.routes.get(name, {})
     peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
-    links = Links(label, peers, secure, parts.codec, parts.message, host, log, guard, parts.for_released)
+    links = Links(label, peers, secure, parts.codec, parts.message, host, log, guard, parts.downgrade)
     parts.service.released = links.released
-    with listening(name, "peers", own):
+    with explain_bind_errors(name, "peers", own):
         await links.open(own)
     if parts.roster:
         links.roster = parts.roster
-        parts.roster.tell(lambda members: links.follow(addresses(members, peers, routes)))
-    figures = host.figures
-    figures.traffic, figures.memories, figures.progress = links.traffic, links.memories, links.progress
+        parts.roster.tell(lambda members: links.set_peers(resolve_addresses(members, peers, routes)))
+    figures = host.metrics
+    figures.traffic, figures.memories, figures.progress = links.traffic, links.identity_status, links.progress
     figures.connected, figures.missing = links.connected, links.missing
     return links
 
 
-def journal_of(folder: Path, cluster: Settings, label: str, parts: Assembly, log: Log) -> Journal | Silence:
+def open_journal(
+    folder: Path, cluster: Settings, label: str, parts: Assembly, log: Log
+) -> Journal | NullJournal:
     """Open the node's journal, or a null journal if journalling is off."""
     if not cluster.journal:
-        return Silence(folder)
+        return NullJournal(folder)
     max_bytes = cluster.logs.journal * MEGABYTE
-    nodes = lineage.first_nodes(cluster)
+    nodes = lineage.initial_nodes(cluster)
     return Journal(folder, parts.script(), cluster.service, label, nodes, max_bytes, cluster.logs.files, log)
 
 
-def show(server: Server, stem: Path) -> None:
+def reload_certificate(server: Server, stem: Path) -> None:
     """Load the node's current certificate into its HTTP server."""
-    server.show(certificates.for_clients(stem))
+    server.set_tls_context(certificates.client_port_context(stem))
 
 
-async def run(node: Running, folder: Path, log: Log) -> None:
+async def run(node: RunningNode, folder: Path, log: Log) -> None:
     """Run a node until it is told to stop, is removed from its cluster, or fails."""
     host_task = asyncio.create_task(node.host.run())
     maintenance_task = asyncio.create_task(node.upkeep.run())
-    ready_task = asyncio.create_task(tell(node.links, folder, node.host))
-    stop = asyncio.create_task(told_to_stop())
+    ready_task = asyncio.create_task(announce_ready(node.links, folder, node.host))
+    stop = asyncio.create_task(wait_for_stop_signal())
     removed_task = asyncio.create_task(node.links.removed.wait())
     tasks: set[asyncio.Task[Any]] = {host_task, maintenance_task, stop, removed_task}
     done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
     notify("STOPPING=1")
     if removed_task in done:
-        write_whole(folder / lineage.REMOVED, "")
-        log("removed from the cluster", why=str(lineage.removed(folder.name)))
+        write_atomically(folder / lineage.REMOVED, "")
+        log("removed from the cluster", why=str(lineage.removed_error(folder.name)))
     if done <= {stop, removed_task}:
         leave = node.parts.leave
-        await asyncio.gather(node.server.leave(), *([leave(node.host)] if leave else []))
+        await asyncio.gather(node.server.drain(), *([leave(node.host)] if leave else []))
         done |= {task for task in (host_task, maintenance_task) if task.done()}
     for task in (maintenance_task, host_task, ready_task, removed_task):
         task.cancel()
@@ -202,7 +204,7 @@ async def run(node: Running, folder: Path, log: Log) -> None:
         task.result()
 
 
-def addresses(
+def resolve_addresses(
     members: Mapping[str, str | None], known: Mapping[str, Address], routes: Mapping[str, Address]
 ) -> dict[str, Address]:
     """Resolve the members' peer addresses. `routes` override those of later members; `known` has those of the
@@ -213,28 +215,28 @@ def addresses(
     }
     for label, address in members.items():
         if address is not None:
-            resolved[label] = routes.get(name_in(label)) or settings.address_of(address)
+            resolved[label] = routes.get(name_in(label)) or settings.parse_address(address)
     return resolved
 
 
-async def tell(links: Links, folder: Path, host: Host) -> None:
+async def announce_ready(links: Links, folder: Path, host: Host) -> None:
     """Wait briefly for the peers, then write the `listens` file and notify systemd that the node is ready.
 
     If the peers have refused the node, write the reason to the `refused` file.
     """
-    deadline = time.monotonic() + OTHERS_S
+    deadline = time.monotonic() + PEER_WAIT_S
     while links.missing() and not host.halted and time.monotonic() < deadline:
         await asyncio.sleep(0.01)
-    host.go_on()
+    host.resume()
     if host.halted:
-        write_whole(folder / REFUSED, " ".join(links.memories().get("refused", {}).values()))
+        write_atomically(folder / REFUSED, " ".join(links.identity_status().get("refused", {}).values()))
     else:
         (folder / REFUSED).unlink(missing_ok=True)
-    write_whole(folder / LISTENS, str(os.getpid()))
+    write_atomically(folder / LISTENS, str(os.getpid()))
     notify("READY=1")
 
 
-async def told_to_stop() -> None:
+async def wait_for_stop_signal() -> None:
     """Wait for SIGTERM or SIGINT."""
     stop = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
@@ -245,22 +247,22 @@ async def told_to_stop() -> None:
 def main(folder: Path, name: str, parent: int | None = None) -> int:
     """Run a node and return its exit code. With `parent`, the node dies when that process exits."""
     if parent is not None:
-        end_with(parent)
+        die_with_parent(parent)
     os.umask(0o077)  # only the owner may read the files of a node
     log = logger(name)
-    allow_files()
-    sys.setswitchinterval(SWITCHES_S)
+    raise_file_limit()
+    sys.setswitchinterval(SWITCH_INTERVAL_S)
     SHORT_PAUSES.install()
     try:
         with asyncio.Runner(loop_factory=uvloop.new_event_loop) as runner:
-            runner.run(live(folder, settings.read(folder), name, log))
+            runner.run(serve(folder, settings.read(folder), name, log))
     except DiskError as error:
         log(DISK_FAILS, level="error", why=str(error))
         return 1
     except OSError as error:
         if error.errno in REASONS:
             path = Path(error.filename or folder / name)
-            log(DISK_FAILS, level="error", why=f"cannot use {path}: {reason(error, path)}")
+            log(DISK_FAILS, level="error", why=f"cannot use {path}: {explain_file_error(error, path)}")
             return 1
         log("cannot run", level="error", why=str(error))
         return 2

@@ -13,7 +13,7 @@ from typing import Any
 
 from impl.cluster import certificates
 from impl.cluster.files import stamp
-from impl.monitoring.logs import Log, News
+from impl.monitoring.logs import Log, RepeatFilter
 from impl.network.tls import Security
 
 Stamps = tuple[tuple[int, ...], ...]
@@ -41,12 +41,12 @@ class Renewal:
         self._serve = serve
         self._connect_again = connect_again
         self._log = log
-        self._log_filter = News()
+        self._log_filter = RepeatFilter()
         self._seen = self._before = self._stamps()
         self._trusts = certificates.trusted(authority)
 
     @property
-    def ends(self) -> datetime | None:
+    def expiry(self) -> datetime | None:
         """The expiry date of the certificate in use."""
         return self._secure.mine.ends if self._secure.mine else None
 
@@ -55,25 +55,25 @@ class Renewal:
         files = (self._authority, self._stem.with_suffix(".pem"), self._stem.with_suffix(".key"))
         return tuple(map(stamp, files))
 
-    async def look(self) -> None:
+    async def poll(self) -> None:
         """Reload the files if they have changed and have been stable since the previous poll."""
         now = self._stamps()
         is_stable, self._before = now == self._before, now
         if now == self._seen or not is_stable:
             return
         try:
-            if why := certificates.objection(self._authority, self._stem):
+            if why := certificates.find_certificate_problem(self._authority, self._stem):
                 raise ValueError(why)
-            secure = certificates.security(self._authority, self._stem)
+            secure = certificates.load_security(self._authority, self._stem)
             trusts = certificates.trusted(self._authority)
             self._serve()
         except Exception as error:  # bad files must never stop the node
-            if self._log_filter.is_news("", str(error)):
+            if self._log_filter.is_new("", str(error)):
                 self._log("new certificates cannot be used", level="warning", why=str(error))
             return
         withdrawn, self._seen, self._trusts = self._trusts - trusts, now, trusts
-        self._log_filter.changes("")
-        self._secure.become(secure)
+        self._log_filter.reset("")
+        self._secure.update(secure)
         assert secure.mine is not None
         self._log("takes over certificates", until=f"{secure.mine.ends:%Y-%m-%d}", authorities=len(trusts))
         if withdrawn:  # open connections may depend on a CA that is no longer trusted

@@ -24,11 +24,11 @@ from attrs import Factory, fields, frozen
 
 from checker.files.text import read_text
 from checker.lang.errors import CallError, nearest
-from impl.cluster.toml_places import place_of
+from impl.cluster.toml_locations import locate_setting
 from impl.network.addresses import Address
 
 FILE = "cluster.toml"
-SHOWN = "docs/running.md shows what it may hold."
+DOCS_HINT = "docs/running.md shows what it may hold."
 
 
 @frozen
@@ -86,11 +86,11 @@ def read(folder: Path) -> Settings:
             why=f"It has no file {FILE}.",
             instead="Make one with `quorate cluster init`, or say where it is with --cluster.",
         )
-    text = read_text(path, "cluster/unreadable", SHOWN)
+    text = read_text(path, "cluster/unreadable", DOCS_HINT)
     try:
         plain = tomllib.loads(text)
         check_names(plain)
-        cluster = in_text(text)
+        cluster = from_toml(text)
         check_nodes(cluster.nodes)
         return cluster
     except (ValueError, RecursionError, cattrs.BaseValidationError) as error:
@@ -99,8 +99,8 @@ def read(folder: Path) -> Settings:
             "cluster/unreadable",
             f"`{path}` cannot be understood",
             why="; ".join(reasons),
-            instead=SHOWN,
-            at=place_of(reasons[0], text, str(path)),
+            instead=DOCS_HINT,
+            at=locate_setting(reasons[0], text, str(path)),
         ) from error
 
 
@@ -186,7 +186,7 @@ def _reason(error: BaseException, kind: type[Any] | None) -> str:
     return str(error) if type(error) is ValueError else cattrs.v.format_exception(error, kind)
 
 
-def address_of(text: Any, _: Any = None) -> Address:
+def parse_address(text: Any, _: Any = None) -> Address:
     """Parse `host:port`.
 
     Raises:
@@ -204,13 +204,13 @@ def address_of(text: Any, _: Any = None) -> Address:
     return Address(host.strip("[]"), int(port))
 
 
-def _truth(value: Any, _: Any) -> bool:
+def _parse_bool(value: Any, _: Any) -> bool:
     if not isinstance(value, bool):
         raise ValueError(f"{value!r} is neither true nor false")
     return value
 
 
-def _timing(given: Any, _: Any) -> Timing:
+def _parse_timing(given: Any, _: Any) -> Timing:
     timing: Timing = _PLAIN.structure(given, Timing)
     for low, high in (timing.heartbeat, timing.patience):
         if not 0 < low <= high:
@@ -222,7 +222,7 @@ def _timing(given: Any, _: Any) -> Timing:
     return timing
 
 
-def _count(value: Any, _: Any) -> int:
+def _parse_count(value: Any, _: Any) -> int:
     if type(value) is not int or value < 0:
         raise ValueError(
             f"{value!r} is not a valid number of megabytes or files: write a non-negative integer"
@@ -232,15 +232,15 @@ def _count(value: Any, _: Any) -> int:
 
 def write(folder: Path, cluster: Settings) -> None:
     """Write the settings of a cluster, without those that have their default values."""
-    (folder / FILE).write_text(text_of(cluster), encoding="utf-8")
+    (folder / FILE).write_text(to_toml(cluster), encoding="utf-8")
 
 
-def text_of(cluster: Settings) -> str:
+def to_toml(cluster: Settings) -> str:
     """Serialise settings as TOML."""
     return tomli_w.dumps(_CONVERTER.unstructure(cluster))
 
 
-def in_text(text: str) -> Settings:
+def from_toml(text: str) -> Settings:
     """Parse settings from TOML.
 
     Raises:
@@ -251,8 +251,8 @@ def in_text(text: str) -> Settings:
 
 _PLAIN = cattrs.Converter(forbid_extra_keys=True)
 _CONVERTER = cattrs.Converter(forbid_extra_keys=True, omit_if_default=True)
-_CONVERTER.register_structure_hook(bool, _truth)
-_CONVERTER.register_structure_hook(int, _count)
-_CONVERTER.register_structure_hook(Timing, _timing)
+_CONVERTER.register_structure_hook(bool, _parse_bool)
+_CONVERTER.register_structure_hook(int, _parse_count)
+_CONVERTER.register_structure_hook(Timing, _parse_timing)
 _CONVERTER.register_unstructure_hook(Address, str)
-_CONVERTER.register_structure_hook(Address, address_of)
+_CONVERTER.register_structure_hook(Address, parse_address)

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import cattrs
 
-from impl.cluster.settings import FILE, Settings, in_text, text_of
-from impl.storage.atomic_files import write_whole
+from impl.cluster.settings import FILE, Settings, from_toml, to_toml
+from impl.storage.atomic_files import write_atomically
 
 TABLE = re.compile(r"(?m)^(?=[ \t]*\[)")
 NODE = re.compile(r"""[ \t]*\[\s*nodes\s*\.\s*["']?([\w-]+)["']?\s*\]""")
@@ -20,22 +20,22 @@ def update(folder: Path, cluster: Settings) -> None:
     """Write the settings of a cluster whose nodes have changed."""
     file = folder / FILE
     old = file.read_text(encoding="utf-8")
-    text = changed(old, cluster)
+    text = edit_nodes(old, cluster)
     if text != old:
         mode = file.stat().st_mode & 0o777
-        write_whole(file, text, mode)
+        write_atomically(file, text, mode)
         file.chmod(mode)  # the umask may have removed some bits
 
 
-def changed(text: str, cluster: Settings) -> str:
+def edit_nodes(text: str, cluster: Settings) -> str:
     """Return the TOML text with its nodes and `began_with` updated to match `cluster`."""
-    before = in_text(text).nodes
+    before = from_toml(text).nodes
     head, *tables = TABLE.split(text)
     head = BEGAN.sub("", head).rstrip("\n")
     if cluster.began_with:
         names = ", ".join(f'"{name}"' for name in cluster.began_with)
         head = f"{head}\nbegan_with = [{names}]".lstrip("\n")
-    kept = [table for table in tables if _stays(table, before, cluster)]
+    kept = [table for table in tables if _is_unchanged(table, before, cluster)]
     new = [
         f'[nodes.{name}]\npeers = "{node.peers}"\nclients = "{node.clients}"\n'
         for name, node in cluster.nodes.items()
@@ -43,18 +43,18 @@ def changed(text: str, cluster: Settings) -> str:
     ]
     parts = [head, "".join(kept).strip("\n"), *(table.strip("\n") for table in new)]
     result = "\n\n".join(part for part in parts if part) + "\n"
-    return result if _says(result, cluster) else text_of(cluster)
+    return result if _parses_to(result, cluster) else to_toml(cluster)
 
 
-def _stays(table: str, before: Mapping[str, object], cluster: Settings) -> bool:
+def _is_unchanged(table: str, before: Mapping[str, object], cluster: Settings) -> bool:
     """True if a table can be kept as it is: it describes no node, or an unchanged one."""
     node = NODE.match(table)
     return node is None or cluster.nodes.get(node[1]) == before.get(node[1])
 
 
-def _says(text: str, cluster: Settings) -> bool:
+def _parses_to(text: str, cluster: Settings) -> bool:
     """True if the text parses to these settings. This guards against TOML syntax that the editor does not handle."""
     try:
-        return in_text(text) == cluster
+        return from_toml(text) == cluster
     except (ValueError, cattrs.BaseValidationError):
         return False

@@ -10,11 +10,11 @@ from typing import Any
 from impl.cluster import local
 from impl.cluster.client import ABSENT_S, SILENT, Client
 
-TROUBLES = {"refused": "", "unguarded": "unguarded: "}
+PROBLEM_PREFIXES = {"refused": "", "unguarded": "unguarded: "}
 """The status keys that report data loss (`impl.cluster.identity`), and the prefix of each one's message."""
 
 
-def survey(folder: Path) -> list[dict[str, Any]]:
+def collect_status(folder: Path) -> list[dict[str, Any]]:
     """Return one row per node, with its name, local pid and status."""
     with Client(folder) as client:
         return [
@@ -22,20 +22,20 @@ def survey(folder: Path) -> list[dict[str, Any]]:
         ]
 
 
-def without_troubles(rows: list[dict[str, Any]]) -> tuple[list[dict[str, Any]], list[str]]:
+def split_problems(rows: list[dict[str, Any]]) -> tuple[list[dict[str, Any]], list[str]]:
     """Split the data loss reports out of the status rows. Returns the remaining rows and the distinct messages."""
     messages = [
         f"{prefix}{name} {why}"
-        for kind, prefix in TROUBLES.items()
+        for kind, prefix in PROBLEM_PREFIXES.items()
         for row in rows
         for name, why in row.get(kind, {}).items()
     ]
-    return [{name: row[name] for name in row if name not in TROUBLES} for row in rows], [
+    return [{name: row[name] for name in row if name not in PROBLEM_PREFIXES} for row in rows], [
         *dict.fromkeys(messages)
     ]
 
 
-def without_majority(rows: Sequence[Mapping[str, Any]]) -> list[str]:
+def majority_warning(rows: Sequence[Mapping[str, Any]]) -> list[str]:
     """Return a one-line warning if no majority of the nodes is reachable, or else an empty list."""
     count = sum(row["role"] != SILENT for row in rows)
     if 2 * count > len(rows):
@@ -45,7 +45,7 @@ def without_majority(rows: Sequence[Mapping[str, Any]]) -> list[str]:
 
 def leader(folder: Path) -> str | None:
     """Return the leader with the highest term, or None if no node is leader."""
-    return latest_leader(survey(folder))
+    return latest_leader(collect_status(folder))
 
 
 def latest_leader(rows: Sequence[Mapping[str, Any]]) -> str | None:
@@ -60,7 +60,7 @@ def leader_in_time(folder: Path, patience_s: float = 10) -> str | None:
     """
     began = answered = time.monotonic()
     while time.monotonic() < began + patience_s and time.monotonic() < answered + ABSENT_S:
-        rows = survey(folder)
+        rows = collect_status(folder)
         if name := latest_leader(rows):
             return name
         if any(row["role"] != SILENT or row["pid"] is not None for row in rows):

@@ -23,14 +23,14 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 from impl.calls import Refused
 from impl.host import Host
 from impl.http.health import LEADS, LIVE, READY, Health
-from impl.http.openapi import document
+from impl.http.openapi import build_document
 from impl.monitoring.metrics import STARTS, Vitals, exposition
 
 Handler = Callable[[Request], Awaitable[Response]]
 OPENAPI = "/openapi.json"
 PUBLIC = frozenset({OPENAPI, LIVE, READY, LEADS})
 """The paths that need no token."""
-WELCOME = "welcome"
+ON_AUTHENTICATED = "welcome"
 """Key in the ASGI state of a callback to invoke once the client has authenticated."""
 BYTES = "application/octet-stream"
 
@@ -54,42 +54,42 @@ def application(
         summary: Node status
         responses: {200: {description: 'the role and progress of the node', fields: {role: string}}}
         """
-        if health.known().trouble == STARTS:
+        if health.current().trouble == STARTS:
             return JSONResponse({"role": "starts"})
-        return JSONResponse({**status(), **host.figures.brief()})
+        return JSONResponse({**status(), **host.metrics.brief()})
 
     async def get_metrics(request: Request) -> Response:
         """
         summary: Latency, traffic and status metrics for Prometheus
         responses: {200: {description: the Prometheus text format, content: {text/plain: {schema: {type: string}}}}}
         """
-        current = health.known()
+        current = health.current()
         service_status = {} if current.trouble == STARTS else status()
-        return PlainTextResponse(exposition(service_status, host.figures, current))
+        return PlainTextResponse(exposition(service_status, host.metrics, current))
 
     async def get_schema(request: Request) -> Response:
         """Serve the cached OpenAPI document."""
         return JSONResponse(described())
 
-    described = cache(lambda: document(title, doc, app.routes))
+    described = cache(lambda: build_document(title, doc, app.routes))
     common = [
-        Exactly(LIVE, health.live),
-        Exactly(READY, health.ready),
-        Exactly(LEADS, health.leads),
-        Exactly("/v1/status", get_status),
-        Exactly("/metrics", get_metrics),
-        Exactly(OPENAPI, get_schema, include_in_schema=False),
+        ExactRoute(LIVE, health.live),
+        ExactRoute(READY, health.ready),
+        ExactRoute(LEADS, health.leads),
+        ExactRoute("/v1/status", get_status),
+        ExactRoute("/metrics", get_metrics),
+        ExactRoute(OPENAPI, get_schema, include_in_schema=False),
     ]
     app = Starlette(
         routes=[*routes, *common],
-        middleware=[Middleware(Guard, token=token)],
-        exception_handlers={Refused: refused, HTTPException: mistaken},
+        middleware=[Middleware(TokenAuth, token=token)],
+        exception_handlers={Refused: handle_refusal, HTTPException: handle_http_error},
     )
-    app.state.vitals = health.known
+    app.state.vitals = health.current
     return app
 
 
-class Exactly(Route):
+class ExactRoute(Route):
     """A route that must match the whole path.
 
     Starlette's patterns do not match a line feed inside a name and ignore one at the end of a path, which
@@ -126,7 +126,7 @@ class Resource:
         await response(scope, receive, send)
 
 
-class Guard:
+class TokenAuth:
     """Middleware that requires the bearer token on every path except those in `PUBLIC`."""
 
     def __init__(self, app: ASGIApp, token: str) -> None:
@@ -146,17 +146,17 @@ class Guard:
                 )
                 await response(scope, receive, send)
                 return
-            if WELCOME in scope.get("state", ()):
-                scope["state"][WELCOME]()
+            if ON_AUTHENTICATED in scope.get("state", ()):
+                scope["state"][ON_AUTHENTICATED]()
         await self._app(scope, receive, send)
 
 
-def stored(value: bytes, headers: Mapping[str, str] | None = None) -> Response:
+def value_response(value: bytes, headers: Mapping[str, str] | None = None) -> Response:
     """Build a response that carries a stored value."""
     return Response(value, headers=headers, media_type=BYTES)
 
 
-async def mistaken(request: Request, error: Exception) -> Response:
+async def handle_http_error(request: Request, error: Exception) -> Response:
     """Render an `HTTPException` as a JSON error."""
     assert isinstance(error, HTTPException)
     detail = error.detail
@@ -165,7 +165,7 @@ async def mistaken(request: Request, error: Exception) -> Response:
     return JSONResponse({"error": detail}, error.status_code, error.headers)
 
 
-async def refused(request: Request, error: Exception) -> Response:
+async def handle_refusal(request: Request, error: Exception) -> Response:
     """Respond to a refused request: 504 if the outcome is unknown, 503 to ask for a retry, or 307 to redirect
     to the leader.
     """

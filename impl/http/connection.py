@@ -13,7 +13,7 @@ from typing import Any, cast
 import httptools
 
 from impl.gc_tuning import SHORT_PAUSES
-from impl.http.draining import Draining, usual_lines
+from impl.http.draining import Draining, common_header_lines
 from impl.http.names import MAX_IN_URL, TOO_LONG
 
 SILENCE_S = 10
@@ -22,11 +22,11 @@ MAX_HEAD = 1 << 16
 """Maximum size of a request in bytes, excluding its body."""
 MAX_LINES = 100
 """Maximum number of headers. A short header takes far more memory than its length suggests."""
-HEARS_WHY_S = 1
+LINGER_S = 1
 """Seconds that a rejected client gets to read the error before the connection is aborted."""
 
 
-class Gone(asyncio.Transport):
+class ClosedTransport(asyncio.Transport):
     """Replaces the transport of a closed connection, so that its large buffers are freed without waiting for
     the garbage collector.
     """
@@ -41,7 +41,7 @@ class Gone(asyncio.Transport):
     abort = pause_reading = resume_reading = close
 
 
-class JoinedWrites:
+class CoalescingTransport:
     """A transport wrapper that coalesces the writes of one event loop iteration.
 
     uvicorn writes a response's headers and body separately. Encrypting and sending them one by one would
@@ -65,7 +65,7 @@ class JoinedWrites:
 
     def end(self) -> None:
         """Release the transport of a closed connection."""
-        self._transport = Gone()
+        self._transport = ClosedTransport()
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._transport, name)
@@ -76,7 +76,7 @@ class JoinedWrites:
             self._transport.write(b"".join(written))
 
 
-class TooMuch(Exception):
+class TooManyHeaders(Exception):
     """A request has more than `MAX_LINES` headers."""
 
 
@@ -84,7 +84,7 @@ class Connection(asyncio.Protocol):
     """A client connection that enforces the idle timeout and the header limits."""
 
     transport: asyncio.Transport
-    _out: JoinedWrites
+    _out: CoalescingTransport
 
     def __init__(self, http: asyncio.Protocol, all_: set[Connection], draining: Draining) -> None:
         """`http` is uvicorn's protocol, which serves the requests. The connection stays in the set `all_`
@@ -112,8 +112,8 @@ class Connection(asyncio.Protocol):
             asyncio.Transport, transport
         )  # uvloop's transport has the same methods but a different base class
         self._all.add(self)
-        self._idle_timer = asyncio.get_running_loop().call_later(SILENCE_S, self._look)
-        self._out = JoinedWrites(self.transport)
+        self._idle_timer = asyncio.get_running_loop().call_later(SILENCE_S, self._check_idle)
+        self._out = CoalescingTransport(self.transport)
         self._http.connection_made(cast(asyncio.Transport, self._out))
 
     def connection_lost(self, exc: Exception | None) -> None:
@@ -122,9 +122,9 @@ class Connection(asyncio.Protocol):
         # Given an error, uvicorn would not cancel its timer, which keeps the connection alive.
         self._http.connection_lost(None)
         self._all.discard(self)
-        self.transport = Gone()
+        self.transport = ClosedTransport()
         self._out.end()
-        SHORT_PAUSES.connection_ends(self._collections)
+        SHORT_PAUSES.connection_closed(self._collections)
 
     def data_received(self, data: bytes) -> None:
         """Forward the bytes to uvicorn, unless the headers or trailers exceed the limits."""
@@ -136,7 +136,7 @@ class Connection(asyncio.Protocol):
         except httptools.HttpParserUpgrade:  # uvicorn ignores the upgrade, and answers the request
             pass
         except httptools.HttpParserError as error:
-            if isinstance(error.__context__, TooMuch):
+            if isinstance(error.__context__, TooManyHeaders):
                 self._refuse_head()
             else:
                 self._refuse("400 Bad Request", "Invalid HTTP request received.")
@@ -173,11 +173,11 @@ class Connection(asyncio.Protocol):
         """Count a header.
 
         Raises:
-            TooMuch: if there are too many lines.
+            TooManyHeaders: if there are too many lines.
         """
         self._lines += 1
         if self._lines > MAX_LINES:
-            raise TooMuch
+            raise TooManyHeaders
 
     def on_headers_complete(self) -> None:
         """Count the request, if uvicorn can parse its URL and will therefore pass it to the application."""
@@ -203,20 +203,20 @@ class Connection(asyncio.Protocol):
         """Count a response that the application has finished."""
         self._answered += 1
 
-    def answers(self) -> bool:
+    def has_pending_request(self) -> bool:
         """True if a request is still waiting for its response."""
         return self._answered < self._requests
 
-    def _look(self) -> None:
+    def _check_idle(self) -> None:
         """Close the connection if it has been idle since the last check and no request is in flight."""
         now = self._requests, self._answered
-        if self._before == now and not self.answers():
+        if self._before == now and not self.has_pending_request():
             if not self._requests or not self._is_between or self.transport.is_closing():
                 self.transport.abort()
                 return
             self.close()  # the next check aborts if the client does not read the rest
         self._before = now
-        self._idle_timer = asyncio.get_running_loop().call_later(SILENCE_S, self._look)
+        self._idle_timer = asyncio.get_running_loop().call_later(SILENCE_S, self._check_idle)
 
     def _refuse_head(self) -> None:
         if len(self._url) > MAX_IN_URL:
@@ -231,13 +231,15 @@ class Connection(asyncio.Protocol):
         If an earlier request is still in flight, abort instead, because the client would take the error for
         that request's response.
         """
-        self._draining.counts(int(status[:3]))
-        if self.answers():
+        self._draining.count_response(int(status[:3]))
+        if self.has_pending_request():
             self.transport.abort()
             return
         head = f"Content-Type: text/plain\r\nContent-Length: {len(why)}\r\nConnection: close"
         # Write through the buffer, which may still hold the response to the previous request.
-        self._out.write(f"HTTP/1.1 {status}\r\n".encode() + usual_lines() + f"{head}\r\n\r\n{why}".encode())
+        self._out.write(
+            f"HTTP/1.1 {status}\r\n".encode() + common_header_lines() + f"{head}\r\n\r\n{why}".encode()
+        )
         self.close()
         # Until the abort, the server still has to decrypt whatever the client sends.
-        asyncio.get_running_loop().call_later(HEARS_WHY_S, self.transport.abort)
+        asyncio.get_running_loop().call_later(LINGER_S, self.transport.abort)

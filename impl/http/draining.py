@@ -13,7 +13,7 @@ from email.utils import formatdate
 from starlette.responses import JSONResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-HEARS_S = 1.0
+DRAIN_BODY_S = 1.0
 """Seconds spent draining the body of a rejected request. A client that is still sending does not read the response."""
 ANSWERED = "answered"
 """Key in the ASGI state of a callback to invoke once the request has been answered."""
@@ -23,14 +23,14 @@ ERRORS = 400
 Headers = tuple[tuple[bytes, bytes], ...]
 
 
-def usual_headers() -> Headers:
+def common_headers() -> Headers:
     """Return the headers of every response. Caching is forbidden because the data can change."""
     return (b"date", formatdate(usegmt=True).encode()), (b"cache-control", b"no-store")
 
 
-def usual_lines() -> bytes:
+def common_header_lines() -> bytes:
     """Return the headers of every response in wire format."""
-    return b"".join(b"%b: %b\r\n" % header for header in usual_headers())
+    return b"".join(b"%b: %b\r\n" % header for header in common_headers())
 
 
 class Draining:
@@ -46,9 +46,9 @@ class Draining:
 
         async def complete(message: Message) -> None:
             if message["type"] == "http.response.start":
-                self.counts(message["status"])
+                self.count_response(message["status"])
                 ends = [(b"connection", b"close")] if self.leaving else []
-                message = {**message, "headers": [*usual_headers(), *message["headers"], *ends]}
+                message = {**message, "headers": [*common_headers(), *message["headers"], *ends]}
             await send(message)
 
         try:
@@ -56,14 +56,14 @@ class Draining:
         finally:
             scope["state"][ANSWERED]()
 
-    def counts(self, status: int) -> None:
+    def count_response(self, status: int) -> None:
         """Count a response if its status is an error."""
         if status >= ERRORS:
             self.refusals[status] += 1
 
     async def _refuse(self, scope: Scope, receive: Receive, send: Send) -> None:
         with suppress(TimeoutError):
-            async with asyncio.timeout(HEARS_S):
+            async with asyncio.timeout(DRAIN_BODY_S):
                 while (await receive()).get("more_body"):
                     pass
         error = {"error": "not done: this node is shutting down; send the request to another node"}

@@ -12,12 +12,12 @@ from attrs import evolve
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 
-from impl.calls import PATIENCE_S
+from impl.calls import REQUEST_TIMEOUT_S
 from impl.host import Host
 from impl.monitoring.metrics import STARTS, Vitals
 
 LIVE, READY, LEADS = "/livez", "/readyz", "/readyz/leader"
-WAITS = "the disk does not answer"
+DISK_STALLED = "the disk does not answer"
 
 
 class Health:
@@ -29,19 +29,19 @@ class Health:
         self._host = host
         self._vitals = vitals
 
-    def known(self) -> Vitals:
+    def current(self) -> Vitals:
         """Return the current health. A node whose disk write has outlasted the client timeout is not ready,
         whatever its service says.
         """
-        figures = self._host.figures
+        figures = self._host.metrics
         vitals = self._vitals() if self._vitals else Vitals("" if figures.turns else STARTS)
         if vitals.trouble and (memories := figures.memories()).get("role") == "refused":
             [why] = memories["refused"].values()
             return evolve(vitals, trouble=f"it {why}")
-        if figures.write_began is None or time.perf_counter() < figures.write_began + PATIENCE_S:
+        if figures.write_began is None or time.perf_counter() < figures.write_began + REQUEST_TIMEOUT_S:
             return vitals
         leads = None if vitals.leads is None else False
-        return evolve(vitals, trouble=WAITS, leads=leads, has_leader=False)
+        return evolve(vitals, trouble=DISK_STALLED, leads=leads, has_leader=False)
 
     async def live(self, request: Request) -> Response:
         """
@@ -50,7 +50,7 @@ class Health:
         responses:
           200: {description: healthy, content: {text/plain: {schema: {type: string}}}}
         """
-        return answer("")
+        return health_response("")
 
     async def ready(self, request: Request) -> Response:
         """
@@ -60,7 +60,7 @@ class Health:
           200: {description: healthy, content: {text/plain: {schema: {type: string}}}}
           503: {description: 'not ready, with the reason', content: {text/plain: {schema: {type: string}}}}
         """
-        return answer(self.known().trouble)
+        return health_response(self.current().trouble)
 
     async def leads(self, request: Request) -> Response:
         """
@@ -70,11 +70,11 @@ class Health:
           200: {description: 'the node is the leader, or its service is leaderless', content: {text/plain: {schema: {type: string}}}}
           503: {description: 'not ready, with the reason', content: {text/plain: {schema: {type: string}}}}
         """
-        vitals = self.known()
-        return answer(vitals.trouble or ("another node leads" if vitals.leads is False else ""))
+        vitals = self.current()
+        return health_response(vitals.trouble or ("another node leads" if vitals.leads is False else ""))
 
 
-def answer(trouble: str) -> Response:
+def health_response(trouble: str) -> Response:
     """Build the response to a health check.
 
     The response closes the connection. A full server evicts unauthenticated connections, which could fail the

@@ -9,24 +9,26 @@ from typing import Any
 
 from starlette.requests import Request
 
-from impl.http.requests import given, whole
+from impl.http.requests import parse_bounded_int, query_parameters
 
 MAX_LISTED = 1000
 """Maximum number of keys in one response."""
 
 
-def chosen(request: Request) -> tuple[str, str, int]:
+def parse_page_query(request: Request) -> tuple[str, str, int]:
     """Parse the `prefix`, `after` and `limit` parameters of a listing request.
 
     Raises:
         HTTPException: (422) if a parameter is wrong.
     """
-    query = given(request, "prefix", "after", "limit")
-    limit = whole(query.get("limit", str(MAX_LISTED)), "limit", 1, MAX_LISTED)
+    query = query_parameters(request, "prefix", "after", "limit")
+    limit = parse_bounded_int(query.get("limit", str(MAX_LISTED)), "limit", 1, MAX_LISTED)
     return query.get("prefix", ""), query.get("after", ""), limit
 
 
-def first_of(keys: Iterable[tuple[str, int | None]], prefix: str, after: str, limit: int) -> dict[str, Any]:
+def select_keys(
+    keys: Iterable[tuple[str, int | None]], prefix: str, after: str, limit: int
+) -> dict[str, Any]:
     """Return the first `limit` keys after `after` that start with `prefix`, with their revisions and a flag
     for further pages.
     """
@@ -35,6 +37,6 @@ def first_of(keys: Iterable[tuple[str, int | None]], prefix: str, after: str, li
     return {"keys": dict(first[:limit]), "more": len(first) > limit}
 
 
-def page(listing: dict[str, Any]) -> dict[str, Any]:
+def with_last_key(listing: dict[str, Any]) -> dict[str, Any]:
     """Add the last key to a listing, for use as the next `after`. Not every JSON parser preserves key order."""
     return {**listing, "last": next(reversed(listing["keys"]), None)}

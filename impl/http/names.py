@@ -17,7 +17,7 @@ TOO_LONG = (
 )
 
 
-def in_url(name: str) -> str:
+def quote_name(name: str) -> str:
     """Percent-encode a name as the last segment of a path.
 
     Raises:
@@ -33,13 +33,13 @@ def in_url(name: str) -> str:
             instead="Only values may be any bytes.",
         ) from error
     if len(quoted) > MAX_IN_URL - 100:  # for the rest of the path
-        raise too_long(name)
+        raise name_too_long(name)
     return (
         quoted.replace(".", "%2E") if name in {".", ".."} else quoted
     )  # clients would resolve unquoted dots as relative path segments
 
 
-def too_long(name: str) -> CallError:
+def name_too_long(name: str) -> CallError:
     """Build the error for a name that is too long."""
     return CallError(
         "store/name",

@@ -77,7 +77,7 @@ PARAMETERS: Mapping[str, Sequence[Data]] = {
     ],
 }
 """Parameters shared by several routes."""
-WORDS: Mapping[str, Data] = {
+TYPE_ALIASES: Mapping[str, Data] = {
     "number as text": {
         "type": "string",
         "pattern": "^-?[0-9]+$",
@@ -89,7 +89,7 @@ WORDS: Mapping[str, Data] = {
 BYTES = {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}}
 
 
-def document(title: str, doc: str, routes: Iterable[BaseRoute]) -> Data:
+def build_document(title: str, doc: str, routes: Iterable[BaseRoute]) -> Data:
     """Build the OpenAPI document from all routes whose docstrings describe an operation."""
     result: Data = SchemaGenerator(
         {
@@ -101,7 +101,7 @@ def document(title: str, doc: str, routes: Iterable[BaseRoute]) -> Data:
     ).get_schema(routes=[*routes])
     for path, operations in result["paths"].items():
         for method, shorthand in operations.items():
-            operations[method] = operation(shorthand)
+            operations[method] = expand_operation(shorthand)
         names = re.findall(r"\{(\w+)\}", path)
         operations["parameters"] = [
             {"name": name, "in": "path", "required": True, "schema": {"type": "string", "minLength": 1}}
@@ -110,7 +110,7 @@ def document(title: str, doc: str, routes: Iterable[BaseRoute]) -> Data:
     return result
 
 
-def operation(shorthand: Data) -> Data:
+def expand_operation(shorthand: Data) -> Data:
     """Expand the shorthand for an operation into standard OpenAPI."""
     body, parameters = shorthand.pop("body", None), shorthand.get("parameters", [])
     optional = shorthand.pop("optional", False)  # whether fields of the body may be left out
@@ -133,13 +133,13 @@ def operation(shorthand: Data) -> Data:
             for parameter in (PARAMETERS[each] if isinstance(each, str) else [each])
         ],
         "responses": {
-            str(status): response(shorthand["responses"].get(status) or COMMON[status])
+            str(status): expand_response(shorthand["responses"].get(status) or COMMON[status])
             for status in sorted(statuses)
         },
     }
 
 
-def response(shorthand: Any) -> Data:
+def expand_response(shorthand: Any) -> Data:
     """Expand the shorthand for a response into standard OpenAPI."""
     if isinstance(shorthand, str):
         shorthand = {"description": shorthand, "fields": {"error": "string"}}
@@ -150,7 +150,7 @@ def response(shorthand: Any) -> Data:
 def fields(kinds: Mapping[str, Any], *, optional: bool = False) -> Data:
     """Return the schema of a JSON object. Each field is given as a type name or a schema."""
     properties = {
-        name: WORDS.get(kind, {"type": kind}) if isinstance(kind, str) else kind
+        name: TYPE_ALIASES.get(kind, {"type": kind}) if isinstance(kind, str) else kind
         for name, kind in kinds.items()
     }
     schema = {"type": "object", "required": [] if optional else [*kinds], "properties": properties}

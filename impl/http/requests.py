@@ -27,7 +27,7 @@ CONDITIONS = ("If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-S
 """HTTP's conditional headers, which this server does not support and therefore rejects."""
 
 
-def named(request: Request, *parameters: str) -> str:
+def path_name(request: Request, *parameters: str) -> str:
     """Return the name in a request's path. `parameters` lists the allowed query parameters.
 
     Raises:
@@ -35,7 +35,7 @@ def named(request: Request, *parameters: str) -> str:
             is too long.
     """
     name: str = request.path_params["name"]
-    given(request, *parameters)
+    query_parameters(request, *parameters)
     if not name:
         raise HTTPException(422, "a name has at least one character")
     if len(request.scope["raw_path"]) > MAX_IN_URL:
@@ -50,7 +50,7 @@ def named(request: Request, *parameters: str) -> str:
     return name
 
 
-def given(request: Request, *parameters: str) -> dict[str, str]:
+def query_parameters(request: Request, *parameters: str) -> dict[str, str]:
     """Return a request's query parameters. Each of `parameters` may occur once.
 
     Raises:
@@ -79,7 +79,7 @@ def given(request: Request, *parameters: str) -> dict[str, str]:
     return dict(pairs)
 
 
-def unconditional(request: Request) -> None:
+def reject_conditions(request: Request) -> None:
     """Reject a conditional write, for services without revisions.
 
     Raises:
@@ -87,10 +87,10 @@ def unconditional(request: Request) -> None:
     """
     if "If-Revision" in request.headers:
         raise HTTPException(422, "not done: entries of this service have no revisions")
-    without_other_conditions(request, "this service has no conditions")
+    reject_http_conditions(request, "this service has no conditions")
 
 
-def without_other_conditions(request: Request, instead: str) -> None:
+def reject_http_conditions(request: Request, instead: str) -> None:
     """Reject a write that uses HTTP's standard conditional headers.
 
     Raises:
@@ -101,7 +101,7 @@ def without_other_conditions(request: Request, instead: str) -> None:
             raise HTTPException(422, f"not done: the header {name} is not supported; {instead}")
 
 
-def whole(text: str, name: str, least: int, most: int) -> int:
+def parse_bounded_int(text: str, name: str, least: int, most: int) -> int:
     """Parse a non-negative integer between `least` and `most`.
 
     Raises:
@@ -112,7 +112,7 @@ def whole(text: str, name: str, least: int, most: int) -> int:
     return int(text)
 
 
-def integer(value: Any, name: str) -> int:
+def parse_json_int(value: Any, name: str) -> int:
     """Read an integer from JSON. A string is accepted too, because some languages round numbers above 2^53.
 
     Raises:
@@ -125,7 +125,7 @@ def integer(value: Any, name: str) -> int:
     return int(value)
 
 
-async def content(request: Request, most: int = MAX_BODY) -> bytes:
+async def read_body(request: Request, most: int = MAX_BODY) -> bytes:
     """Read a request body of at most `most` bytes.
 
     Raises:
@@ -145,7 +145,7 @@ async def content(request: Request, most: int = MAX_BODY) -> bytes:
         raise HTTPException(408, f"the body did not arrive within {BODY_S} s") from error
 
 
-async def json_object(request: Request) -> dict[str, Any]:
+async def read_json_object(request: Request) -> dict[str, Any]:
     """Read a request body that must be a JSON object.
 
     Raises:
@@ -163,7 +163,7 @@ async def _json(request: Request) -> Any:
     if content_type != JSON:
         raise HTTPException(415, f"the body has to be JSON, with the header Content-Type: {JSON}")
     try:
-        body = json.loads(await content(request))
+        body = json.loads(await read_body(request))
         json.dumps(
             body, ensure_ascii=False
         ).encode()  # JSON allows lone surrogates, which are not valid Unicode
@@ -172,7 +172,7 @@ async def _json(request: Request) -> Any:
     return body
 
 
-async def fields(request: Request, **kinds: type) -> tuple[Any, ...]:
+async def read_fields(request: Request, **kinds: type) -> tuple[Any, ...]:
     """Read a JSON object with exactly the given fields and types. The type `object` accepts anything,
     including null.
 

@@ -21,7 +21,7 @@ from typing import Any
 import uvicorn
 from uvicorn.server import ServerState
 
-from impl.http.application import WELCOME
+from impl.http.application import ON_AUTHENTICATED
 from impl.http.connection import Connection
 from impl.http.draining import ANSWERED, Draining
 from impl.network.addresses import Address
@@ -30,19 +30,19 @@ HANDSHAKE_S = 5
 """Timeout in seconds for the TLS handshake and the TLS shutdown."""
 MAX_STRANGERS = 500
 """Maximum number of unauthenticated connections. Each takes a file descriptor."""
-ANSWERS_S = 6
+DRAIN_S = 6
 """Seconds that a stopping node waits for requests in flight: slightly more than the request timeout."""
 IDLE_S = 0.5
 """Seconds that a stopping node keeps idle connections open, in case a request is on its way."""
-OTHERS_S = 0.3
+MIN_DRAIN_S = 0.3
 """Minimum seconds that a stopping node keeps running its protocol. If all nodes stop at once, a peer may
 still need it to answer a client.
 """
-KEPT_S = 365 * 24 * 3600
+KEEP_ALIVE_S = 365 * 24 * 3600
 """Seconds for which uvicorn keeps an idle connection. Effectively forever: `Connection` enforces the idle timeout."""
-CLOSES_S = 1
+CLOSE_TIMEOUT_S = 1
 """Seconds that connections may stay open after the server is closed."""
-FULL_S = 0.1
+ACCEPT_RETRY_S = 0.1
 """Seconds to wait before retrying `accept` when there is no free file descriptor."""
 
 
@@ -56,7 +56,7 @@ class Server:
 
     def __init__(self, config: uvicorn.Config, door: socket.socket, draining: Draining) -> None:
         config.load()
-        self.door = door
+        self.listener = door
         self._config = config
         self._draining = draining
         self._http = ServerState()
@@ -71,104 +71,106 @@ class Server:
         """The number of error responses, by status."""
         return self._draining.refusals
 
-    def show(self, secure: ssl.SSLContext) -> None:
+    def set_tls_context(self, secure: ssl.SSLContext) -> None:
         """Use a new TLS context for future connections."""
         self._config.ssl = secure
 
     def open(self) -> None:
         """Begin to accept clients."""
-        self.door.setblocking(False)
-        self._accepts = self._begin(self._let_in())
+        self.listener.setblocking(False)
+        self._accepts = self._spawn(self._accept_forever())
 
-    async def leave(self) -> None:
+    async def drain(self) -> None:
         """Drain the server: reject new requests and wait for those in flight."""
         clock = asyncio.get_running_loop().time
         began = clock()
         self._draining.leaving = True
-        await self._close_door()
-        while clock() < began + (ANSWERS_S if self._is_asked() else IDLE_S if self._is_open() else OTHERS_S):
+        await self._stop_listening()
+        while clock() < began + (
+            DRAIN_S if self._has_pending_request() else IDLE_S if self._is_open() else MIN_DRAIN_S
+        ):
             await asyncio.sleep(0.01)
 
     async def close(self) -> None:
-        """Close all connections: idle ones at once, and the others after `CLOSES_S` at the latest."""
+        """Close all connections: idle ones at once, and the others after `CLOSE_TIMEOUT_S` at the latest."""
         self._draining.leaving = True
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
-        self.door.close()
+        self.listener.close()
         for connection in self._connections:
-            if not connection.answers():
+            if not connection.has_pending_request():
                 connection.close()
         with suppress(TimeoutError):
-            async with asyncio.timeout(CLOSES_S):
+            async with asyncio.timeout(CLOSE_TIMEOUT_S):
                 while self._connections:
                     await asyncio.sleep(0.01)
         for connection in self._connections:
             connection.transport.abort()
 
-    async def _close_door(self) -> None:
+    async def _stop_listening(self) -> None:
         """Accept the connections in the backlog and stop listening, so that later clients fail fast."""
         self._accepts.cancel()
         await asyncio.gather(self._accepts, return_exceptions=True)
         with suppress(OSError):  # no client is left
             while True:
-                client, (host, *_) = self.door.accept()
+                client, (host, *_) = self.listener.accept()
                 client.setblocking(False)
-                self._meet(client, host)
-        self.door.close()
+                self._register(client, host)
+        self.listener.close()
 
-    def _is_asked(self) -> bool:
+    def _has_pending_request(self) -> bool:
         """True if any request is in flight."""
-        return any(connection.answers() for connection in self._connections)
+        return any(connection.has_pending_request() for connection in self._connections)
 
     def _is_open(self) -> bool:
         """True if any client is connected or connecting."""
         return bool(self._connections or self._tasks)
 
-    def _begin(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+    def _spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         task = asyncio.create_task(work)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
 
-    async def _let_in(self) -> None:
+    async def _accept_forever(self) -> None:
         """Accept connections until cancelled."""
         while True:
             try:
-                client, (host, *_) = await asyncio.get_running_loop().sock_accept(self.door)
+                client, (host, *_) = await asyncio.get_running_loop().sock_accept(self.listener)
             except OSError:
-                await asyncio.sleep(FULL_S)
+                await asyncio.sleep(ACCEPT_RETRY_S)
                 continue
-            self._meet(client, host)
+            self._register(client, host)
 
-    def _meet(self, client: socket.socket, host: str) -> None:
+    def _register(self, client: socket.socket, host: str) -> None:
         """Register a new, unauthenticated connection and start serving it."""
         with suppress(OSError):  # the client has gone already
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # an answer goes out in two parts
         self._unauthenticated[client] = host
         if len(self._unauthenticated) > MAX_STRANGERS:
-            self._send_one_away()
-        self._begin(self._greet(client))
+            self._evict_one()
+        self._spawn(self._serve(client))
 
-    def _send_one_away(self) -> None:
+    def _evict_one(self) -> None:
         ((busiest_host, _),) = Counter(self._unauthenticated.values()).most_common(1)
         victim = next(client for client, host in self._unauthenticated.items() if host == busiest_host)
         del self._unauthenticated[victim]
         with suppress(OSError):  # the client has gone already
             victim.shutdown(socket.SHUT_RDWR)
 
-    async def _greet(self, client: socket.socket) -> None:
+    async def _serve(self, client: socket.socket) -> None:
         """Perform the TLS handshake, if the cluster uses TLS, and serve the connection."""
         tls = self._config.ssl
         timeouts = {"ssl_handshake_timeout": HANDSHAKE_S, "ssl_shutdown_timeout": HANDSHAKE_S} if tls else {}
         with suppress(OSError):  # the handshake has failed
             await asyncio.get_running_loop().connect_accepted_socket(
-                partial(self.talk, client), client, ssl=tls, **timeouts
+                partial(self.create_protocol, client), client, ssl=tls, **timeouts
             )
 
-    def talk(self, client: socket.socket) -> Connection:
+    def create_protocol(self, client: socket.socket) -> Connection:
         """Create the protocol for a new connection, as `startup` in uvicorn's server does."""
-        state: dict[str, Any] = {WELCOME: partial(self._unauthenticated.pop, client, None)}
+        state: dict[str, Any] = {ON_AUTHENTICATED: partial(self._unauthenticated.pop, client, None)}
         http: Any = self._config.http_protocol_class
         connection = Connection(
             http(config=self._config, server_state=self._http, app_state=state),
@@ -179,7 +181,7 @@ class Server:
         return connection
 
 
-def server_at(address: Address, application: Any, stem: Path | None) -> Server:
+def create_server(address: Address, application: Any, stem: Path | None) -> Server:
     """Create a server for an application. With `stem`, it serves TLS using `<stem>.pem` and `<stem>.key`.
 
     Raises:
@@ -195,7 +197,7 @@ def server_at(address: Address, application: Any, stem: Path | None) -> Server:
         http="httptools",
         ws="none",
         proxy_headers=False,
-        timeout_keep_alive=KEPT_S,
+        timeout_keep_alive=KEEP_ALIVE_S,
         ssl_certfile=stem and stem.with_suffix(".pem"),
         ssl_keyfile=stem and stem.with_suffix(".key"),
     )

@@ -25,30 +25,30 @@ class Log(Protocol):
         """Log one event."""
 
 
-def unread(event: str, /, *, level: str = "info", **details: Any) -> None:
+def null_log(event: str, /, *, level: str = "info", **details: Any) -> None:
     """Discard a log event."""
 
 
-MOST = 1000
+MAX_REMEMBERED = 1000
 """Maximum number of messages remembered for deduplication. Unauthenticated peers can cause any number of them."""
 
 
-class News:
+class RepeatFilter:
     """Suppresses repeated log messages about the same node or host."""
 
     def __init__(self) -> None:
         self._seen: set[tuple[str, str]] = set()
 
-    def is_news(self, about: str, what: str) -> bool:
+    def is_new(self, about: str, what: str) -> bool:
         """True if a message has not been logged yet. It is then remembered."""
         if (about, what) in self._seen:
             return False
-        if len(self._seen) >= MOST:
+        if len(self._seen) >= MAX_REMEMBERED:
             self._seen.clear()
         self._seen.add((about, what))
         return True
 
-    def changes(self, about: str) -> None:
+    def reset(self, about: str) -> None:
         """Forget the messages about a node or host, because its problem is resolved."""
         self._seen = {(other, what) for other, what in self._seen if other != about}
 
@@ -72,7 +72,7 @@ class StandardError:
         """Do nothing: writes are unbuffered."""
 
 
-def put_away(file: Path, keeps: int) -> None:
+def rotate(file: Path, keeps: int) -> None:
     """Rotate a file to `FILE.1`, that one to `FILE.2` and so on, keeping at most `keeps` old files.
 
     Raises:
@@ -85,7 +85,7 @@ def put_away(file: Path, keeps: int) -> None:
             old.rename(new)
 
 
-class Lines(logging.Handler):
+class LibraryLogHandler(logging.Handler):
     """Forwards the standard `logging` output of libraries to the structured log."""
 
     def __init__(self, log: Log) -> None:
@@ -115,5 +115,5 @@ def logger(node: str, level: str = "info") -> Log:
     def log(event: str, /, *, level: str = "info", **details: Any) -> None:
         getattr(bound, level)(event, **details)
 
-    logging.getLogger().addHandler(Lines(log))
+    logging.getLogger().addHandler(LibraryLogHandler(log))
     return log

@@ -13,7 +13,7 @@ from prometheus_client import CollectorRegistry, Histogram, ProcessCollector, ge
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-SHOWN = 1000
+WINDOW = 1000
 """Number of recent latency samples from which the status computes its quantiles."""
 STARTS = "it starts"
 
@@ -45,14 +45,14 @@ class Latency:
 
     def __init__(self, name: str, what: str) -> None:
         self.histogram = Histogram(f"quorate_{name}_seconds", what, registry=None)
-        self._latest: deque[float] = deque(maxlen=SHOWN)
+        self._latest: deque[float] = deque(maxlen=WINDOW)
 
-    def took(self, seconds: float) -> None:
+    def observe(self, seconds: float) -> None:
         """Add a latency."""
         self.histogram.observe(seconds)
         self._latest.append(seconds)
 
-    def within_ms(self, share: float) -> float | None:
+    def quantile_ms(self, share: float) -> float | None:
         """Return a quantile of the recent samples in milliseconds, or None if there are none."""
         if not self._latest:
             return None
@@ -68,7 +68,7 @@ def _writes() -> Latency:
 
 
 @define
-class Figures:
+class NodeMetrics:
     """The metrics that every node has, whatever its service."""
 
     turns: int = 0
@@ -89,27 +89,27 @@ class Figures:
         """Return the metrics that appear in the status."""
         return {
             "turns": self.turns,
-            "median ms": self.answers.within_ms(0.5),
-            "99% ms": self.answers.within_ms(0.99),
+            "median ms": self.answers.quantile_ms(0.5),
+            "99% ms": self.answers.quantile_ms(0.99),
             **self.memories(),
         }
 
 
-def exposition(status: Mapping[str, Any], figures: Figures, vitals: Vitals | None = None) -> str:
+def exposition(status: Mapping[str, Any], figures: NodeMetrics, vitals: Vitals | None = None) -> str:
     """Render a node's metrics, and every number in its service's status, in the Prometheus text format."""
     registry = CollectorRegistry()
     for latency in (figures.answers, figures.writes):
         registry.register(latency.histogram)
-    registry.register(Counted(status, figures))
-    registry.register(Watched(figures, vitals or Vitals()))
+    registry.register(CounterCollector(status, figures))
+    registry.register(HealthCollector(figures, vitals or Vitals()))
     ProcessCollector(registry=registry)
     return generate_latest(registry).decode()
 
 
-class Counted(Collector):
+class CounterCollector(Collector):
     """Exports the traffic and request counters, and the numbers in the status."""
 
-    def __init__(self, status: Mapping[str, Any], figures: Figures) -> None:
+    def __init__(self, status: Mapping[str, Any], figures: NodeMetrics) -> None:
         self._status = status
         self._figures = figures
 
@@ -137,10 +137,10 @@ class Counted(Collector):
                 )
 
 
-class Watched(Collector):
+class HealthCollector(Collector):
     """Exports the health metrics that alerts are based on."""
 
-    def __init__(self, figures: Figures, vitals: Vitals) -> None:
+    def __init__(self, figures: NodeMetrics, vitals: Vitals) -> None:
         self._figures = figures
         self._vitals = vitals
 

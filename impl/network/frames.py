@@ -34,7 +34,7 @@ MAX_INTRODUCTION = 4 << 20
 """Maximum size of an introduction in bytes. It lists every node that the cluster has ever had; this allows 20,000."""
 MAX_UNSENT = 1 << 20
 """Maximum bytes buffered for one peer; further messages are dropped. Larger messages are streamed in chunks."""
-PART = 1 << 16
+CHUNK_BYTES = 1 << 16
 """Chunk size in bytes. Without chunking, the TLS layer would accept the whole message and report an empty buffer."""
 REST_S = 1.0
 """Minimum seconds before the same large message is resent, to give the receiver time to read and store it."""
@@ -42,7 +42,7 @@ READS = 4 << 20
 """Assumed rate, in bytes per second, at which a slow receiver reads and stores a message."""
 
 
-class Holds(IntEnum):
+class FrameType(IntEnum):
     """The type of a frame."""
 
     MESSAGE = 0
@@ -54,21 +54,21 @@ class Holds(IntEnum):
 SHIFT = 30
 
 
-def header(length: int, holds: Holds = Holds.MESSAGE) -> bytes:
+def header(length: int, holds: FrameType = FrameType.MESSAGE) -> bytes:
     """Encode a frame header."""
     return (length | holds << SHIFT).to_bytes(HEADER, "big")
 
 
-def ending(length: int, checksum: int) -> bytes:
+def end_payload(length: int, checksum: int) -> bytes:
     """Encode the payload of the frame that ends a chunked message."""
     return length.to_bytes(HEADER, "big") + checksum.to_bytes(HEADER, "big")
 
 
-def cut(parts: Sequence[bytes]) -> Iterator[memoryview]:
+def split_chunks(parts: Sequence[bytes]) -> Iterator[memoryview]:
     """Split buffers into chunks of at most `CHUNK_BYTES`."""
     for part in parts:
-        for start in range(0, len(part), PART):
-            yield memoryview(part)[start : start + PART]
+        for start in range(0, len(part), CHUNK_BYTES):
+            yield memoryview(part)[start : start + CHUNK_BYTES]
 
 
 class FrameWriter:
@@ -76,7 +76,7 @@ class FrameWriter:
 
     def __init__(self, writer: asyncio.StreamWriter) -> None:
         self.progress = 0, 0  # bytes sent and total bytes of the last chunked message
-        self.takes_pieces = False  # True if the peer supports chunked messages
+        self.supports_chunks = False  # True if the peer supports chunked messages
         self._writer = writer
         self._large_message: Any = None  # the last large message
         self._cooldown_until = 0.0  # when it may be resent
@@ -85,7 +85,7 @@ class FrameWriter:
 
     def is_full(self) -> bool:
         """True if the next message would be dropped because too much data is buffered."""
-        is_blocked = self._stream_task is not None and not self.takes_pieces
+        is_blocked = self._stream_task is not None and not self.supports_chunks
         return is_blocked or self._writer.transport.get_write_buffer_size() > MAX_UNSENT
 
     def write(self, message: Any, *parts: bytes) -> bool:
@@ -99,8 +99,8 @@ class FrameWriter:
         if self._stream_task is not None:
             return False
         self._large_message = message
-        stream = self._pour_pieces(parts) if self.takes_pieces else self._pour(parts)
-        self._stream_task = asyncio.create_task(self._rest_after(stream, length / READS))
+        stream = self._stream_chunks(parts) if self.supports_chunks else self._stream_whole(parts)
+        self._stream_task = asyncio.create_task(self._stream_with_cooldown(stream, length / READS))
         return True
 
     def end(self) -> None:
@@ -109,9 +109,9 @@ class FrameWriter:
 
     def introduce(self, introduction: bytes) -> None:
         """Send an introduction."""
-        self._writer.writelines([header(len(introduction), Holds.INTRODUCTION), introduction])
+        self._writer.writelines([header(len(introduction), FrameType.INTRODUCTION), introduction])
 
-    async def _rest_after(self, stream: Coroutine[Any, Any, None], reads_s: float) -> None:
+    async def _stream_with_cooldown(self, stream: Coroutine[Any, Any, None], reads_s: float) -> None:
         """Stream a large message, then start its resend cooldown. The peer may need `reads_s` seconds to process it."""
         began = time.monotonic()
         with suppress(OSError):  # the connection has ended
@@ -120,35 +120,35 @@ class FrameWriter:
         self._cooldown_until = now + max(REST_S, now - began, reads_s)
         self._stream_task = None
 
-    async def _pour(self, parts: Sequence[bytes]) -> None:
+    async def _stream_whole(self, parts: Sequence[bytes]) -> None:
         self._writer.write(header(sum(map(len, parts))))
-        for piece in cut(parts):
+        for piece in split_chunks(parts):
             self._writer.write(piece)
             await self._writer.drain()
 
-    async def _pour_pieces(self, parts: Sequence[bytes]) -> None:
+    async def _stream_chunks(self, parts: Sequence[bytes]) -> None:
         length = checksum = 0
         total = sum(map(len, parts))
-        for piece in cut(parts):
+        for piece in split_chunks(parts):
             length, checksum = length + len(piece), zlib.crc32(piece, checksum)
-            self._writer.writelines([header(len(piece), Holds.PIECE), piece])
+            self._writer.writelines([header(len(piece), FrameType.PIECE), piece])
             self.progress = length, total
             await self._writer.drain()
             await asyncio.sleep(0)  # `drain` does not yield on a fast link, and heartbeats must get through
-        self._writer.writelines([header(2 * HEADER, Holds.END), ending(length, checksum)])
+        self._writer.writelines([header(2 * HEADER, FrameType.END), end_payload(length, checksum)])
 
     def announce(self) -> None:
         """Send a keepalive that announces a slow message."""
         self._writer.write(bytes(HEADER))
 
-    def end_rest(self, heard_since: float) -> None:
+    def end_cooldown(self, heard_since: float) -> None:
         """End the resend cooldown if the message predates the peer's current connection, since the reply may
         have been lost.
         """
         if self._streamed_at <= heard_since:
             self._cooldown_until = 0.0
 
-    def repeats(self, message: Any) -> bool:
+    def is_duplicate(self, message: Any) -> bool:
         """True if this large message is in flight or still in its resend cooldown."""
         if self._large_message is None or (
             self._stream_task is None and time.monotonic() >= self._cooldown_until
@@ -176,11 +176,11 @@ class FrameReader:
     async def introduction(self) -> bytes:
         """Read the next frame, which must be an introduction."""
         holds, length = divmod(await self._number(), 1 << SHIFT)
-        if holds != Holds.INTRODUCTION:
+        if holds != FrameType.INTRODUCTION:
             raise Malformed("an introduction expected")
         return await self._read(length, MAX_INTRODUCTION)
 
-    async def whole(self) -> bytes:
+    async def next_legacy(self) -> bytes:
         """Read the next message from a peer that runs an older release."""
         while True:
             length = await self._number()
@@ -188,35 +188,35 @@ class FrameReader:
                 return await self._read(length, MAX_FRAME)
             self._alive()
 
-    async def next(self) -> tuple[Holds, bytes]:
+    async def next(self) -> tuple[FrameType, bytes]:
         """Read the next message or introduction, reassembling chunks."""
         while True:
             number, length = divmod(await self._number(), 1 << SHIFT)
-            match Holds(number):
-                case Holds.MESSAGE if length:
-                    return Holds.MESSAGE, await self._read(length, MAX_FRAME)
-                case Holds.MESSAGE:
+            match FrameType(number):
+                case FrameType.MESSAGE if length:
+                    return FrameType.MESSAGE, await self._read(length, MAX_FRAME)
+                case FrameType.MESSAGE:
                     self._alive()
-                case Holds.INTRODUCTION:
-                    return Holds.INTRODUCTION, await self._read(length, MAX_INTRODUCTION)
-                case Holds.PIECE:
+                case FrameType.INTRODUCTION:
+                    return FrameType.INTRODUCTION, await self._read(length, MAX_INTRODUCTION)
+                case FrameType.PIECE:
                     await self._piece(length)
-                case Holds.END:
-                    return Holds.MESSAGE, self._joined(await self._read(length, 2 * HEADER))
+                case FrameType.END:
+                    return FrameType.MESSAGE, self._reassemble(await self._read(length, 2 * HEADER))
 
     async def _piece(self, length: int) -> None:
         if not length:
             raise Malformed("an empty piece of a message")
         if len(self._pieces) + length > MAX_FRAME:
             raise Malformed(f"a message of more than {MAX_FRAME} bytes")
-        piece = await self._read(length, PART)
+        piece = await self._read(length, CHUNK_BYTES)
         self._pieces += piece
         self._checksum = zlib.crc32(piece, self._checksum)
         self._alive()
 
-    def _joined(self, end: bytes) -> bytes:
+    def _reassemble(self, end: bytes) -> bytes:
         """Return the reassembled message after verifying its length and checksum."""
-        if not self._pieces or end != ending(len(self._pieces), self._checksum):
+        if not self._pieces or end != end_payload(len(self._pieces), self._checksum):
             raise Malformed("the chunks of a message do not match its length and checksum")
         message, self._pieces, self._checksum = self._pieces, bytearray(), 0
         return cast(bytes, message)  # copying would take as long as decoding
@@ -228,8 +228,8 @@ class FrameReader:
         if length > limit:
             raise Malformed(f"a frame of {length} bytes; {limit} is the limit")
         parts = []
-        while length > PART:
-            parts.append(await self._reader.readexactly(PART))
-            length -= PART
+        while length > CHUNK_BYTES:
+            parts.append(await self._reader.readexactly(CHUNK_BYTES))
+            length -= CHUNK_BYTES
             self._alive()
         return b"".join([*parts, await self._reader.readexactly(length)])

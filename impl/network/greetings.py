@@ -6,9 +6,9 @@ import re
 
 from attrs import frozen
 
-from impl.codec import Codec, Malformed, unpacked
-from impl.labels import LATER, name_in
-from impl.network.frames import Holds, header
+from impl.codec import Codec, Malformed, unpack_plain
+from impl.labels import JOINED_LABEL, name_in
+from impl.network.frames import FrameType, header
 
 VERSION = 1
 """The version of the wire format. Nodes with different versions refuse each other."""
@@ -21,7 +21,7 @@ types, without older releases rejecting the greeting.
 MAX_GREETING = 1024
 REMOVED = b"removed"
 """Sent instead of an introduction to tell a node that it was removed from the cluster."""
-FAREWELL = header(len(REMOVED), Holds.INTRODUCTION) + REMOVED
+FAREWELL = header(len(REMOVED), FrameType.INTRODUCTION) + REMOVED
 ADDRESS = re.compile(r"[A-Za-z0-9._:%\[\]-]{1,300}:([1-9][0-9]{0,4})")
 CODEC = Codec({})
 
@@ -41,7 +41,7 @@ class Greeting:
         Raises:
             Malformed: if the frame is not a greeting, or the peer uses a different wire version.
         """
-        fields = unpacked(frame)
+        fields = unpack_plain(frame)
         if not isinstance(fields, list) or len(fields) not in {2, 3}:
             raise Malformed("a greeting expected")
         version, label, *rest = fields
@@ -50,7 +50,9 @@ class Greeting:
         if not isinstance(label, str):
             raise Malformed(f"there is no other node {label!r:.40} in this cluster")
         port = ADDRESS.fullmatch(str(rest[0])) if rest else None
-        has_address = LATER.fullmatch(label) is not None and port is not None and int(port[1]) < 1 << 16
+        has_address = (
+            JOINED_LABEL.fullmatch(label) is not None and port is not None and int(port[1]) < 1 << 16
+        )
         return cls(label, str(rest[0]) if has_address else None, not isinstance(version, float))
 
 

@@ -28,21 +28,21 @@ from functools import partial
 from typing import Any
 
 from impl.codec import Codec, Malformed
-from impl.labels import are_namesakes, name_in
+from impl.labels import has_same_name, name_in
 from impl.monitoring.logs import Log
 from impl.monitoring.metrics import Traffic
 from impl.network.addresses import Address
 from impl.network.frames import FrameReader, FrameWriter
 from impl.network.greetings import FAREWELL, MAX_GREETING, REMOVED, Greeting, greeting
-from impl.network.listener import Hears, Listener
-from impl.network.messages import Hearer, Inbox, Outbox
+from impl.network.listener import Listener, ReceiveLoop
+from impl.network.messages import Inbox, MessageSink, Outbox
 from impl.network.peers import TRUSTING, Guard, Namesake, Roster
 from impl.network.reconnection import Reconnection
-from impl.network.tls import ENDS, SAYS, Refused, Security, owner
-from impl.system import limit_queue, limit_silence
+from impl.network.tls import CLOSED_AT_ONCE, UNEXPECTED_REPLY, Refused, Security, owner
+from impl.system import limit_unsent, set_ack_timeout
 
 CONNECT_S = 3
-SILENCE_MS = 5000
+ACK_TIMEOUT_MS = 5000
 """Milliseconds without a TCP acknowledgement after which a connection is dropped and reopened."""
 MAX_QUEUED = 1 << 17
 """Maximum unsent bytes in the kernel's buffer. Without a limit, heartbeats would queue behind megabytes of snapshot."""
@@ -50,7 +50,7 @@ LASTS_S = 1.0
 """A connection that closes within this many seconds counts as refused. In TLS 1.3 the client's handshake
 completes before the server checks its certificate.
 """
-GONE = "it says that this node was removed from the cluster"
+REMOVED_REASON = "it says that this node was removed from the cluster"
 
 
 class Links:
@@ -63,7 +63,7 @@ class Links:
         security: Security,
         codec: Codec,
         kind: Any,
-        hearer: Hearer,
+        hearer: MessageSink,
         log: Log,
         guard: Guard = TRUSTING,
         for_released: Callable[[Any], Any] = lambda message: message,
@@ -96,9 +96,9 @@ class Links:
         """Start listening, and keep connections to all peers until `close`."""
         self._address = address
         self._listener.open(address)
-        self.follow(self._peers)
+        self.set_peers(self._peers)
 
-    def follow(self, peers: Mapping[str, Address]) -> None:
+    def set_peers(self, peers: Mapping[str, Address]) -> None:
         """Set the peers: connect to new ones and disconnect from all others."""
         self._peers = peers
         for name in peers.keys() - self._outgoing.keys() - {self.me}:
@@ -122,7 +122,7 @@ class Links:
     async def _dismiss(self, writer: asyncio.StreamWriter) -> None:
         """Tell a node that it was removed from the cluster, and close its connection."""
         writer.write(FAREWELL)
-        await ended(writer)
+        await close_gracefully(writer)
 
     async def close(self) -> None:
         """Drop all connections."""
@@ -145,7 +145,7 @@ class Links:
         """Return the bytes sent and the total size of the last large message to a peer."""
         return self._frame_writers[name].progress if name in self._frame_writers else (0, 0)
 
-    def memories(self) -> dict[str, Any]:
+    def identity_status(self) -> dict[str, Any]:
         """Return the status of data loss detection: which nodes are refused or unguarded."""
         return self._guard.status(self._peers)
 
@@ -168,7 +168,7 @@ class Links:
     async def _connect(self, name: str) -> None:
         """Open a connection, and keep it until the other side closes it."""
         address = self._peers[name]
-        if address == self._address and are_namesakes(name, self.me):
+        if address == self._address and has_same_name(name, self.me):
             raise Namesake(name, self.me)
         async with asyncio.timeout(CONNECT_S):
             reader, writer = await asyncio.open_connection(
@@ -178,27 +178,29 @@ class Links:
                 server_hostname=name_in(name) if self._security.client else None,
             )
         try:
-            self._check(name, writer)
+            self._check_certificate(name, writer)
             frame_writer = FrameWriter(writer)
             frame_writer.write(None, greeting(self.me, self._address))
-            limit_silence(writer.get_extra_info("socket"), SILENCE_MS)
-            limit_queue(writer.get_extra_info("socket"), MAX_QUEUED)
-            introduction = await self._answer(name, FrameReader(reader, self._hearer.wait))
+            set_ack_timeout(writer.get_extra_info("socket"), ACK_TIMEOUT_MS)
+            limit_unsent(writer.get_extra_info("socket"), MAX_QUEUED)
+            introduction = await self._await_introduction(
+                name, FrameReader(reader, self._hearer.note_peer_alive)
+            )
             if introduction == REMOVED:
                 self.removed.set()
-                raise Refused(GONE)
+                raise Refused(REMOVED_REASON)
             if introduction is not None:
-                await self._meet_on(frame_writer, name, introduction)
+                await self._answer_introduction(frame_writer, name, introduction)
             self._frame_writers[name] = frame_writer
-            await self._last(name, reader)
+            await self._wait_closed(name, reader)
         except Malformed:
-            await ended(writer)
+            await close_gracefully(writer)
             raise
         finally:
             self._frame_writers.pop(name, None)
             writer.transport.abort()
 
-    async def _meet_on(self, frame_writer: FrameWriter, name: str, introduction: bytes) -> None:
+    async def _answer_introduction(self, frame_writer: FrameWriter, name: str, introduction: bytes) -> None:
         """Check a peer's introduction and reply with this node's, so that even a refused peer learns why.
 
         A different node with the expected name gets no reply, since it would mistake this connection for its
@@ -211,12 +213,12 @@ class Links:
                 self._introduce(frame_writer)
             raise
         self._introduce(frame_writer)
-        frame_writer.takes_pieces = True
+        frame_writer.supports_chunks = True
 
     def _introduce(self, frame_writer: FrameWriter) -> None:
         frame_writer.introduce(self._guard.introduction(self._peers))
 
-    async def _answer(self, name: str, frames: FrameReader) -> bytes | None:
+    async def _await_introduction(self, name: str, frames: FrameReader) -> bytes | None:
         """Wait for the introduction that answers this node's greeting. Returns None if the peer runs an older
         release.
 
@@ -231,9 +233,9 @@ class Links:
             await asyncio.wait([answer, released], return_when=asyncio.FIRST_COMPLETED)
             return await answer if answer.done() else None
         except Malformed as error:
-            raise Refused(SAYS) from error
+            raise Refused(UNEXPECTED_REPLY) from error
         except (OSError, asyncio.IncompleteReadError) as error:
-            raise Refused(ENDS) from error
+            raise Refused(CLOSED_AT_ONCE) from error
         finally:
             answer.cancel()
             released.cancel()
@@ -245,10 +247,10 @@ class Links:
         """Check a peer's introduction, and if it contains anything new, send an updated introduction to all peers."""
         if await self._guard.meet(name, introduction):
             for frame_writer in self._frame_writers.values():
-                if frame_writer.takes_pieces:
+                if frame_writer.supports_chunks:
                     self._introduce(frame_writer)
 
-    async def _last(self, name: str, reader: asyncio.StreamReader) -> None:
+    async def _wait_closed(self, name: str, reader: asyncio.StreamReader) -> None:
         """Wait until an outgoing connection closes. The peer should send nothing more on it.
 
         Raises:
@@ -264,18 +266,18 @@ class Links:
             if not data:
                 return
         except OSError as error:
-            raise Refused(ENDS) from error
+            raise Refused(CLOSED_AT_ONCE) from error
         if data == FAREWELL[:1] and data + await reader.read(len(FAREWELL)) == FAREWELL:
             self.removed.set()
-            raise Refused(GONE)
-        raise Refused(SAYS if data else ENDS)
+            raise Refused(REMOVED_REASON)
+        raise Refused(UNEXPECTED_REPLY if data else CLOSED_AT_ONCE)
 
     # -- receiving --
 
-    async def _greet(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> Hears:
+    async def _greet(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> ReceiveLoop:
         """Exchange introductions on an incoming connection. Returns the coroutine that receives the peer's messages."""
-        frames = FrameReader(reader, self._hearer.wait)
-        name = self._greeted(await frames.greeting(MAX_GREETING), writer)
+        frames = FrameReader(reader, self._hearer.note_peer_alive)
+        name = self._accept_greeting(await frames.greeting(MAX_GREETING), writer)
         if self._is_former(name):
             return self._dismiss(writer)
         if name in self._outgoing:
@@ -310,16 +312,16 @@ class Links:
 
     def _end_rest(self, name: str, heard_since: float) -> None:
         if name in self._frame_writers:
-            self._frame_writers[name].end_rest(heard_since)
+            self._frame_writers[name].end_cooldown(heard_since)
 
-    def _greeted(self, frame: bytes, writer: asyncio.StreamWriter) -> str:
+    def _accept_greeting(self, frame: bytes, writer: asyncio.StreamWriter) -> str:
         """Process a greeting and return the peer's name, after checking it against the certificate."""
         greeted = Greeting.read(frame)
         name = greeted.label
         known = name != self.me and (name in self._peers or self._is_former(name))
         if not known and (name == self.me or greeted.address is None or self.roster is None):
             raise Malformed(f"there is no other node {name!r:.40} in this cluster")
-        self._check(name, writer)
+        self._check_certificate(name, writer)
         if not known and self.roster is not None and greeted.address is not None:
             self.roster.meet(name, greeted.address)
         if greeted.released and not self._is_former(name):
@@ -332,13 +334,13 @@ class Links:
             self._is_released[name].clear()
         return name
 
-    def _check(self, name: str, writer: asyncio.StreamWriter) -> None:
+    def _check_certificate(self, name: str, writer: asyncio.StreamWriter) -> None:
         """Check the name in the certificate of the other end, if the cluster uses TLS."""
         if self._security.server and owner(writer.get_extra_info("peercert")) != name_in(name):
             raise Malformed(f"its certificate is not that of {name}")
 
 
-async def ended(writer: asyncio.StreamWriter) -> None:
+async def close_gracefully(writer: asyncio.StreamWriter) -> None:
     """Close a connection gracefully, waiting briefly for buffered data to be sent."""
     writer.close()
     with suppress(OSError, TimeoutError):

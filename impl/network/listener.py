@@ -9,17 +9,17 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from impl.codec import Malformed
-from impl.monitoring.logs import Log, News
+from impl.monitoring.logs import Log, RepeatFilter
 from impl.monitoring.metrics import Traffic
 from impl.network.addresses import Address
-from impl.network.tls import Security, not_let_in
+from impl.network.tls import Security, explain_handshake_error
 
 GREETING_S = 10
 """Seconds within which a peer has to send its greeting."""
-RESTS_S = 1.0
+ACCEPT_RETRY_S = 1.0
 """Seconds to wait before retrying after `accept` fails."""
-Hears = Coroutine[Any, Any, None]
-Greet = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Coroutine[Any, Any, Hears]]
+ReceiveLoop = Coroutine[Any, Any, None]
+Greet = Callable[[asyncio.StreamReader, asyncio.StreamWriter], Coroutine[Any, Any, ReceiveLoop]]
 """Reads a peer's greeting and returns the coroutine that receives its messages."""
 
 
@@ -31,7 +31,7 @@ class Listener:
         self._greet = greet
         self._traffic = traffic
         self._log = log
-        self._drop_filter = News()  # keyed by host
+        self._drop_filter = RepeatFilter()  # keyed by host
         self._tasks: set[asyncio.Task[None]] = set()
 
     def open(self, address: Address) -> None:
@@ -59,7 +59,7 @@ class Listener:
                 connection, address = await loop.sock_accept(self._socket)
             except OSError as error:
                 self._log("no connection can be taken", level="warning", why=str(error))
-                await asyncio.sleep(RESTS_S)
+                await asyncio.sleep(ACCEPT_RETRY_S)
                 continue
             task = asyncio.create_task(self._accept(connection, *address[:2]))
             self._tasks.add(task)
@@ -72,7 +72,7 @@ class Listener:
         close = connection.close
         try:
             async with asyncio.timeout(GREETING_S) as deadline:
-                transport = await self._shake_hands(connection, protocol)
+                transport = await self._handshake(connection, protocol)
                 close = transport.abort  # nothing has to be sent
                 writer = asyncio.StreamWriter(transport, protocol, reader, asyncio.get_running_loop())
                 receiver = await self._greet(reader, writer)
@@ -87,7 +87,7 @@ class Listener:
         finally:
             close()
 
-    async def _shake_hands(
+    async def _handshake(
         self, connection: socket.socket, protocol: asyncio.StreamReaderProtocol
     ) -> asyncio.Transport:
         """Perform the TLS handshake, if the cluster uses TLS."""
@@ -97,10 +97,10 @@ class Listener:
             )
             return transport
         except ssl.SSLError as error:
-            raise Malformed(not_let_in(error)) from error
+            raise Malformed(explain_handshake_error(error)) from error
 
     def _drop(self, host: str, port: int, why: str) -> None:
         """Log a dropped connection, once per host and reason so that retries do not flood the log."""
         self._traffic.dropped += 1
-        if self._drop_filter.is_news(host, why):
+        if self._drop_filter.is_new(host, why):
             self._log("connection dropped", level="warning", peer=f"{host}:{port}", why=why)

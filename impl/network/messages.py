@@ -8,34 +8,34 @@ from collections.abc import Callable, Coroutine, Sequence
 from contextlib import nullcontext
 from typing import Any, Protocol, cast
 
-from impl.codec import Codec, Malformed, NotYet
-from impl.gc_tuning import lasting_values
+from impl.codec import Codec, Malformed, NotReady
+from impl.gc_tuning import long_lived_objects
 from impl.monitoring.logs import Log
 from impl.monitoring.metrics import Traffic
-from impl.network.frames import MAX_FRAME, MAX_UNSENT, FrameReader, FrameWriter, Holds
+from impl.network.frames import MAX_FRAME, MAX_UNSENT, FrameReader, FrameType, FrameWriter
 
 BUSY_S = 5
 """Seconds that the inbox may stay full before a connection is dropped, along with its buffered messages."""
 INSTANCE = re.compile(r"[A-Za-z0-9@:._-]{0,200}")
-LASTING = 16 << 20
+SNAPSHOT_BYTES = 16 << 20
 """A message of more than this many bytes is assumed to be a snapshot, whose objects are long-lived."""
-SIGN_S = 0.05
+KEEPALIVE_S = 0.05
 """Seconds between resets of the election timer while a large message is being decoded."""
 
 
-class Hearer(Protocol):
+class MessageSink(Protocol):
     """Receives the messages of other nodes."""
 
     def has_room(self) -> bool:
         """True if the inbox can take another message."""
 
-    async def room(self) -> None:
+    async def wait_for_room(self) -> None:
         """Wait until the inbox can take another message. Nothing is read until then."""
 
-    def hear(self, sender: str, instance: str, message: Any, length: int) -> None:
+    def deliver(self, sender: str, instance: str, message: Any, length: int) -> None:
         """Queue a message from a peer. `length` is its size in bytes."""
 
-    def wait(self) -> None:
+    def note_peer_alive(self) -> None:
         """Note that a large message is arriving, so its sender is alive."""
 
 
@@ -46,7 +46,7 @@ class Inbox:
         self,
         codec: Codec,
         kind: Any,
-        hearer: Hearer,
+        hearer: MessageSink,
         traffic: Traffic,
         check: Callable[[str], None],
         meet: Callable[[str, bytes], Coroutine[Any, Any, None]],
@@ -67,18 +67,20 @@ class Inbox:
         """
         while True:
             await self._room()
-            frame_type, frame = (Holds.MESSAGE, await frames.whole()) if released else await frames.next()
-            if frame_type is Holds.INTRODUCTION:
+            frame_type, frame = (
+                (FrameType.MESSAGE, await frames.next_legacy()) if released else await frames.next()
+            )
+            if frame_type is FrameType.INTRODUCTION:
                 await self._meet(name, frame)
                 continue
-            instance, message = await self._unpacked(frame)
+            instance, message = await self._decode(frame)
             if not INSTANCE.fullmatch(instance):
                 raise Malformed(f"{instance!r:.40} is not a valid instance name")
             self._check(name)
             self._traffic.received += 1
-            self._hearer.hear(name, instance, message, len(frame))
+            self._hearer.deliver(name, instance, message, len(frame))
 
-    async def _unpacked(self, frame: bytes) -> tuple[str, Any]:
+    async def _decode(self, frame: bytes) -> tuple[str, Any]:
         """Decode a frame into its instance and message. A large frame is decoded on a thread to keep the node
         responsive.
         """
@@ -86,12 +88,12 @@ class Inbox:
             return cast(tuple[str, Any], self._codec.unpack(frame, self._kind))
         loop = asyncio.get_running_loop()
         work = loop.run_in_executor(None, self._unpack_long, frame)
-        while not (await asyncio.wait([work], timeout=SIGN_S))[0]:
-            self._hearer.wait()
+        while not (await asyncio.wait([work], timeout=KEEPALIVE_S))[0]:
+            self._hearer.note_peer_alive()
         return cast(tuple[str, Any], work.result())
 
     def _unpack_long(self, frame: bytes) -> Any:
-        with lasting_values() if len(frame) > LASTING else nullcontext():
+        with long_lived_objects() if len(frame) > SNAPSHOT_BYTES else nullcontext():
             return self._codec.unpack(frame, self._kind)
 
     async def _room(self) -> None:
@@ -100,7 +102,7 @@ class Inbox:
             return
         try:
             async with asyncio.timeout(BUSY_S):
-                await self._hearer.room()
+                await self._hearer.wait_for_room()
         except TimeoutError as error:
             raise TimeoutError("there is no room for what it sends") from error
 
@@ -119,7 +121,7 @@ class Outbox:
         """Send a message. Returns False if it is dropped because the buffer is full, or it is too large or
         still being encoded.
         """
-        parts = None if writer.is_full() else self._packed(writer, message)
+        parts = None if writer.is_full() else self._encode(writer, message)
         if parts is None:
             return False
         if (length := sum(map(len, parts))) > MAX_FRAME:
@@ -127,16 +129,16 @@ class Outbox:
             return False
         return writer.write(message, *parts)
 
-    def _packed(self, writer: FrameWriter, message: Any) -> Sequence[bytes] | None:
+    def _encode(self, writer: FrameWriter, message: Any) -> Sequence[bytes] | None:
         """Return the encoded message. If it is still being encoded or was just sent, send a keepalive and
         return None.
         """
         try:
-            if not writer.repeats(message):
+            if not writer.is_duplicate(message):
                 if message != self._latest:  # often all peers get the same message
                     self._latest, self._parts = message, self._codec.parts(message, self._kind)
                 return self._parts
-        except NotYet:
+        except NotReady:
             pass
         writer.announce()
         return None

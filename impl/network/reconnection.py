@@ -10,14 +10,14 @@ from random import Random
 from typing import Any
 
 from impl.codec import Malformed
-from impl.monitoring.logs import Log, News
+from impl.monitoring.logs import Log, RepeatFilter
 from impl.network.addresses import Address
 from impl.network.peers import Namesake
-from impl.network.tls import Refused, Security, shown_at, why_not
+from impl.network.tls import Refused, Security, explain_connect_error, fetch_certificate
 
 RETRY_S = (0.05, 1.0)
 """The range of seconds before another attempt to connect: exponential backoff, with jitter."""
-MENDED_S = 10.0
+MAX_OPERATOR_BACKOFF_S = 10.0
 """Maximum backoff in seconds when the operator must first replace a certificate or node. An incoming
 connection from the peer ends the wait.
 """
@@ -43,7 +43,7 @@ class Reconnection:
         self._security = security
         self._log = log
         self._peer_is_up = asyncio.Event()
-        self._log_filter = News()
+        self._log_filter = RepeatFilter()
 
     def try_now(self) -> None:
         """Skip the backoff: the peer has just connected to this node, so it is up."""
@@ -51,7 +51,7 @@ class Reconnection:
 
     def succeed(self) -> None:
         """Log that the connection has proved stable."""
-        self._log_filter.changes("")
+        self._log_filter.reset("")
         self._log("connected", to=self._name)
 
     async def run(self) -> None:
@@ -71,9 +71,9 @@ class Reconnection:
                 tries += 1
                 bad_certificate = not self._security.accepts(error)
                 if bad_certificate or isinstance(error, Malformed):
-                    max_backoff = MENDED_S
+                    max_backoff = MAX_OPERATOR_BACKOFF_S
                 if bad_certificate or isinstance(error, Malformed) or tries >= TRIES:
-                    await self._tell(error)
+                    await self._log_failure(error)
             except Exception as error:
                 why = f"{type(error).__name__}: {error}"
                 self._log("cannot connect", level="error", to=self._name, why=why)
@@ -87,13 +87,13 @@ class Reconnection:
                 await self._peer_is_up.wait()
         self._peer_is_up.clear()
 
-    async def _tell(self, error: Exception) -> None:
+    async def _log_failure(self, error: Exception) -> None:
         """Log why the peer is unreachable, unless that reason was already logged."""
-        if not self._log_filter.is_news("", f"{type(error).__name__} {error}"):
+        if not self._log_filter.is_new("", f"{type(error).__name__} {error}"):
             return
         address, certificate = self._address(), None
         if isinstance(error, ssl.SSLCertVerificationError) and self._security.curious:
-            certificate = await shown_at(address.host, address.port, self._security.curious)
-        why = why_not(error, self._name, certificate, self._security.mine)
+            certificate = await fetch_certificate(address.host, address.port, self._security.curious)
+        why = explain_connect_error(error, self._name, certificate, self._security.mine)
         level = "info" if isinstance(error, Namesake) else "warning"
         self._log("not connected", level=level, to=self._name, at=str(address), why=why)

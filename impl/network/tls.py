@@ -17,7 +17,7 @@ from attrs import define, frozen
 from cryptography import x509
 from cryptography.x509.oid import NameOID
 
-LOOKS_S = 3
+FETCH_TIMEOUT_S = 3
 """Timeout in seconds for fetching a peer's certificate."""
 EXPIRED, NOT_YET, OTHER_NAME = 10, 9, 62
 """OpenSSL's codes for a certificate that has expired, is not valid yet, or has another name."""
@@ -26,8 +26,8 @@ RENEW = (
 )
 
 
-ENDS = "it ends the connection at once. Its log says why"
-SAYS = "something else answers there, perhaps its client port. See `peers` in cluster.toml"
+CLOSED_AT_ONCE = "it ends the connection at once. Its log says why"
+UNEXPECTED_REPLY = "something else answers there, perhaps its client port. See `peers` in cluster.toml"
 
 
 class Refused(Exception):
@@ -35,7 +35,7 @@ class Refused(Exception):
 
 
 @frozen
-class ShownCertificate:
+class CertificateInfo:
     """A certificate's subject, issuer and validity period."""
 
     name: str
@@ -44,7 +44,7 @@ class ShownCertificate:
     ends: datetime
 
     @classmethod
-    def read(cls, certificate: x509.Certificate) -> ShownCertificate:
+    def read(cls, certificate: x509.Certificate) -> CertificateInfo:
         """Extract the fields from a parsed certificate."""
         return cls(
             _common_name(certificate.subject),
@@ -53,7 +53,7 @@ class ShownCertificate:
             certificate.not_valid_after_utc,
         )
 
-    def doubt(self, whose: str, node: str) -> str:
+    def validity_problem(self, whose: str, node: str) -> str:
         """Return an error message if the certificate is expired or not yet valid, or else an empty string."""
         now = datetime.now(UTC)
         if now > self.ends:
@@ -74,22 +74,22 @@ def _day(time: datetime) -> str:
     return f"{time:%Y-%m-%d %H:%M} UTC"
 
 
-async def shown_at(host: str, port: int, context: ssl.SSLContext) -> ShownCertificate | None:
+async def fetch_certificate(host: str, port: int, context: ssl.SSLContext) -> CertificateInfo | None:
     """Fetch a server's certificate without verifying it. Returns None if it presents none."""
     try:
-        async with asyncio.timeout(LOOKS_S):
+        async with asyncio.timeout(FETCH_TIMEOUT_S):
             _, writer = await asyncio.open_connection(host, port, ssl=context)
     except OSError:
         return None
     try:
         der = writer.get_extra_info("ssl_object").getpeercert(binary_form=True)
-        return ShownCertificate.read(x509.load_der_x509_certificate(der)) if der else None
+        return CertificateInfo.read(x509.load_der_x509_certificate(der)) if der else None
     finally:
         writer.transport.abort()
 
 
-def why_not(
-    error: Exception, node: str, shown: ShownCertificate | None, mine: ShownCertificate | None
+def explain_connect_error(
+    error: Exception, node: str, shown: CertificateInfo | None, mine: CertificateInfo | None
 ) -> str:
     """Explain why connecting to a peer failed. `shown` is the peer's certificate and `mine` is this node's."""
     match error:
@@ -98,22 +98,26 @@ def why_not(
         case ConnectionRefusedError():
             return "nothing listens there: the node is down, or its `peers` address in cluster.toml is wrong"
         case ConnectionError():
-            return ENDS
+            return CLOSED_AT_ONCE
         case TimeoutError():
             return "its machine does not answer: it is down, or cannot be reached from here"
         case ssl.SSLCertVerificationError():
-            return _not_believed(error, node, shown)
+            return _explain_verify_error(error, node, shown)
         case ssl.SSLError():
             return f"something else answers there, without TLS ({error.reason}). See `peers` in cluster.toml"
         case Refused():
-            doubt = mine.doubt("it ends the connection: this node's", mine.name) if mine else ""
+            doubt = mine.validity_problem("it ends the connection: this node's", mine.name) if mine else ""
             return doubt or str(error)
     return str(error) or type(error).__name__
 
 
-def _not_believed(error: ssl.SSLCertVerificationError, node: str, shown: ShownCertificate | None) -> str:
+def _explain_verify_error(
+    error: ssl.SSLCertVerificationError, node: str, shown: CertificateInfo | None
+) -> str:
     if error.verify_code in {EXPIRED, NOT_YET}:
-        return (shown and shown.doubt("its", node)) or f"{error.verify_message}. {RENEW.format(node)}"
+        return (
+            shown and shown.validity_problem("its", node)
+        ) or f"{error.verify_message}. {RENEW.format(node)}"
     if error.verify_code == OTHER_NAME:
         return f"another node is there: {shown.name if shown else 'its certificate has another name'}. See `peers` in cluster.toml"
     signed = f" by `{shown.issuer}`" if shown else ""
@@ -123,7 +127,7 @@ def _not_believed(error: ssl.SSLCertVerificationError, node: str, shown: ShownCe
     )
 
 
-def not_let_in(error: ssl.SSLError) -> str:
+def explain_handshake_error(error: ssl.SSLError) -> str:
     """Explain why an incoming connection failed the TLS handshake."""
     why = "no TLS with a certificate of this cluster"
     if isinstance(error, ssl.SSLCertVerificationError):
@@ -145,9 +149,9 @@ class Security:
     curious: ssl.SSLContext | None = (
         None  # accepts any certificate, to find out why another context refuses it
     )
-    mine: ShownCertificate | None = None
+    mine: CertificateInfo | None = None
 
-    def become(self, other: Security) -> None:
+    def update(self, other: Security) -> None:
         """Adopt the contexts of `other` for all future connections."""
         self.server, self.client, self.curious, self.mine = (
             other.server,
@@ -158,7 +162,7 @@ class Security:
 
     def accepts(self, error: Exception) -> bool:
         """True if a connection error was not caused by a certificate, which only the operator could fix."""
-        mine = isinstance(error, Refused) and self.mine is not None and self.mine.doubt("", "")
+        mine = isinstance(error, Refused) and self.mine is not None and self.mine.validity_problem("", "")
         return not mine and not isinstance(error, ssl.SSLCertVerificationError)
 
 

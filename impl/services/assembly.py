@@ -15,10 +15,10 @@ from impl.cluster.settings import Timing
 from impl.codec import Codec
 from impl.host import Host
 from impl.labels import number_in
-from impl.monitoring.logs import Log, unread
+from impl.monitoring.logs import Log, null_log
 from impl.network.peers import Roster
 from impl.node import Node, Service
-from impl.storage.journal import VERSION, Kinds, Script
+from impl.storage.journal import VERSION, JournalCodec, ProtocolTypes
 from impl.timers import Delays
 
 P = TypeVar("P")
@@ -26,7 +26,7 @@ S = TypeVar("S", bound=Sort)
 
 
 @frozen
-class Place:
+class NodeConfig:
     """A node's view of its cluster: its own label, the names of the initial nodes, and every node's client URL."""
 
     name: str  # the label
@@ -36,7 +36,7 @@ class Place:
     token: str
     journal: int = VERSION  # journal version; an older one selects the protocol of its release
     cluster: str = ""  # cluster ID
-    log: Log = unread
+    log: Log = null_log
 
     def members(self, sort: type[Sort]) -> dict[Sort, str]:
         """Map the members of a sort to the names of the initial nodes that they represent."""
@@ -57,14 +57,14 @@ class Assembly:
     names: Mapping[Sort, str]
     delays: Delays
     application: Callable[[Host], Any]  # the ASGI application
-    patient: Collection[Any] = ()  # timers that are postponed while a long message is arriving
+    deferrable_timers: Collection[Any] = ()  # timers that are postponed while a long message is arriving
     heartbeat: Any = None  # the heartbeat timer; heartbeats are also sent during a disk write
-    noted: Codec | None = None  # codec for journals, if different from `codec`
-    brief: Codec | None = None  # codec for state digests, if different from `codec`
+    journal_codec: Codec | None = None  # codec for journals, if different from `codec`
+    digest_codec: Codec | None = None  # codec for state digests, if different from `codec`
     # Downgrades a message for a peer that runs an earlier version.
-    for_released: Callable[[Any], Any] = lambda message: message
+    downgrade: Callable[[Any], Any] = lambda message: message
     leave: Callable[[Host], Coroutine[Any, Any, None]] | None = None  # shutdown hook
-    forgets: bool = False  # True if no state must be durable, so a node may lose its disk
+    tolerates_disk_loss: bool = False  # True if no state must be durable, so a node may lose its disk
     runs: type[Any] | None = None  # the most general protocol supported, if not the default
     roster: Roster | None = None  # the membership, if it can change
 
@@ -73,14 +73,14 @@ class Assembly:
         """The protocol's message type."""
         return type_arguments(type(self.node.protocol), NodeProtocol)[M]
 
-    def script(self) -> Script:
+    def script(self) -> JournalCodec:
         """Return the codecs and types for writing this node's journal."""
         protocol = self.node.protocol
-        kinds = Kinds.of(protocol, type(protocol.boot(self.node.me)))
-        return Script(self.noted or self.codec, self.brief or self.codec, kinds)
+        kinds = ProtocolTypes.of(protocol, type(protocol.boot(self.node.me)))
+        return JournalCodec(self.journal_codec or self.codec, self.digest_codec or self.codec, kinds)
 
 
-def fitting(spec: type[Any] | None, default: type[P]) -> type[P]:
+def select_protocol(spec: type[Any] | None, default: type[P]) -> type[P]:
     """Return the protocol class for a service: `spec` if given, else the default.
 
     Raises:

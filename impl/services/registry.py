@@ -6,7 +6,7 @@ from importlib import import_module
 from typing import Any
 
 from checker.lang.errors import CallError, suggestion
-from impl.services.assembly import Assembly, Place
+from impl.services.assembly import Assembly, NodeConfig
 
 SERVICES = {
     "store": "impl.services.store.setup:assemble",
@@ -41,7 +41,7 @@ def check_service(service: str, nodes: int) -> None:
         )
 
 
-def assemble(service: str, config: Place, spec: type[Any] | None = None) -> Assembly:
+def assemble(service: str, config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build the components of a node. If `spec` is given, the node runs it instead of the default protocol.
 
     Raises:

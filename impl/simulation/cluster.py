@@ -16,15 +16,15 @@ from attrs import frozen
 from checker.lang import Receive, Send
 from impl.cluster.identity import Introduction
 from impl.node import Batch, Changes, Input, Node, Service, Step, run
-from impl.simulation.clockwork import Clockwork, pause
 from impl.simulation.faults import Crash, Fault, Faults, LostDisk, Partition, Pause
-from impl.simulation.lost_disks import Memory
+from impl.simulation.lost_disks import SimulatedGuard
+from impl.simulation.scheduler import Scheduler, pause
 from impl.storage.archive import Archive
 from impl.timers import Delays, Timers
 
 T = TypeVar("T")
 
-PACKED = 0.1
+ENCODED_FRACTION = 0.1
 """Fraction of messages that are encoded and decoded as on a real network. Doing so for all would dominate the
 running time.
 """
@@ -50,7 +50,7 @@ class Journal(Protocol):
         """Add the steps of a batch, before it is written."""
 
 
-AGAIN = 0.05
+RETRY_S = 0.05
 """Seconds before retrying a disk loss that had to be postponed."""
 
 
@@ -70,11 +70,11 @@ class Cluster:
         chance: Random,
         journal: Journal,
     ) -> None:
-        self.clockwork = Clockwork()
+        self.scheduler = Scheduler()
         self.make = make
         self.delays = delays
         self.faults = faults
-        self.chance = chance
+        self.rng = chance
         self.journal = journal
         self._partitions: list[frozenset[Any]] = []
         self._latest: dict[tuple[Any, Any], float] = {}
@@ -85,49 +85,49 @@ class Cluster:
         for host in self.hosts.values():
             host.start()
         for fault in faults:
-            self.clockwork.after(fault.at, partial(self._strike, fault))
+            self.scheduler.after(fault.at, partial(self._inject, fault))
 
-    def _strike(self, fault: Fault) -> None:
+    def _inject(self, fault: Fault) -> None:
         match fault:
             case Crash():
-                self._numbered(fault.node).crash(written=fault.written, lasts=fault.lasts)
+                self._host_at(fault.node).crash(written=fault.written, lasts=fault.lasts)
             case Pause():
-                self._numbered(fault.node).pause(fault.lasts)
+                self._host_at(fault.node).pause(fault.lasts)
             case LostDisk():
                 self._lose_disk(fault)
             case Partition():
-                cut = frozenset(self._numbered(number).me for number in fault.nodes)
+                cut = frozenset(self._host_at(number).me for number in fault.nodes)
                 self._partitions.append(cut)
-                self.clockwork.after(fault.lasts, lambda: self._partitions.remove(cut))
+                self.scheduler.after(fault.lasts, lambda: self._partitions.remove(cut))
 
     def _lose_disk(self, fault: LostDisk) -> None:
         """Wipe a node's disk. The fault is postponed while it could go undetected, and skipped unless a
         majority of disks would survive.
         """
-        victim, lost = self._numbered(fault.node), sum(host.disks - 1 for host in self.hosts.values())
+        victim, lost = self._host_at(fault.node), sum(host.disks - 1 for host in self.hosts.values())
         if victim.up and any(host.up and host.memory.is_guarded() for host in self.hosts.values()):
             if victim.disks == 1 and 2 * (lost + 1) < len(self.hosts):
                 victim.lose_disk(fault.lasts)
         else:
-            self.clockwork.after(AGAIN, partial(self._lose_disk, fault))
+            self.scheduler.after(RETRY_S, partial(self._lose_disk, fault))
 
-    def _numbered(self, number: int) -> Host:
+    def _host_at(self, number: int) -> Host:
         return [*self.hosts.values()][number]
 
     def send(self, sender: Any, to: Any, input_: Input) -> None:
         """Give a message to the network, which may lose, delay or repeat it."""
         if any((sender in cut) != (to in cut) for cut in self._partitions):
             return
-        chance, faults = self.chance.random, self.faults
+        chance, faults = self.rng.random, self.faults
         if chance() < faults.lossy:
             return
         for _ in range(2 if chance() < faults.duplicating else 1):
-            delay = self.chance.uniform(*faults.delay) * (10 if chance() < 0.05 else 1)
+            delay = self.rng.uniform(*faults.delay) * (10 if chance() < 0.05 else 1)
             if faults.fifo:
-                arrives = max(self.clockwork.now + delay, self._latest.get((sender, to), 0))
+                arrives = max(self.scheduler.now + delay, self._latest.get((sender, to), 0))
                 self._latest[sender, to] = arrives
-                delay = arrives - self.clockwork.now
-            self.clockwork.after(
+                delay = arrives - self.scheduler.now
+            self.scheduler.after(
                 delay, partial(self.hosts[to].receive, self.hosts[sender].introduction(), input_)
             )
 
@@ -141,17 +141,17 @@ class Host:
         self.up = False
         self.records: dict[str, bytes] = {}
         self.disks = 1
-        self._rate = 1 + cluster.chance.uniform(-1, 1) * cluster.faults.drift
+        self._rate = 1 + cluster.rng.uniform(-1, 1) * cluster.faults.drift
         self._paused_until = 0.0
         self._writing: Changes = {}
         self._early: list[Step] = []  # steps whose messages were sent before the write finished
 
     def clock(self) -> float:
         """Return the time on this machine's clock, in seconds."""
-        return self.cluster.clockwork.now * self._rate
+        return self.cluster.scheduler.now * self._rate
 
     def _by_my_clock(self, seconds: float, action: Callable[[], None]) -> None:
-        self.cluster.clockwork.after(seconds / self._rate, action)
+        self.cluster.scheduler.after(seconds / self._rate, action)
 
     # -- faults and inputs --
 
@@ -160,7 +160,7 @@ class Host:
         self.parts = self.cluster.make(self.me)
         self.parts.node.states.update(self.parts.archive.states(self.records))
         if self.cluster.faults.lost_disks:
-            self.memory = Memory(
+            self.memory = SimulatedGuard(
                 repr(self.me), [repr(node) for node in self.cluster.hosts], self.records, self.disks
             )
         if self.disks == 1:
@@ -169,11 +169,11 @@ class Host:
         self._inbox: list[Input] = []
         self._early = []
         self._timers = Timers(
-            self.cluster.delays, self.cluster.chance, self.clock, self._by_my_clock, self.hear
+            self.cluster.delays, self.cluster.rng, self.clock, self._by_my_clock, self.enqueue
         )
         self._idle = False
         self._coroutine = run(self.parts.node, self.parts.service, dict(self.records), self)
-        self._go_on()
+        self._resume()
 
     def crash(self, *, written: bool, lasts: float) -> None:
         """Crash the node and schedule its restart. `written` decides whether the write in flight reaches the disk."""
@@ -185,7 +185,7 @@ class Host:
         self._timers.stop()
         self._writing = {}
         self._coroutine.close()
-        self.cluster.clockwork.after(lasts, self.start)
+        self.cluster.scheduler.after(lasts, self.start)
 
     def lose_disk(self, lasts: float) -> None:
         """Crash the node and restart it on an empty disk. Its journal ends here, because its peers will refuse it."""
@@ -200,35 +200,35 @@ class Host:
     def receive(self, introduction: Introduction | None, input_: Input) -> None:
         """Deliver a message, unless its sender or this node has lost its data."""
         if introduction is None or (self.up and self.memory.admits(introduction)):
-            self.hear(input_)
+            self.enqueue(input_)
 
     def pause(self, lasts: float) -> None:
         """Suspend the node for `lasts` seconds."""
-        self._paused_until = max(self._paused_until, self.cluster.clockwork.now + lasts)
+        self._paused_until = max(self._paused_until, self.cluster.scheduler.now + lasts)
 
-    def hear(self, input_: Input) -> None:
+    def enqueue(self, input_: Input) -> None:
         """Queue an input for the node."""
         if self.up:
             self._inbox.append(input_)
             if self._idle:
                 self._idle = False
-                self._soon(0, self._coroutine)
+                self._resume_after(0, self._coroutine)
 
-    def _soon(self, seconds: float, coroutine: Any) -> None:
+    def _resume_after(self, seconds: float, coroutine: Any) -> None:
         """Resume the node after a delay, unless it has crashed by then. A paused node resumes when its pause ends."""
 
         def go_on() -> None:
             if coroutine is not self._coroutine or not self.up:
                 return
-            remaining = self._paused_until - self.cluster.clockwork.now
+            remaining = self._paused_until - self.cluster.scheduler.now
             if remaining > 0:
-                self._soon(remaining, coroutine)
+                self._resume_after(remaining, coroutine)
             else:
-                self._go_on()
+                self._resume()
 
-        self.cluster.clockwork.after(seconds, go_on)
+        self.cluster.scheduler.after(seconds, go_on)
 
-    def _go_on(self) -> None:
+    def _resume(self) -> None:
         self.compute(partial(self._coroutine.send, None))
 
     def compute(self, work: Callable[[], T]) -> T:
@@ -262,7 +262,7 @@ class Host:
             for step in self._early:
                 self._send(step)
             self.parts.service.during_write(batch)
-            self._soon(self.cluster.chance.uniform(*self.cluster.faults.sync), self._coroutine)
+            self._resume_after(self.cluster.rng.uniform(*self.cluster.faults.sync), self._coroutine)
             await pause()
             self._store()
 
@@ -276,7 +276,7 @@ class Host:
 
     def perform(self, step: Step) -> None:
         """Apply the effects of a step: set its timers and send its messages."""
-        self._timers.follow(step.instance, step.effects)
+        self._timers.apply(step.instance, step.effects)
         if self._early and self._early[0] is step:
             del self._early[0]
         else:
@@ -286,6 +286,6 @@ class Host:
         for effect in step.effects:
             if isinstance(effect, Send):
                 message = effect.message
-                if self.cluster.chance.random() < PACKED:
+                if self.cluster.rng.random() < ENCODED_FRACTION:
                     message = self.parts.over_the_wire(message)
                 self.cluster.send(self.me, effect.to, Input(step.instance, Receive(self.me, message)))

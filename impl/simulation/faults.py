@@ -35,7 +35,7 @@ NONE = Faults(lossy=0, duplicating=0, delay=(0.0005, 0.01), crashes=0, pauses=0,
 """No faults, only message latency."""
 
 
-def climate(faults: Faults, rng: Random) -> Faults:
+def draw_limits(faults: Faults, rng: Random) -> Faults:
     """Draw the limits for one run: each type of fault is at its limit, reduced or absent."""
     shortest, longest = faults.delay
     return evolve(
@@ -108,7 +108,7 @@ def draw(faults: Faults, nodes: int, seconds: float, rng: Random) -> tuple[Fault
         *(Crash(when(), rng.randrange(nodes), lasts(), rng.random() < 0.5) for _ in range(faults.crashes)),
         *(Pause(when(), rng.randrange(nodes), lasts()) for _ in range(faults.pauses)),
         *(Partition(when(), some(), lasts()) for _ in range(faults.partitions)),
-        *(fault for _ in range(faults.lost_disks) for fault in worst_loss(when(), nodes, rng)),
+        *(fault for _ in range(faults.lost_disks) for fault in worst_case_disk_loss(when(), nodes, rng)),
     ]
     return tuple(sorted(drawn, key=lambda fault: fault.at))
 
@@ -117,7 +117,7 @@ BEFORE, DOWN = (0.1, 1.0), (0.5, 2.0)
 """Ranges, in seconds, of the partition before a disk loss and of the downtime of other nodes after it."""
 
 
-def worst_loss(at: float, nodes: int, rng: Random) -> list[Fault]:
+def worst_case_disk_loss(at: float, nodes: int, rng: Random) -> list[Fault]:
     """Build the worst case for a disk loss: one node has missed the latest writes, and the others that have
     them then crash.
 

@@ -9,11 +9,11 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from impl.cluster.identity import Forgotten, Identities, Introduction
+from impl.cluster.identity import DataLost, Identities, Introduction
 from impl.node import Changes
 
 
-class Memory:
+class SimulatedGuard:
     """One simulated node's knowledge of the incarnations of all nodes."""
 
     def __init__(self, me: str, nodes: Collection[str], disk: dict[str, bytes], life: int) -> None:
@@ -29,7 +29,7 @@ class Memory:
     @property
     def halted(self) -> bool:
         """True if the node knows that it has lost its data."""
-        return self._identities.has_lost_memory()
+        return self._identities.has_lost_data()
 
     def introduction(self) -> Introduction:
         """Return the introduction to attach to each message."""
@@ -47,9 +47,9 @@ class Memory:
         if self._met.get(name) is not introduction:
             try:
                 news = self._identities.news(introduction)
-            except Forgotten as error:
+            except DataLost as error:
                 if error.name == self._identities.me:
-                    self._write(self._identities.lose(introduction))
+                    self._write(self._identities.record_data_loss(introduction))
                 return False
             if news:
                 self._write(self._identities.learn(news))

@@ -15,7 +15,7 @@ import attrs
 from attrs import frozen
 
 from checker.lang import Between, NodeProtocol, Request
-from checker.lang.hints import field_hints, given_parameters, sort_sizes
+from checker.lang.hints import all_type_arguments, field_hints, sort_sizes
 from checker.lang.protocol import C, N, T
 from checker.lang.values import order
 from impl.codec import Codec
@@ -24,19 +24,19 @@ from impl.simulation.cluster import Cluster, Parts
 from impl.storage.archive import Archive
 from impl.timers import Delays
 
-WAITS = (0.02, 0.2)
+TIMEOUT_RANGE = (0.02, 0.2)
 """Range of timeouts in seconds. It is short enough that a timer often beats the message it waits for."""
-HASTE = (0.2, 1, 1, 5)
+TIMEOUT_SCALES = (0.2, 1, 1, 5)
 """Scale factors for the timeouts. Each run draws one per timer."""
 REQUESTS = (4, 20, 60)
 """The possible numbers of requests in a run."""
 
 
-ROOM = 9
+MAX_BOUND = 9
 """The bound on terms, log lengths and similar constants."""
 
 
-def roomy(cls: type[Any]) -> Any:
+def with_large_bounds(cls: type[Any]) -> Any:
     """Instantiate a protocol with larger bounds than a model check uses: each `max_...` constant is raised as
     far as allowed.
     """
@@ -48,17 +48,17 @@ def roomy(cls: type[Any]) -> Any:
         for bound in hint.__metadata__
         if isinstance(bound, Between) and isinstance(bound.high, int)
     }
-    return cls(**{name: min(ROOM, high) for name, high in bounds.items()})
+    return cls(**{name: min(MAX_BOUND, high) for name, high in bounds.items()})
 
 
-def as_large(cls: type[Any], other: Any) -> Any:
+def with_constants_of(cls: type[Any], other: Any) -> Any:
     """Instantiate a protocol with the constants that it shares with `other`."""
     names = {attribute.name for attribute in attrs.fields(cls)}
     constants = attrs.asdict(other, recurse=False)
     return cls(**{name: value for name, value in constants.items() if name in names})
 
 
-class Nobody:
+class NullCaller:
     """A client that ignores the answer."""
 
     def answer(self, answer: Any) -> None:
@@ -77,7 +77,7 @@ class ClientRequest:
     command: Any
 
 
-class Bared:
+class ProtocolSubject:
     """A simulation subject that runs a protocol without a service.
 
     Its disks store whole states, and `recover` decides what survives a crash, because a broken protocol may
@@ -86,7 +86,7 @@ class Bared:
 
     def __init__(self, protocol: NodeProtocol[Any, Any, Any, Any, Any, Any]) -> None:
         self.protocol = protocol
-        kinds = given_parameters(type(protocol))
+        kinds = all_type_arguments(type(protocol))
         self.nodes = self._members(kinds[N])
         self._timers = self._members(kinds[T])
         self._commands = self._members(kinds[C])
@@ -105,8 +105,8 @@ class Bared:
     def pace(self, rng: Random) -> Delays:
         """Draw the timeout ranges, making some timers slow and others fast."""
         return {
-            timer: (WAITS[0] * scale, WAITS[1] * scale)
-            for timer, scale in ((timer, rng.choice(HASTE)) for timer in self._timers)
+            timer: (TIMEOUT_RANGE[0] * scale, TIMEOUT_RANGE[1] * scale)
+            for timer, scale in ((timer, rng.choice(TIMEOUT_SCALES)) for timer in self._timers)
         }
 
     def work(self, rng: Random, seconds: float) -> tuple[ClientRequest, ...]:
@@ -128,6 +128,8 @@ class Bared:
     ) -> Callable[[], bool]:
         """Send the requests at their times. The run ends when its time is over."""
         for request in work:
-            input_ = Input("", Request(request.command), Nobody())
-            cluster.clockwork.after(request.at, partial(cluster.hosts[self.nodes[request.node]].hear, input_))
+            input_ = Input("", Request(request.command), NullCaller())
+            cluster.scheduler.after(
+                request.at, partial(cluster.hosts[self.nodes[request.node]].enqueue, input_)
+            )
         return lambda: False

@@ -10,18 +10,18 @@ from typing import Any, Protocol
 
 from attrs import Factory, define, evolve, frozen
 
-from checker.lang.journal import Noted, Started, Stepped
+from checker.files.journal import JournalEntry, Started, Stepped
 from impl.node import Batch
 from impl.simulation.cluster import Cluster, NodeFailed, Parts
-from impl.simulation.faults import Fault, Faults, climate, draw
+from impl.simulation.faults import Fault, Faults, draw, draw_limits
 from impl.timers import Delays
 
 
-class Notes:
+class MemoryJournal:
     """The in-memory journals of all simulated nodes."""
 
     def __init__(self) -> None:
-        self.logs: dict[Any, list[Noted]] = {}
+        self.logs: dict[Any, list[JournalEntry]] = {}
         self._turns = 0
 
     def starts(self, me: Any, states: Mapping[str, Any]) -> None:
@@ -86,7 +86,7 @@ class Run:
     """The result of playing a schedule: the nodes' journals and the client history."""
 
     schedule: Schedule
-    notes: Notes = Factory(Notes)
+    notes: MemoryJournal = Factory(MemoryJournal)
     history: list[dict[str, Any]] = Factory(list)
     seconds: float = 0  # of simulated time
     finished: bool = False  # True if all clients finished
@@ -98,7 +98,7 @@ def schedule(subject: Subject, seed: int, faults: Faults, seconds: float) -> Sch
     cluster can recover.
     """
     rng = Random(seed)
-    limits = climate(faults, rng)
+    limits = draw_limits(faults, rng)
     strikes = draw(limits, len(subject.nodes), seconds * 2 / 3, rng)
     return Schedule(seed, seconds, subject.pace(rng), limits, strikes, subject.work(rng, seconds))
 
@@ -110,11 +110,11 @@ def play(subject: Subject, plan: Schedule) -> Run:
     try:
         cluster.start(plan.strikes)
         done = subject.begin(cluster, plan.work, run.history)
-        cluster.clockwork.run(plan.seconds, done)
+        cluster.scheduler.run(plan.seconds, done)
         run.finished = done()
     except NodeFailed as error:
         run.failed = str(error)
-    run.seconds = cluster.clockwork.now
+    run.seconds = cluster.scheduler.now
     return run
 
 
@@ -122,11 +122,11 @@ TRIES = 200
 """Maximum number of runs spent on shrinking a schedule."""
 
 
-def smallest(plan: Schedule, fails: Callable[[Schedule], bool], tries: int = TRIES) -> tuple[Schedule, bool]:
+def shrink(plan: Schedule, fails: Callable[[Schedule], bool], tries: int = TRIES) -> tuple[Schedule, bool]:
     """Shrink a failing schedule. Also returns True if the result is minimal, or False if `tries` ran out first."""
     remaining = tries
     while True:
-        for candidate in without_a_part(plan):
+        for candidate in shrink_candidates(plan):
             if not remaining:
                 return plan, False
             remaining -= 1
@@ -137,7 +137,7 @@ def smallest(plan: Schedule, fails: Callable[[Schedule], bool], tries: int = TRI
             return plan, True
 
 
-def without_a_part(plan: Schedule) -> Iterator[Schedule]:
+def shrink_candidates(plan: Schedule) -> Iterator[Schedule]:
     """Yield variants of a schedule with some faults or operations removed, largest removals first."""
     for name in ("strikes", "work"):
         items = getattr(plan, name)

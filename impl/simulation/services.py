@@ -9,10 +9,10 @@ from typing import Any
 from checker.lang import NodeProtocol
 from checker.lang.values import number_of
 from impl.cluster.settings import Timing
-from impl.services.assembly import Assembly, Place
+from impl.services.assembly import Assembly, NodeConfig
 from impl.services.registry import assemble
 from impl.simulation.cluster import Cluster, Parts
-from impl.simulation.users import History, User, all_begin
+from impl.simulation.users import History, User, start_all
 from impl.storage.archive import Archive
 from impl.timers import Delays
 
@@ -23,7 +23,7 @@ OPERATIONS = 6
 TIMING = Timing(heartbeat=(0.04, 0.05), patience=(0.15, 0.3))
 
 
-class Served:
+class ServiceSubject:
     """A simulation subject that runs a service with clients of a given class."""
 
     def __init__(self, service: str, user: type[User], spec: type[Any] | None = None) -> None:
@@ -32,7 +32,7 @@ class Served:
         self._service = service
         self._user = user
         self._spec = spec
-        first = self._assembled(NODES[0])
+        first = self._assemble(NODES[0])
         self.protocol: NodeProtocol[Any, Any, Any, Any, Any, Any] = first.node.protocol
         self.nodes = [*first.names]
         self._names = first.names
@@ -40,12 +40,12 @@ class Served:
         self._codec = first.codec
         self._message = first.message
 
-    def _assembled(self, name: str) -> Assembly:
-        return assemble(self._service, Place(name, NODES, {}, TIMING, ""), self._spec)
+    def _assemble(self, name: str) -> Assembly:
+        return assemble(self._service, NodeConfig(name, NODES, {}, TIMING, ""), self._spec)
 
     def parts(self, me: Any) -> Parts:
         """Build the same components that a real node uses."""
-        assembly = self._assembled(self._names.get(me) or f"{me}.{number_of(me)}")
+        assembly = self._assemble(self._names.get(me) or f"{me}.{number_of(me)}")
         archive = Archive(assembly.node.protocol, me, self._codec)
         return Parts(assembly.node, assembly.service, archive, self._over_the_wire)
 
@@ -68,7 +68,7 @@ class Served:
             self._user(cluster, name, [operation for client, operation in work if client == name], history)
             for name in range(USERS)
         ]
-        idle, over = all_begin(users), False
+        idle, over = start_all(users), False
 
         def done() -> bool:
             nonlocal over

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from importlib import import_module
 
-from impl.simulation.services import Served
+from impl.simulation.services import ServiceSubject
 
 SUBJECTS = {
     "store": "impl.services.store.simulated:SimulatedStore",
@@ -14,12 +14,12 @@ SUBJECTS = {
     "three-phase-bank": "impl.services.bank.simulated:three_phase_bank",
 }
 """The import path of the subject factory for each service name in `cluster.toml`."""
-WITHOUT_USERS = {"failure-detector": "heartbeat-nodes"}
+WITHOUT_CLIENTS = {"failure-detector": "heartbeat-nodes"}
 """Services that take no requests, each with the node spec to simulate instead."""
 
 
-def served(service: str) -> Served:
+def load_subject(service: str) -> ServiceSubject:
     """Create the simulation subject for a service."""
     module, _, name = SUBJECTS[service].partition(":")
-    subject: Served = getattr(import_module(module), name)()
+    subject: ServiceSubject = getattr(import_module(module), name)()
     return subject

@@ -19,7 +19,7 @@ RETRY = (0.02, 0.06)
 """Range of the delay, in seconds, before a client retries."""
 PATIENCE = 0.5
 """Request timeout in seconds."""
-ANOTHER = 1000
+PROCESS_ID_STEP = 1000
 """Added to a client's process id when it gives up. As in Jepsen, the request may still take effect, so later
 operations belong to a new process.
 """
@@ -28,7 +28,7 @@ Event = dict[str, Any]
 History = list[Event]
 
 
-class Try:
+class Attempt:
     """One attempt at a request."""
 
     def __init__(self, user: User) -> None:
@@ -92,7 +92,7 @@ class User(ABC):
 
     def hosts(self) -> list[Host]:
         """Return the nodes to send the request to. The default is one random node."""
-        return [self.cluster.chance.choice([*self.cluster.hosts.values()])]
+        return [self.cluster.rng.choice([*self.cluster.hosts.values()])]
 
     def retry(self, *, done: bool | None) -> None:
         """Retry if the request certainly had no effect; otherwise give up."""
@@ -110,41 +110,41 @@ class User(ABC):
     def ask(self) -> None:
         """Begin the next operation."""
         if self.left:
-            self._note(self.called(self.cluster.clockwork.now))
+            self._note(self.called(self.cluster.scheduler.now))
             self._try()
 
     def _try(self) -> None:
-        attempt = Try(self)
+        attempt = Attempt(self)
         for host in self.hosts():
             instance, command = self.command(host)
             input_ = Input(instance, Request(command), attempt)
-            self.cluster.clockwork.after(self._delay(), partial(host.hear, input_))
-        self.cluster.clockwork.after(PATIENCE, lambda: attempt.refuse(done=None))
+            self.cluster.scheduler.after(self._delay(), partial(host.enqueue, input_))
+        self.cluster.scheduler.after(PATIENCE, lambda: attempt.refuse(done=None))
 
     def _delay(self) -> float:
-        return self.cluster.chance.uniform(*self.cluster.faults.delay)
+        return self.cluster.rng.uniform(*self.cluster.faults.delay)
 
     def later(self) -> None:
         """Retry the request after a random delay."""
-        self.cluster.clockwork.after(self.cluster.chance.uniform(*RETRY), self._try)
+        self.cluster.scheduler.after(self.cluster.rng.uniform(*RETRY), self._try)
 
     def give_up(self) -> None:
         """Record an unknown outcome and continue as a new process."""
         self.end(None)
-        self.name += ANOTHER
+        self.name += PROCESS_ID_STEP
 
     def end(self, answer: Any) -> None:
         """Record the operation's completion and schedule the next one."""
-        self._note(self.answered(self.cluster.clockwork.now, answer))
+        self._note(self.answered(self.cluster.scheduler.now, answer))
         del self.left[0]
-        self.cluster.clockwork.after(self._delay(), self.ask)
+        self.cluster.scheduler.after(self._delay(), self.ask)
 
     def _note(self, event: Event | None) -> None:
         if event is not None:
             self.history.append(event)
 
 
-def all_begin(users: Sequence[User]) -> Callable[[], bool]:
+def start_all(users: Sequence[User]) -> Callable[[], bool]:
     """Start the clients. Returns a function that is true once all have finished."""
     for user in users:
         user.ask()

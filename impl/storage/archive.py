@@ -3,12 +3,12 @@
     state/<instance>/<field>               a field
     state/<instance>/<field>/<position>    an item of a sequence field
     state/<instance>/<field>/<key>         an entry of a table field
-    state/<instance>/<field>/<piece>       a chunk of a chunked field (`impl.codec.Divided`)
+    state/<instance>/<field>/<piece>       a chunk of a chunked field (`impl.codec.Splitter`)
     state/<instance>/<field>/unfinished    an older version crashed mid-write; discard the chunks
 
 When a sequence grows or is truncated at either end, or a table changes, only the changed items are written.
 The protocol's `recover` determines the state after a restart. A state may be stored as a different record
-type (`impl.codec.Form`). This module is independent of how the records are stored.
+type (`impl.codec.Representation`). This module is independent of how the records are stored.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from typing import Annotated, Any, get_args, get_origin
 from checker.lang import NodeProtocol, evolve
 from checker.lang.hints import durability, field_hints
 from checker.lang.shared_tuple import SharedTuple
-from impl.codec import Codec, Divided
+from impl.codec import Codec, Splitter
 from impl.node import Batch, Changes, Instance, Records
 from impl.tables import Table
 
@@ -47,9 +47,9 @@ class Archive:
         self._codec = codec
         booted = protocol.boot(me)
         self._form = codec.form(type(booted))
-        self._fresh = self._form.written(booted)
-        self._kept = [*_kept(type(booted), whole=whole)]
-        self._fields = _kept(self._form.record, whole=whole)
+        self._fresh = self._form.to_record(booted)
+        self._kept = [*_stored_fields(type(booted), whole=whole)]
+        self._fields = _stored_fields(self._form.record, whole=whole)
         fields = self._fields
         self._item_type = cache(lambda name: item_type(fields[name]))
         self._written: dict[Instance, Any] = {}
@@ -65,7 +65,7 @@ class Archive:
         for instance, keys in groupby(state_keys, key=lambda key: key.split("/")[1]):
             saved = evolve(self._fresh, **self._read(instance, [*keys], records))
             self._written[instance] = saved
-            states[instance] = self._protocol.recover(self._me, self._form.read(saved))
+            states[instance] = self._protocol.recover(self._me, self._form.from_record(saved))
         return states
 
     def _read(self, instance: Instance, keys: list[str], records: Records) -> dict[str, Any]:
@@ -96,12 +96,12 @@ class Archive:
                 continue
             divided = self._divided(name, getattr(self._fresh, name))
             assert divided is not None
-            fields[name] = divided.joined(stored)
+            fields[name] = divided.join(stored)
         return fields
 
-    def _divided(self, name: str, value: Any) -> Divided[Any] | None:
+    def _divided(self, name: str, value: Any) -> Splitter[Any] | None:
         """Return how a field is split into chunks, or None if it is not. A sequence has one record per item instead."""
-        return None if isinstance(value, SEQUENCES) else self._codec.divided(plain_type(self._fields[name]))
+        return None if isinstance(value, SEQUENCES) else self._codec.splitter(plain_type(self._fields[name]))
 
     # -- to records --
 
@@ -121,7 +121,7 @@ class Archive:
             changes.update(dict.fromkeys(self._keys(instance)))
             self._written.pop(instance, None)
         for instance, state in latest_states(batch).items():
-            after = self._form.written(state)
+            after = self._form.to_record(state)
             before = self._written.get(instance, self._fresh)
             for name in self._fields:
                 old, new = getattr(before, name), getattr(after, name)
@@ -146,7 +146,7 @@ class Archive:
         if isinstance(old, Table) and isinstance(new, Table):
             return self._entries(name, key, old, new)
         if divided := self._divided(name, new):
-            return {f"{key}/{piece}": packed for piece, packed in divided.pieces(new, old).items()}
+            return {f"{key}/{piece}": packed for piece, packed in divided.split(new, old).items()}
         return {} if old == new else {key: self._codec.pack(new, self._fields[name])}
 
     def _entries(self, name: str, key: str, old: Table[Any, Any], new: Table[Any, Any]) -> Changes:
@@ -162,8 +162,8 @@ class Archive:
     def _items(self, field: tuple[Instance, str], key: str, old: Items, new: Items) -> Changes:
         """Return deletions for the items removed from either end of a sequence, and records for the appended items."""
         first = self._first.get(field, 0)
-        cut = removed_in_front(old, new)
-        same = common(old[cut:], new)
+        cut = count_removed_prefix(old, new)
+        same = common_prefix_length(old[cut:], new)
         removed = [*range(cut), *range(cut + same, len(old))]
         changes: dict[str, bytes | None] = {f"{key}/{first + position:012}": None for position in removed}
         item_hint = self._item_type(field[1])
@@ -178,7 +178,7 @@ def latest_states(batch: Batch) -> dict[Instance, Any]:
     return {step.instance: step.after for step in batch.steps if step.instance not in batch.forgotten}
 
 
-def _kept(record: type[Any], *, whole: bool) -> dict[str, Any]:
+def _stored_fields(record: type[Any], *, whole: bool) -> dict[str, Any]:
     """Return the types of a record's durable fields by name, or of all fields with `whole`."""
     durable = durability(record)
     return {name: hint for name, hint in field_hints(record).items() if whole or durable.get(name, False)}
@@ -196,7 +196,7 @@ def plain_type(hint: Any) -> Any:
     return hint
 
 
-def removed_in_front(old: Items, new: Items) -> int:
+def count_removed_prefix(old: Items, new: Items) -> int:
     """Return the number of items removed from the front of a sequence."""
     if not old or (new and new[0] is old[0]):
         return 0
@@ -206,7 +206,7 @@ def removed_in_front(old: Items, new: Items) -> int:
     return next((index for index, item in enumerate(old) if item is front), len(old))
 
 
-def common(old: Items, new: Items) -> int:
+def common_prefix_length(old: Items, new: Items) -> int:
     """Return the length of the common prefix of two sequences."""
     shorter = min(len(old), len(new))
     if old[:shorter] == new[:shorter]:

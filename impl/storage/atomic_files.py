@@ -11,14 +11,14 @@ from typing import IO
 from impl import system
 
 
-def write_whole(file: Path, content: bytes | str, mode: int = 0o600) -> None:
+def write_atomically(file: Path, content: bytes | str, mode: int = 0o600) -> None:
     """Atomically create or replace a small file."""
-    with written_whole(file, mode) as opened:
+    with atomic_writer(file, mode) as opened:
         opened.write(content.encode() if isinstance(content, str) else content)
 
 
 @contextmanager
-def written_whole(file: Path, mode: int = 0o600) -> Iterator[IO[bytes]]:
+def atomic_writer(file: Path, mode: int = 0o600) -> Iterator[IO[bytes]]:
     """Yield a temporary file that is synced and renamed to `file` on success. On error, `file` is left unchanged."""
     temporary = file.with_name(f".{file.name}.{os.getpid()}")
     try:
@@ -26,18 +26,18 @@ def written_whole(file: Path, mode: int = 0o600) -> Iterator[IO[bytes]]:
         with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as opened:
             yield opened
             opened.flush()
-            system.synchronise(opened.fileno())
+            system.full_fsync(opened.fileno())
         temporary.replace(file)
-        synchronise(file.parent)
+        sync_path(file.parent)
     finally:
         with suppress(OSError):
             temporary.unlink(missing_ok=True)
 
 
-def synchronise(path: Path) -> None:
+def sync_path(path: Path) -> None:
     """Flush a file or a directory to stable storage."""
     descriptor = os.open(path, os.O_RDONLY)
     try:
-        system.synchronise(descriptor)
+        system.full_fsync(descriptor)
     finally:
         os.close(descriptor)

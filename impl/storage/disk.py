@@ -23,9 +23,17 @@ from pathlib import Path
 from typing import Protocol, TypeVar
 
 from impl.node import Changes, Records
-from impl.storage.atomic_files import synchronise
-from impl.storage.file_errors import reason
-from impl.storage.integrity import ANYBODY, INSTEAD, VERSION, Files, Owner, has_content, objection
+from impl.storage.atomic_files import sync_path
+from impl.storage.file_errors import explain_file_error
+from impl.storage.integrity import (
+    DATA_LOSS_ADVICE,
+    UNKNOWN_OWNER,
+    VERSION,
+    Files,
+    Owner,
+    find_integrity_problem,
+    has_content,
+)
 from impl.storage.write_count import WriteCount
 
 T = TypeVar("T")
@@ -81,9 +89,9 @@ MAX_LOG = 8 << 20
 """Approximate WAL size in bytes that triggers a checkpoint. A checkpoint costs four syncs."""
 PAGES = 5
 """Number of pages that a small write changes."""
-ROWS_AT_ONCE = 64
+MAX_ROWS = 64
 """Maximum number of records per statement. The disk thread must reacquire the GIL after every statement."""
-SHORT = 2000
+MAX_INLINE_BYTES = 2000
 """Maximum size in bytes of a value in a multi-row statement. Each prepared statement keeps its last values in
 memory.
 """
@@ -115,7 +123,7 @@ class SQLiteDisk:
     private to the user.
     """
 
-    def __init__(self, directory: Path, owner: Owner = ANYBODY) -> None:
+    def __init__(self, directory: Path, owner: Owner = UNKNOWN_OWNER) -> None:
         self.files = Files(directory)
         self.path = self.files.database
         self._write_count = self.files.write_count()
@@ -128,7 +136,7 @@ class SQLiteDisk:
                 lock = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
                 cleanup.callback(os.close, lock)
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                if problem := objection(self.files, owner):
+                if problem := find_integrity_problem(self.files, owner):
                     raise DiskError(problem)
                 self.path.touch(mode=0o600)  # SQLite gives its other files the same mode
                 self._db = sqlite3.connect(
@@ -136,14 +144,14 @@ class SQLiteDisk:
                     timeout=0,
                     isolation_level=None,
                     check_same_thread=False,
-                    cached_statements=4 * ROWS_AT_ONCE,
+                    cached_statements=4 * MAX_ROWS,
                 )
                 cleanup.callback(close, self._db, self.files, self._write_count)
                 self._open(owner)
                 # A disk that is garbage-collected must be closed by the same function.
                 self._close = weakref.finalize(self, cleanup.pop_all().close)
         except (OSError, sqlite3.Error) as error:
-            raise DiskError(self._told(error)) from error
+            raise DiskError(self._format_error(error)) from error
 
     def _open(self, owner: Owner) -> None:
         self._db.execute("pragma locking_mode = exclusive")
@@ -163,8 +171,8 @@ class SQLiteDisk:
         self._db.execute("pragma wal_checkpoint(full)")
         if has_content(self.files.needs_log):  # a stale file from an older version
             self.files.needs_log.unlink()
-            synchronise(self.files.folder)
-        empty_log(self._db)
+            sync_path(self.files.folder)
+        checkpoint(self._db)
         self._write_count.open()  # first: a database with a count but no count file is rejected
         self._db.execute("begin immediate")
         if not self._db.execute("select 1 from sqlite_master where type = 'view'").fetchone():
@@ -176,7 +184,7 @@ class SQLiteDisk:
         self._db.execute("commit")
         for statement in ONE_RECORD:
             self._db.execute(statement)
-        empty_log(self._db)  # keeps the count even if the first WAL is lost
+        checkpoint(self._db)  # keeps the count even if the first WAL is lost
         (self._writes,) = self._db.execute("select writes from node").fetchone()
         self._write_count.set(self._writes, wait=True)
         self.files.index.unlink(missing_ok=True)  # no other process can open the database
@@ -198,11 +206,11 @@ class SQLiteDisk:
                 if checksum != checksum_of(key, value):
                     raise DiskError(
                         f"the record {key!r} in {self.path} is corrupt: its checksum is wrong. A node must not run with "
-                        f"incomplete data. {INSTEAD}"
+                        f"incomplete data. {DATA_LOSS_ADVICE}"
                     )
                 records[key] = value
         except sqlite3.Error as error:
-            raise DiskError(self._told(error)) from error
+            raise DiskError(self._format_error(error)) from error
         return records
 
     def find(self, prefix: str) -> Records:
@@ -217,7 +225,7 @@ class SQLiteDisk:
             )
             return dict(rows.fetchall())
         except sqlite3.Error as error:
-            raise DiskError(self._told(error)) from error
+            raise DiskError(self._format_error(error)) from error
 
     def write(self, changes: Changes) -> None:
         """Write and delete records in one transaction, and wait until it is durable."""
@@ -230,27 +238,29 @@ class SQLiteDisk:
         ]
         length = sum([len(value) for _, value, _ in written])
         try:
-            if len(changes) == len(written) == 1 and length <= SHORT:
+            if len(changes) == len(written) == 1 and length <= MAX_INLINE_BYTES:
                 self._db.execute("insert into one_record values (?,?,?)", written[0])
             else:
                 self._transact(changes, written)
             self._count(length)
         except (OSError, sqlite3.Error) as error:
             self._failed = True  # the WAL may hold any part of this write
-            raise DiskError(self._told(error)) from error
+            raise DiskError(self._format_error(error)) from error
 
     def _transact(self, changes: Changes, written: Sequence[tuple[str, bytes, int]]) -> None:
         """Apply changes in one transaction. `written` holds the rows for the changes that are not deletions."""
         self._db.execute("begin immediate")
         checksum_sum = sum(checksum for _, _, checksum in written)
         count = COUNT.format(writes="?", more="?", keys="{}")
-        for number, keys in enumerate(in_groups([*changes])):
-            self._db.execute(filled(count, "?", keys), (0, 0, *keys) if number else (1, checksum_sum, *keys))
-        for keys in in_groups([key for key, value in changes.items() if value is None]):
-            self._db.execute(filled(DELETE, "?", keys), keys)
-        for rows in in_groups([row for row in written if len(row[1]) <= SHORT]):
-            self._db.execute(filled(INSERT, "(?,?,?)", rows), [*chain.from_iterable(rows)])
-        if large_rows := [row for row in written if len(row[1]) > SHORT]:
+        for number, keys in enumerate(split_into_groups([*changes])):
+            self._db.execute(
+                with_placeholders(count, "?", keys), (0, 0, *keys) if number else (1, checksum_sum, *keys)
+            )
+        for keys in split_into_groups([key for key, value in changes.items() if value is None]):
+            self._db.execute(with_placeholders(DELETE, "?", keys), keys)
+        for rows in split_into_groups([row for row in written if len(row[1]) <= MAX_INLINE_BYTES]):
+            self._db.execute(with_placeholders(INSERT, "(?,?,?)", rows), [*chain.from_iterable(rows)])
+        if large_rows := [row for row in written if len(row[1]) > MAX_INLINE_BYTES]:
             self._db.executemany(INSERT.format("(?,?,?)"), large_rows)
         self._db.execute("commit")
 
@@ -281,23 +291,23 @@ class SQLiteDisk:
         """Close the files, so that another process can open them."""
         self._close()
 
-    def _told(self, error: Exception) -> str:
+    def _format_error(self, error: Exception) -> str:
         """Return a message for an error that says what is wrong and what to do."""
         if isinstance(error, BlockingIOError):
             return f"another process uses {self.path}: a directory belongs to one node"
         if "locked" in str(error):
             return f"another process uses {self.path}, perhaps `sqlite3` or a backup. Stop it and restart the node"
         if type(error) is sqlite3.DatabaseError:
-            return f"cannot use {self.path}: {error}. {INSTEAD}"
-        return f"cannot use {self.path}: {reason(error, self.path)}"
+            return f"cannot use {self.path}: {error}. {DATA_LOSS_ADVICE}"
+        return f"cannot use {self.path}: {explain_file_error(error, self.path)}"
 
 
-def in_groups(items: Sequence[T]) -> list[Sequence[T]]:
+def split_into_groups(items: Sequence[T]) -> list[Sequence[T]]:
     """Split items into groups that each fit in one statement."""
-    return [items[start : start + ROWS_AT_ONCE] for start in range(0, len(items), ROWS_AT_ONCE)]
+    return [items[start : start + MAX_ROWS] for start in range(0, len(items), MAX_ROWS)]
 
 
-def filled(statement: str, placeholder: str, items: Sequence[object]) -> str:
+def with_placeholders(statement: str, placeholder: str, items: Sequence[object]) -> str:
     """Insert one placeholder per item into a statement."""
     return statement.format(",".join([placeholder] * len(items)))
 
@@ -306,16 +316,16 @@ def close(database: sqlite3.Connection, files: Files, write_count: WriteCount) -
     """Close a database. The WAL is kept if the checkpoint fails, for example on a full disk."""
     with suppress(OSError, sqlite3.Error):
         database.rollback()
-        empty_log(database)
+        checkpoint(database)
     database.close()
     with suppress(OSError):
-        write_count.synchronise()
+        write_count.sync()
         if not files.log.exists():
             files.needs_log.unlink(missing_ok=True)
     write_count.close()
 
 
-def empty_log(database: sqlite3.Connection) -> None:
+def checkpoint(database: sqlite3.Connection) -> None:
     """Checkpoint and truncate the WAL, so that the database file is complete on its own."""
     database.execute(
         "pragma wal_checkpoint(truncate)"

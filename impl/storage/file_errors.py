@@ -32,17 +32,17 @@ SQLITE = {
 """The `errno` for each SQLite error, used when `probe_errno` finds no other cause."""
 
 
-def reason(error: Exception, path: Path) -> str:
+def explain_file_error(error: Exception, path: Path) -> str:
     """Explain why a file or its directory cannot be used."""
     if isinstance(error, sqlite3.Error):
         name = "_".join(getattr(error, "sqlite_errorname", "").split("_")[:2])
-        code = hindrance(path) or SQLITE.get(name)
+        code = probe_errno(path) or SQLITE.get(name)
     else:
         code = error.errno if isinstance(error, OSError) else None
     return REASONS.get(code or 0, str(error))
 
 
-def hindrance(path: Path) -> int | None:
+def probe_errno(path: Path) -> int | None:
     """Return the `errno` that writing a file would fail with, or None if no cause is visible without writing."""
     folder = path.parent
     if path.is_dir():

@@ -27,8 +27,8 @@ from impl.storage.write_count import WriteCount
 
 VERSION = 5
 """The version of the schema, in SQLite's `user_version`."""
-NEW_NODE = "replace the node: `quorate cluster replace NODE`, for a `store`"
-INSTEAD = f"Restore the whole folder as it was when the node stopped, or {NEW_NODE}."
+REPLACE_ADVICE = "replace the node: `quorate cluster replace NODE`, for a `store`"
+DATA_LOSS_ADVICE = f"Restore the whole folder as it was when the node stopped, or {REPLACE_ADVICE}."
 """Advice for the operator of a node that has lost data."""
 
 
@@ -40,7 +40,7 @@ class Owner:
     cluster: str = ""
 
 
-ANYBODY = Owner()
+UNKNOWN_OWNER = Owner()
 
 
 @frozen
@@ -80,7 +80,7 @@ class Files:
 
 
 @frozen
-class Found:
+class DatabaseInfo:
     """The metadata read from a database and its WAL."""
 
     version: int = VERSION
@@ -89,7 +89,7 @@ class Found:
     fits: bool = True  # whether the sum of all checksums is right
 
 
-def look(files: Files) -> Found:
+def inspect_database(files: Files) -> DatabaseInfo:
     """Read a database's metadata without modifying it. SQLite may leave a WAL index behind."""
     if has_content(files.undo):
         with closing(sqlite3.connect(files.database)) as connection:
@@ -99,28 +99,28 @@ def look(files: Files) -> Found:
     uri = f"{files.database.resolve().as_uri()}?{'mode=ro' if logged else 'immutable=1'}"
     with closing(sqlite3.connect(uri, uri=True, timeout=0)) as connection:
         try:
-            return _found(connection)
+            return _read_info(connection)
         except sqlite3.OperationalError:
             raise
         except sqlite3.DatabaseError:
             if not logged or not is_database(files.database):
                 raise
-            return Found(fits=False)  # the pages do not even form a database
+            return DatabaseInfo(fits=False)  # the pages do not even form a database
 
 
-def _found(connection: sqlite3.Connection) -> Found:
+def _read_info(connection: sqlite3.Connection) -> DatabaseInfo:
     """Read the metadata over an open connection."""
     (version,) = connection.execute("pragma user_version").fetchone()
     if version != VERSION:
-        return Found(version)
+        return DatabaseInfo(version)
     owner, writes = None, 0
     if connection.execute("select 1 from sqlite_master where name = 'node'").fetchone():
         name, cluster, writes = connection.execute("select name, cluster, writes from node").fetchone()
         owner = Owner(name, cluster)
-    return Found(version, owner, writes, connection.execute(FITS).fetchone() == (1,))
+    return DatabaseInfo(version, owner, writes, connection.execute(CHECKSUM_QUERY).fetchone() == (1,))
 
 
-FITS = """
+CHECKSUM_QUERY = """
 select checksums = (
     select coalesce(sum(checksum), 0) from record indexed by sqlite_autoindex_record_1 where key >= ''
 ) from total
@@ -139,7 +139,7 @@ def has_content(file: Path) -> bool:
     return file.exists() and file.stat().st_size > 0
 
 
-def objection(files: Files, owner: Owner) -> str:
+def find_integrity_problem(files: Files, owner: Owner) -> str:
     """Return the reason why a node must not run on these files, or an empty string if they are sound.
 
     Raises:
@@ -147,33 +147,33 @@ def objection(files: Files, owner: Owner) -> str:
     """
     write_count = files.write_count()
     try:
-        expected_writes = write_count.known()
+        expected_writes = write_count.read()
     except ValueError:
-        return f"{write_count.path} is damaged, so {files.database.name} cannot be checked for lost writes. {INSTEAD}"
-    legacy_extent = wal.Reach.read(files.needs_log)
+        return f"{write_count.path} is damaged, so {files.database.name} cannot be checked for lost writes. {DATA_LOSS_ADVICE}"
+    legacy_extent = wal.WalExtent.read(files.needs_log)
     if not has_content(files.database):
         if expected_writes or legacy_extent or has_content(files.log):
-            return (
-                f"{files.database} is gone, and with it this node's votes and acknowledged writes. {INSTEAD}"
-            )
+            return f"{files.database} is gone, and with it this node's votes and acknowledged writes. {DATA_LOSS_ADVICE}"
         return ""
-    if legacy_extent and not wal.begins(files.log):
-        return _lost(f"{files.log} is gone, or its beginning is damaged")
-    if wal.begins(files.log) and wal.has_lost_writes(files.log, legacy_extent or wal.Reach()):
+    if legacy_extent and not wal.has_valid_header(files.log):
+        return _format_lost_writes(f"{files.log} is gone, or its beginning is damaged")
+    if wal.has_valid_header(files.log) and wal.has_lost_writes(files.log, legacy_extent or wal.WalExtent()):
         # Only the count of writes can tell whether the database is complete without the log.
         hint = f"  Before that, move {files.log.name} away, and start again: {files.database.name} may be complete without it."
-        return _lost(f"{files.log} is damaged or truncated") + hint * (
+        return _format_lost_writes(f"{files.log} is damaged or truncated") + hint * (
             expected_writes is not None and legacy_extent is None
         )
-    info = look(files)
-    return _doubt(files, info, expected_writes) or strange(files.database, info.owner or ANYBODY, owner)
+    info = inspect_database(files)
+    return _find_lost_writes(files, info, expected_writes) or find_owner_mismatch(
+        files.database, info.owner or UNKNOWN_OWNER, owner
+    )
 
 
-def _lost(what: str) -> str:
-    return f"{what}, so this node has lost acknowledged writes. {INSTEAD}"
+def _format_lost_writes(what: str) -> str:
+    return f"{what}, so this node has lost acknowledged writes. {DATA_LOSS_ADVICE}"
 
 
-def _doubt(files: Files, info: Found, expected_writes: int | None) -> str:
+def _find_lost_writes(files: Files, info: DatabaseInfo, expected_writes: int | None) -> str:
     """Return the evidence that a database lacks the node's latest writes, or an empty string."""
     if info.version not in {0, VERSION}:
         return f"{files.database} was written by another version of Quorate (schema {info.version}, not {VERSION})"
@@ -181,25 +181,25 @@ def _doubt(files: Files, info: Found, expected_writes: int | None) -> str:
     if info.owner and expected_writes is None:
         return (
             f"{write_count} is missing. Without it the node cannot tell whether {files.database.name} is complete, or "
-            f"an older copy. Put the file back. {INSTEAD}"
+            f"an older copy. Put the file back. {DATA_LOSS_ADVICE}"
         )
     if not info.fits and has_content(files.log):
-        return f"{files.database} and {files.log.name} do not match: one is older than the other. {INSTEAD}"
+        return f"{files.database} and {files.log.name} do not match: one is older than the other. {DATA_LOSS_ADVICE}"
     if info.writes < (expected_writes or 0):
         gone = "" if has_content(files.log) else f"{files.log.name} was deleted, or "
         return (
             f"{files.database} lacks the last writes of this node: it has {info.writes}, and there were {expected_writes}, as "
-            f"{write_count.name} says. Perhaps {gone}one of the files is an older copy. {INSTEAD}"
+            f"{write_count.name} says. Perhaps {gone}one of the files is an older copy. {DATA_LOSS_ADVICE}"
         )
     if not info.fits:
         return (
             f"records in {files.database} are missing, or older than the last write. A node must not run with incomplete "
-            f"data. {INSTEAD}"
+            f"data. {DATA_LOSS_ADVICE}"
         )
     return ""
 
 
-def strange(database: Path, actual: Owner, owner: Owner) -> str:
+def find_owner_mismatch(database: Path, actual: Owner, owner: Owner) -> str:
     """Return an error message if a database belongs to another node or cluster, or else an empty string."""
     same_node = "" in {actual.node, owner.node} or actual.node == owner.node
     same_cluster = "" in {actual.cluster, owner.cluster} or actual.cluster == owner.cluster

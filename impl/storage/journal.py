@@ -39,9 +39,9 @@ from checker.lang import (
 from checker.lang.hints import type_arguments
 from checker.lang.protocol import C, Content, M, N, Node, R, T
 from impl.codec import Codec
-from impl.monitoring.logs import Log, put_away, unread
+from impl.monitoring.logs import Log, null_log, rotate
 from impl.node import Batch, Changes, Records
-from impl.storage.file_errors import reason
+from impl.storage.file_errors import explain_file_error
 
 FILE = "journal.jsonl"
 FORMAT = "quorate-journal"
@@ -58,12 +58,12 @@ LAST = "journal/last"
 """Key of the record that holds the number of the last line whose step is durable."""
 RESERVE = 1 << 30
 """Bytes of disk space that the journal leaves free, or a tenth of the disk if that is less."""
-LOOKS = 1 << 20
+SPACE_CHECK_BYTES = 1 << 20
 """Bytes written between checks of the free disk space."""
 
 
 @frozen
-class Kinds:
+class ProtocolTypes:
     """The types of a protocol's states, events and effects."""
 
     state: Any
@@ -71,17 +71,17 @@ class Kinds:
     effects: Any
 
     @classmethod
-    def of(cls, protocol: NodeProtocol[Any, Any, Any, Any, Any, Any], state: Any) -> Kinds:
+    def of(cls, protocol: NodeProtocol[Any, Any, Any, Any, Any, Any], state: Any) -> ProtocolTypes:
         """Derive the types from a protocol's type arguments."""
         given = type_arguments(type(protocol), NodeProtocol)
         events, effects = (
-            _there_are((Start, Receive, Timeout, Request), given),
-            _there_are((Send, SetTimer, CancelTimer, Reply), given),
+            _specialise((Start, Receive, Timeout, Request), given),
+            _specialise((Send, SetTimer, CancelTimer, Reply), given),
         )
         return cls(state, Union[events], tuple[(Union[effects], ...)])  # type: ignore[valid-type]  # noqa: UP007 - computed types
 
 
-def _there_are(generics: Iterable[Any], bindings: Mapping[Any, Any]) -> tuple[Any, ...]:
+def _specialise(generics: Iterable[Any], bindings: Mapping[Any, Any]) -> tuple[Any, ...]:
     """Specialise generic event or effect classes for a protocol, omitting those that it does not use."""
     types = []
     for generic in generics:
@@ -107,12 +107,12 @@ CONTENTS: dict[Any, Any] = {
 
 
 @frozen
-class Script:
+class JournalCodec:
     """The codecs and types for writing and reading a protocol's journals. `brief` is the codec for digests."""
 
     codec: Codec
     brief: Codec
-    kinds: Kinds
+    kinds: ProtocolTypes
 
     def digest(self, state: Any) -> str:
         """Return a 64-bit hash of a state in hexadecimal."""
@@ -127,13 +127,13 @@ class Journal:
     def __init__(
         self,
         folder: Path,
-        script: Script,
+        script: JournalCodec,
         service: str,
         node: str,
         nodes: Sequence[str],
         most: int = 0,
         keeps: int = 0,
-        log: Log = unread,
+        log: Log = null_log,
     ) -> None:
         """`most` is the size limit in bytes, or 0 for none. `keeps` is the number of rotated journals to keep."""
         self._script = script
@@ -144,10 +144,10 @@ class Journal:
             "node": node,
             "nodes": [*nodes],
         }
-        self._last = mend(folder / FILE)
-        put_aside(folder / FILE)
+        self._last = repair_tail(folder / FILE)
+        rename_if_outdated(folder / FILE)
         if (folder / FILE).exists() and 0 < most <= 2 * (folder / FILE).stat().st_size:
-            put_away(folder / FILE, keeps)
+            rotate(folder / FILE, keeps)
         self._file = (folder / FILE).open("ab", buffering=0)
         self._max_bytes = most
         self._log = log
@@ -199,14 +199,14 @@ class Journal:
         for line in lines:
             self._last += 1
             numbered = {**line, "line": self._last}
-            texts.append(json.dumps(numbered, default=_text_of, separators=(",", ":")) + "\n")
+            texts.append(json.dumps(numbered, default=_encode_bytes, separators=(",", ":")) + "\n")
         content, offset = "".join(texts).encode(), self._file.tell()
-        why = self._objection(offset + len(content))
+        why = self._stop_reason(offset + len(content))
         try:
             while content and not why:
                 content = content[self._file.write(content) :]
         except OSError as error:
-            why = reason(error, Path(self._file.name))
+            why = explain_file_error(error, Path(self._file.name))
         if why:
             self._end(offset, why)
         return not why
@@ -225,23 +225,23 @@ class Journal:
             with suppress(OSError):  # the next start has such a line as well
                 self._file.write(b'{"starts":{},"line":%d}\n' % self._last)
 
-    def _objection(self, size: int) -> str:
+    def _stop_reason(self, size: int) -> str:
         """Return the reason why the journal may not grow to `size` bytes, or an empty string if it may."""
         if 0 < self._max_bytes < size:
             return f"it would have more than {self._max_bytes} bytes. See `logs` in cluster.toml"
         if size >= self._next_space_check:
-            self._next_space_check = size + LOOKS
+            self._next_space_check = size + SPACE_CHECK_BYTES
             disk = shutil.disk_usage(Path(self._file.name).parent)
             if disk.free < min(RESERVE, disk.total // 10):
                 return "the disk is almost full, and the remaining space is reserved for the node's data"
         return ""
 
 
-class Silence:
+class NullJournal:
     """Replaces `Journal` when journalling is off. Each start counts as one line, so a later journal shows a gap."""
 
     def __init__(self, folder: Path) -> None:
-        self._last = mend(folder / FILE)
+        self._last = repair_tail(folder / FILE)
         self._pending: Changes = {}
 
     def starts(self, states: Mapping[str, Any], records: Records) -> None:
@@ -254,19 +254,19 @@ class Silence:
         return pending
 
 
-def mend(file: Path) -> int:
+def repair_tail(file: Path) -> int:
     """Truncate any partial line left by a crash. Returns the number of the last line, or 0."""
     if not file.exists() or not file.stat().st_size:
         return 0
     with file.open("rb+") as opened, mmap(opened.fileno(), 0) as content:
-        end = whole(content)
+        end = end_of_last_line(content)
         last = content[content.rfind(b"\n", 0, max(end - 1, 0)) + 1 : end]
     os.truncate(file, end)
     number = re.search(rb'"line":(\d+)}\n$', last)
     return int(number[1]) if number else 0
 
 
-def put_aside(file: Path) -> None:
+def rename_if_outdated(file: Path) -> None:
     """Rename a journal written by an older version, because the steps that follow belong to a different protocol."""
     if file.exists():
         with file.open("rb") as opened:
@@ -276,11 +276,11 @@ def put_aside(file: Path) -> None:
                 file.rename(file.with_suffix(f".{version}{file.suffix}"))
 
 
-def whole(content: bytes | mmap) -> int:
+def end_of_last_line(content: bytes | mmap) -> int:
     """Return the offset just after the last complete line. A crash may leave a partial line or zeros there."""
     zeros = content.find(b"\0")
     return content.rfind(b"\n", 0, len(content) if zeros < 0 else zeros) + 1
 
 
-def _text_of(value: Any) -> dict[str, str]:
+def _encode_bytes(value: Any) -> dict[str, str]:
     return {"#bytes": b64encode(value).decode()}

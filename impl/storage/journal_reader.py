@@ -15,13 +15,13 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.files.journal import JournalEntry, Started, Stepped
 from checker.files.text import read_text
 from checker.lang.errors import CallError, Location
-from checker.lang.journal import Noted, Started, Stepped
-from impl.codec import Codec, Malformed, exactly
-from impl.labels import LATER
+from impl.codec import Codec, Malformed, require_type
+from impl.labels import JOINED_LABEL
 from impl.services.registry import SERVICES
-from impl.storage.journal import EARLIER, FORMAT, VERSION, VERSIONS, Script, whole
+from impl.storage.journal import EARLIER, FORMAT, VERSION, VERSIONS, JournalCodec, end_of_last_line
 
 PLAIN = Codec({})
 NAME_IT = "Name the journal.jsonl of a node."
@@ -39,7 +39,7 @@ class Heading:
     line: int
 
 
-def heading(path: Path) -> Heading:
+def read_heading(path: Path) -> Heading:
     """Read the first line of a journal, which names its node and cluster.
 
     Raises:
@@ -47,15 +47,19 @@ def heading(path: Path) -> Heading:
     """
     first = next(_lines(path), None)
     if first is None:
-        raise _wrong(path, 1, "it is empty: the node has never run with `journal = true`", "Leave it out.")
+        raise _unreadable_error(
+            path, 1, "it is empty: the node has never run with `journal = true`", "Leave it out."
+        )
     if first.get("format") != FORMAT or first.get("version") not in VERSIONS:
-        raise _wrong(path, 1, f"it is not a journal of version {EARLIER} to {VERSION}", NAME_IT)
+        raise _unreadable_error(path, 1, f"it is not a journal of version {EARLIER} to {VERSION}", NAME_IT)
     try:
         parsed: Heading = PLAIN.value(first, Heading)
     except Malformed as error:
-        raise _wrong(path, 1, f"invalid journal line: {error}", NAME_IT) from error
-    if parsed.service not in SERVICES or not (parsed.node in parsed.nodes or LATER.fullmatch(parsed.node)):
-        raise _wrong(path, 1, f"there is no node `{parsed.node}` of a `{parsed.service}`", NAME_IT)
+        raise _unreadable_error(path, 1, f"invalid journal line: {error}", NAME_IT) from error
+    if parsed.service not in SERVICES or not (
+        parsed.node in parsed.nodes or JOINED_LABEL.fullmatch(parsed.node)
+    ):
+        raise _unreadable_error(path, 1, f"there is no node `{parsed.node}` of a `{parsed.service}`", NAME_IT)
     return parsed
 
 
@@ -67,13 +71,13 @@ def same_cluster(headings: Iterable[Heading]) -> bool:
     ) == len(parsed)
 
 
-def read(path: Path, script: Script) -> list[Noted]:
+def read(path: Path, script: JournalCodec) -> list[JournalEntry]:
     """Parse a journal, ignoring a partial last line left by a crash.
 
     Raises:
         CallError: if a line was changed, added or moved.
     """
-    entries: list[Noted] = []
+    entries: list[JournalEntry] = []
     last, turn, missing = 0, 0, range(0)
     for position, line in enumerate(_lines(path), 1):
         number = _number(path, position, line)
@@ -82,7 +86,7 @@ def read(path: Path, script: Script) -> list[Noted]:
             missing = range(last + 1, number)
         last = number
         if position > 1:
-            entries.append(entry := _noted(path, position, line, script, missing))
+            entries.append(entry := _parse_entry(path, position, line, script, missing))
             missing = range(0)
             turn = _turn(path, position, entry, number, turn) if isinstance(entry, Stepped) else 0
     return entries
@@ -95,7 +99,7 @@ def _turn(path: Path, position: int, step: Stepped, number: int, before: int) ->
     why = (
         f"line {number} is of turn {step.turn}, and a turn has the number of its first line: it was changed."
     )
-    raise _altered(path, position, why)
+    raise _altered_error(path, position, why)
 
 
 def _check_lost(path: Path, position: int, line: Mapping[str, Any], last: int) -> None:
@@ -105,21 +109,21 @@ def _check_lost(path: Path, position: int, line: Mapping[str, Any], last: int) -
         return
     how = "cut out or swapped" if number > last else "duplicated or swapped"
     why = f"line {number} follows line {last}, and the node did not stop in between: lines were {how}."
-    raise _altered(path, position, why)
+    raise _altered_error(path, position, why)
 
 
 def _lines(path: Path) -> Iterator[dict[str, Any]]:
     content = _content(path)
-    end = whole(content)
+    end = end_of_last_line(content)
     if _is_object(content[end:]):  # an editor stripped the final newline
         end = len(content)
     for position, line in enumerate(content[:end].splitlines(), 1):
         try:
-            parsed = json.loads(line, object_hook=_bytes_in)
+            parsed = json.loads(line, object_hook=_decode_bytes)
         except (ValueError, TypeError, RecursionError) as error:
-            raise _wrong(path, position, f"it is not JSON as nodes write it: {error}") from error
+            raise _unreadable_error(path, position, f"it is not JSON as nodes write it: {error}") from error
         if not isinstance(parsed, dict):
-            raise _wrong(path, position, "invalid journal line: it is not a JSON object")
+            raise _unreadable_error(path, position, "invalid journal line: it is not a JSON object")
         yield parsed
 
 
@@ -128,7 +132,7 @@ def _content(path: Path) -> bytes:
     try:
         content = path.read_bytes()
     except OSError as error:
-        raise _wrong(path, 1, str(error), NAME_IT) from error
+        raise _unreadable_error(path, 1, str(error), NAME_IT) from error
     if content.startswith(b'{"') or not content.strip(b"\0"):
         return content  # may end in binary garbage from a crash
     # A line may hold a whole snapshot.
@@ -142,37 +146,39 @@ def _is_object(line: bytes) -> bool:
         return False
 
 
-def _bytes_in(value: dict[str, Any]) -> Any:
+def _decode_bytes(value: dict[str, Any]) -> Any:
     return b64decode(value["#bytes"]) if [*value] == ["#bytes"] else value
 
 
 def _number(path: Path, position: int, line: Mapping[str, Any]) -> int:
     try:
-        return exactly(int, line["line"])
+        return require_type(int, line["line"])
     except (KeyError, TypeError) as error:
-        raise _wrong(path, position, "invalid journal line: it has no number") from error
+        raise _unreadable_error(path, position, "invalid journal line: it has no number") from error
 
 
-def _noted(path: Path, position: int, line: Mapping[str, Any], script: Script, missing: range) -> Noted:
+def _parse_entry(
+    path: Path, position: int, line: Mapping[str, Any], script: JournalCodec, missing: range
+) -> JournalEntry:
     codec, kinds = script.codec, script.kinds
     try:
         if "starts" in line:
-            states = exactly(dict, line["starts"]).items()
+            states = require_type(dict, line["starts"]).items()
             return Started({name: codec.value(state, kinds.state) for name, state in states}, missing)
         return Stepped(
-            exactly(int, line["turn"]),
-            exactly(str, line["instance"]),
+            require_type(int, line["turn"]),
+            require_type(str, line["instance"]),
             codec.value(line["event"], kinds.event),
             codec.value(line["effects"], kinds.effects),
-            exactly(str, line["after"]),
-            tuple(exactly(str, name) for name in exactly(list, line.get("forgets", []))),
-            exactly(bool, line.get("early", False)),
+            require_type(str, line["after"]),
+            tuple(require_type(str, name) for name in require_type(list, line.get("forgets", []))),
+            require_type(bool, line.get("early", False)),
         )
     except (Malformed, KeyError, TypeError) as error:
-        raise _wrong(path, position, f"invalid journal line: {error}") from error
+        raise _unreadable_error(path, position, f"invalid journal line: {error}") from error
 
 
-def _altered(path: Path, position: int, why: str) -> CallError:
+def _altered_error(path: Path, position: int, why: str) -> CallError:
     """Build the error for a line that was edited or moved."""
     return CallError(
         "journal/altered",
@@ -183,7 +189,7 @@ def _altered(path: Path, position: int, why: str) -> CallError:
     )
 
 
-def _wrong(path: Path, position: int, why: str, instead: str = "") -> CallError:
+def _unreadable_error(path: Path, position: int, why: str, instead: str = "") -> CallError:
     """Build the error for a line that is not in the journal format."""
     return CallError(
         "journal/unreadable",

@@ -29,14 +29,14 @@ Sums = tuple[int, int]
 
 
 @frozen
-class Reach:
+class WalExtent:
     """The salts and frame count of the WAL, as older versions recorded them in `node.db-needs-wal`."""
 
     salts: str = ""
     frames: int = 0
 
     @classmethod
-    def read(cls, file: Path) -> Reach | None:
+    def read(cls, file: Path) -> WalExtent | None:
         """Parse the marker file. Returns None if it is missing or empty; this version always leaves it empty."""
         text = file.read_text(encoding="utf-8", errors="replace") if file.exists() else ""
         match text.split():
@@ -47,7 +47,7 @@ class Reach:
         return cls()
 
 
-def begins(log: Path) -> bool:
+def has_valid_header(log: Path) -> bool:
     """True if the WAL exists and has a valid header. SQLite treats any other WAL as empty."""
     try:
         with log.open("rb") as file:
@@ -61,10 +61,10 @@ def is_header(header: bytes) -> bool:
     if len(header) < HEADER.size:
         return False
     magic, *_, first, second = HEADER.unpack(header)
-    return magic | 1 == MAGIC | 1 and sums(magic, (0, 0), header[:24]) == (first, second)
+    return magic | 1 == MAGIC | 1 and wal_checksum(magic, (0, 0), header[:24]) == (first, second)
 
 
-def has_lost_writes(log: Path, known: Reach = Reach()) -> bool:
+def has_lost_writes(log: Path, known: WalExtent = WalExtent()) -> bool:
     """True if a WAL with a valid header has fewer frames than `known`, or has a write after an invalid one."""
     with log.open("rb") as file:
         header = file.read(HEADER.size)
@@ -80,7 +80,7 @@ def has_lost_writes(log: Path, known: Reach = Reach()) -> bool:
                 return True
             elif commit_size or not broken:
                 # Each checksum continues the previous one, so a match shows that this frame is complete and follows that one.
-                checksum_matches = sums(magic, before, head[:8] + page) == (first, second)
+                checksum_matches = wal_checksum(magic, before, head[:8] + page) == (first, second)
                 broken |= not checksum_matches
                 ended = broken and commit_size > 0 and (checksum_matches or head_in_one_sector)
             valid_frames += not broken
@@ -88,7 +88,7 @@ def has_lost_writes(log: Path, known: Reach = Reach()) -> bool:
     return known.salts == header[16:24].hex() and valid_frames < known.frames
 
 
-def sums(magic: int, before: Sums, content: bytes) -> Sums:
+def wal_checksum(magic: int, before: Sums, content: bytes) -> Sums:
     """Compute SQLite's WAL checksum of `content`, continuing from the checksum `before`."""
     words = unpack(f"{'>' if magic & 1 else '<'}{len(content) // 4}I", content)
     first, second = before

@@ -15,7 +15,7 @@ import os
 from pathlib import Path
 
 from impl import system
-from impl.storage.atomic_files import write_whole
+from impl.storage.atomic_files import write_atomically
 
 TEXT = "{:020} writes are in {}.  Keep both files together.\n"
 """The file's contents. They have a fixed length and fit in one sector, so updates are atomic."""
@@ -29,7 +29,7 @@ class WriteCount:
         self._database = database
         self._file = -1
 
-    def known(self) -> int | None:
+    def read(self) -> int | None:
         """Return a lower bound on the number of writes, or None if the file is missing.
 
         Raises:
@@ -43,19 +43,19 @@ class WriteCount:
     def open(self) -> None:
         """Open the file, creating it with a count of 0 if necessary. It always holds a number, even after a crash."""
         if not self.path.exists():
-            write_whole(self.path, TEXT.format(0, self._database))
+            write_atomically(self.path, TEXT.format(0, self._database))
         self._file = os.open(self.path, os.O_RDWR)
 
     def set(self, writes: int, *, wait: bool = False) -> None:
         """Store the number of writes. With `wait`, also sync the file."""
         os.pwrite(self._file, TEXT.format(writes, self._database).encode(), 0)
         if wait:
-            self.synchronise()
+            self.sync()
 
-    def synchronise(self) -> None:
+    def sync(self) -> None:
         """Flush the file to stable storage."""
         if self._file != -1:
-            system.synchronise(self._file)
+            system.full_fsync(self._file)
 
     def is_deleted(self) -> bool:
         """True if the file was deleted, which suggests that the whole database was."""

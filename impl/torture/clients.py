@@ -13,7 +13,7 @@ import httpx
 from impl.cluster.client import Unanswered
 from impl.services.store import operations as op
 from impl.services.store.client import StoreClient
-from impl.services.store.histories import Event, answered, called
+from impl.services.store.histories import Event, completion_event, invocation_event
 
 KEYS = 5
 LEASE_MS = 500
@@ -28,7 +28,7 @@ class Clients:
         self, folder: Path, count: int, seed: int, draw: Callable[[Random, str], op.Operation] | None = None
     ) -> None:
         """`draw` returns the next operation, which writes the given value if it writes any."""
-        self._draw = draw or drawn
+        self._draw = draw or draw_operation
         self.history: list[Event] = []
         self._folder = folder
         self._lock = threading.Lock()
@@ -65,12 +65,12 @@ class Clients:
             while not self._stop.is_set():
                 serial += 1
                 operation = self._draw(rng, f"{process}.{serial}")
-                self.note(called(process, 0, operation))
+                self.note(invocation_event(process, 0, operation))
                 try:
-                    answer = answer_of(store, operation)
+                    answer = execute(store, operation)
                 except Unanswered:
                     answer = None
-                self.note(answered(process, 0, operation, answer))
+                self.note(completion_event(process, 0, operation, answer))
                 if answer is None:  # the request may still take effect, so continue as a new process
                     process = self._next()
 
@@ -85,7 +85,7 @@ class Clients:
             self.history.append({**event, "time": time.monotonic()})
 
 
-def drawn(rng: Random, value: str) -> op.Operation:
+def draw_operation(rng: Random, value: str) -> op.Operation:
     """Draw a single-key operation, which older releases support too."""
     key = f"k{rng.randrange(KEYS)}"
     operations: list[op.Operation] = [
@@ -98,7 +98,7 @@ def drawn(rng: Random, value: str) -> op.Operation:
     return operations[rng.choices(range(5), [4, 4, 6, 1, 3])[0]]
 
 
-def drawn_with_transactions(rng: Random, value: str) -> op.Operation:
+def draw_with_transactions(rng: Random, value: str) -> op.Operation:
     """Draw a single-key operation or a transaction."""
     first, second = (f"k{number}" for number in rng.sample(range(KEYS), 2))
     both = tuple(op.Write(key, value.encode()) for key in (first, second))
@@ -107,10 +107,10 @@ def drawn_with_transactions(rng: Random, value: str) -> op.Operation:
         op.Transact((op.Condition(first),), (op.Write(second, value.encode(), LEASE_MS),), (first, second)),
         op.Transact((), (), (first, second)),
     ]
-    return rng.choice(operations) if rng.random() < TRANSACTIONS else drawn(rng, value)
+    return rng.choice(operations) if rng.random() < TRANSACTIONS else draw_operation(rng, value)
 
 
-def answer_of(store: StoreClient, operation: op.Operation) -> op.Answer:
+def execute(store: StoreClient, operation: op.Operation) -> op.Answer:
     """Execute an operation and return its result."""
     match operation:
         case op.Get(key):
@@ -119,17 +119,17 @@ def answer_of(store: StoreClient, operation: op.Operation) -> op.Answer:
                 return op.Missing()
             return op.Entry(response.content, int(response.headers["Revision"]))
         case op.Put(key, value):
-            return _written(store.put(key, value))
+            return _write_result(store.put(key, value))
         case op.Delete(key):
-            return _written(store.delete(key))
+            return _write_result(store.delete(key))
         case op.Add(counter, amount):
             return op.Count(store.add(counter, amount).json()["value"])
         case op.Transact():
-            return _transacted(store, operation)
+            return _execute_transaction(store, operation)
     raise ValueError(f"unsupported operation: {operation}")
 
 
-def _transacted(store: StoreClient, transaction: op.Transact) -> op.Answer:
+def _execute_transaction(store: StoreClient, transaction: op.Transact) -> op.Answer:
     """Execute a transaction that has no deletions and uses at most one lease duration."""
     lease_ms = max((write.lease_ms for write in transaction.writes), default=0) or None
     puts = {write.key: write.value for write in transaction.writes if write.value is not None}
@@ -142,7 +142,7 @@ def _transacted(store: StoreClient, transaction: op.Transact) -> op.Answer:
     return op.Committed(answer["revision"], entries)
 
 
-def _written(answer: httpx.Response) -> op.Answer:
+def _write_result(answer: httpx.Response) -> op.Answer:
     if answer.status_code == 404:
         return op.Missing()
     return op.Written(answer.json()["revision"])

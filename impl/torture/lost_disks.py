@@ -9,12 +9,12 @@ from pathlib import Path
 from typing import Any
 
 from impl.cluster import local, settings
-from impl.cluster.status import TROUBLES, survey
+from impl.cluster.status import PROBLEM_PREFIXES, collect_status
 from impl.torture.recovery import NoRecovery
 
-NOTICED_S = 30.0
+DETECTION_TIMEOUT_S = 30.0
 """Seconds within which data loss must be detected."""
-MADE = ("node.pem", "node.key", "number")
+INITIAL_FILES = ("node.pem", "node.key", "number")
 """The files that `quorate cluster init` or `quorate cluster add` creates for a node."""
 
 
@@ -33,15 +33,15 @@ class LostDisks:
             NoRecovery: if a node stays unguarded, so detection is not guaranteed, or an earlier refusal is
                 still reported.
         """
-        if not self._wait(lambda rows: not any(kind in row for row in rows for kind in TROUBLES)):
-            raise NoRecovery(f"for {NOTICED_S:.0f} s a node has been unguarded or refused")
+        if not self._wait(lambda rows: not any(kind in row for row in rows for kind in PROBLEM_PREFIXES)):
+            raise NoRecovery(f"for {DETECTION_TIMEOUT_S:.0f} s a node has been unguarded or refused")
         cluster = settings.read(self._folder)
         node_folder, backup = self._folder / name, self._folder / f"{name}.kept"
         local.kill(self._folder, name)
         node_folder.rename(backup)
         try:
             node_folder.mkdir(mode=0o700)
-            for file in MADE:
+            for file in INITIAL_FILES:
                 if (backup / file).exists():
                     shutil.copy(backup / file, node_folder)
             local.start(self._folder, cluster, [name], tied=True)
@@ -55,9 +55,9 @@ class LostDisks:
 
     def _wait(self, condition: Callable[[list[dict[str, Any]]], bool]) -> bool:
         """Wait until the status rows satisfy a condition. Returns False on timeout."""
-        deadline = time.monotonic() + NOTICED_S
+        deadline = time.monotonic() + DETECTION_TIMEOUT_S
         while time.monotonic() < deadline:
-            if condition(survey(self._folder)):
+            if condition(collect_status(self._folder)):
                 return True
             time.sleep(0.05)
         return False

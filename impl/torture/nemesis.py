@@ -90,7 +90,7 @@ class Nemesis:
             try:
                 command(say=listen)
                 return
-            except (membership.Unchanged, Unanswered) as error:
+            except (membership.ChangeRejected, Unanswered) as error:
                 why = error
                 self._wait(0.1, 0.5)
         raise why

@@ -16,16 +16,16 @@ from attrs import define
 from impl.network.addresses import Address
 
 CHUNK = 1 << 16
-Place = Address | Callable[[], Address | None]
+Target = Address | Callable[[], Address | None]
 """A node's address. For a node that may join or leave, a function that returns the address or None."""
 
 
 @define
-class Way:
+class ProxyLink:
     """The proxied link from one node to another."""
 
     listens: Address
-    leads: Place
+    leads: Target
     cut: bool = False
     delay_s: float = 0
 
@@ -33,7 +33,7 @@ class Way:
 class Proxies:
     """The proxies of a cluster: `ways[sender, receiver]`."""
 
-    def __init__(self, ways: Mapping[tuple[str, str], Way]) -> None:
+    def __init__(self, ways: Mapping[tuple[str, str], ProxyLink]) -> None:
         self.ways = ways
         self._loop = asyncio.new_event_loop()
         self._open: dict[tuple[str, str], set[asyncio.StreamWriter]] = {which: set() for which in ways}
@@ -95,8 +95,8 @@ class Proxies:
         target_reader, target_writer = await asyncio.open_connection(target.host, target.port)
         self._open[pair].add(target_writer)
         try:
-            forth = asyncio.create_task(_carry(way, reader, target_writer))
-            back = asyncio.create_task(_carry(way, target_reader, writer))
+            forth = asyncio.create_task(_forward(way, reader, target_writer))
+            back = asyncio.create_task(_forward(way, target_reader, writer))
             await asyncio.wait([forth, back], return_when=asyncio.FIRST_COMPLETED)
             forth.cancel()
             back.cancel()
@@ -105,7 +105,7 @@ class Proxies:
             target_writer.transport.abort()
 
 
-async def _carry(way: Way, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def _forward(way: ProxyLink, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     """Forward bytes in order, applying the link's delay."""
     while data := await reader.read(CHUNK):
         if way.delay_s:

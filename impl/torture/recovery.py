@@ -16,13 +16,13 @@ class NoRecovery(Exception):
     """The cluster did not recover. The message gives the symptom."""
 
 
-def must_run(folder: Path) -> None:
+def check_all_running(folder: Path) -> None:
     """Raise `NoRecovery` if any node is not running."""
     if ended := [name for name in settings.read(folder).nodes if local.running(folder, name) is None]:
         raise NoRecovery(f"no process runs {', '.join(ended)}; log.jsonl in the folder of a node may say why")
 
 
-def must_answer(answers: Callable[[], int], clients: int) -> None:
+def wait_for_progress(answers: Callable[[], int], clients: int) -> None:
     """Wait for the reply to a request that started after this call. Raises `NoRecovery` on timeout."""
     earlier, deadline = answers() + clients, time.monotonic() + RECOVERS_S
     while answers() <= earlier:

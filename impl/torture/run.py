@@ -15,24 +15,24 @@ from checker.lang.errors import CallError
 from impl.cluster import local, settings
 from impl.cluster.client import Unanswered
 from impl.cluster.creation import LOCAL, free_ports, make
-from impl.cluster.membership import Unchanged
+from impl.cluster.membership import ChangeRejected
 from impl.network.addresses import Address
 from impl.services.store.histories import WATCH, Event
 from impl.storage.journal import FILE
-from impl.torture.clients import Clients, drawn_with_transactions
+from impl.torture.clients import Clients, draw_with_transactions
 from impl.torture.nemesis import Nemesis
-from impl.torture.proxies import Place, Proxies, Way
-from impl.torture.recovery import NoRecovery, must_answer, must_run
+from impl.torture.proxies import Proxies, ProxyLink, Target
+from impl.torture.recovery import NoRecovery, check_all_running, wait_for_progress
 from impl.torture.watcher import Watcher
 
 CALM_S = 2.0
 """Seconds for which clients keep running after the last fault."""
-TELLS_S = 60.0
+PROGRESS_S = 60.0
 """Seconds between progress lines."""
 
 
 @frozen
-class Ordeal:
+class TortureResult:
     """The result of a torture test: the faults, the client history and the nodes' journals."""
 
     strikes: tuple[str, ...]
@@ -54,7 +54,7 @@ def torture(
     members: bool = False,
     wipe: bool = False,
     tell: Callable[[str], None] = lambda text: None,
-) -> Ordeal:
+) -> TortureResult:
     """Create a cluster in a new folder, and inject faults for some seconds, or until it is stopped, while clients work.
 
     With `members`, nodes are also replaced, added and removed. With `wipe`, nodes also lose their disks. `tell` gets a line
@@ -78,7 +78,7 @@ def torture(
     routes = {a: {b: ways[a, b].listens for b in everyone if a != b} for a in everyone}
     cluster = evolve(cluster, journal=True, routes=routes)
     settings.write(folder, cluster)
-    proxies, work = Proxies(ways), Clients(folder, clients, seed, drawn_with_transactions)
+    proxies, work = Proxies(ways), Clients(folder, clients, seed, draw_with_transactions)
     watcher = Watcher(folder, work.note)
     nemesis = Nemesis(folder, proxies, Random(seed), members=members, wipe=wipe)
     failure: str | None = None
@@ -88,10 +88,10 @@ def torture(
         work.start()
         watcher.start()
         try:
-            _strike_for(seconds, nemesis, folder, work.history, stopped, tell)
-            must_answer(partial(answers, work.history), clients)
+            _inject_faults(seconds, nemesis, folder, work.history, stopped, tell)
+            wait_for_progress(partial(count_completed, work.history), clients)
             time.sleep(CALM_S)
-        except (CallError, Unanswered, Unchanged, NoRecovery) as error:  # the history is still checked
+        except (CallError, Unanswered, ChangeRejected, NoRecovery) as error:  # the history is still checked
             failure = error.problem.what if isinstance(error, CallError) else str(error)
     finally:
         work.stop()
@@ -100,10 +100,10 @@ def torture(
         proxies.stop()
     journals = tuple(sorted(folder.glob(f"*/{FILE}")))
     noticed, unnoticed = tuple(nemesis.disks.noticed), tuple(nemesis.disks.unnoticed)
-    return Ordeal(tuple(nemesis.done), work.history, journals, noticed, unnoticed, failure)
+    return TortureResult(tuple(nemesis.done), work.history, journals, noticed, unnoticed, failure)
 
 
-def _strike_for(
+def _inject_faults(
     seconds: float,
     nemesis: Nemesis,
     folder: Path,
@@ -114,24 +114,24 @@ def _strike_for(
     """Inject faults one after another. Raises `NoRecovery` if a node is down after a fault has healed."""
     began = reported_at = time.monotonic()
     while (now := time.monotonic()) < began + seconds and not stopped():
-        if now >= reported_at + TELLS_S:
-            reported_at, done = now, f"{len(nemesis.done):,} faults, {answers(history):,} operations"
+        if now >= reported_at + PROGRESS_S:
+            reported_at, done = now, f"{len(nemesis.done):,} faults, {count_completed(history):,} operations"
             tell(f"{now - began:.0f} of {seconds:.0f} s: {done}")
         nemesis.strike()
-        must_run(folder)
+        check_all_running(folder)
 
 
-def answers(history: Sequence[Event]) -> int:
+def count_completed(history: Sequence[Event]) -> int:
     """Count the client operations that completed successfully."""
     return sum(event["type"] == "ok" and event["f"] != WATCH for event in history)
 
 
-def ways_between(cluster: settings.Settings) -> dict[tuple[str, str], Way]:
+def ways_between(cluster: settings.Settings) -> dict[tuple[str, str], ProxyLink]:
     """Create a proxy link for each ordered pair of nodes."""
     return _ways({name: node.peers for name, node in cluster.nodes.items()})
 
 
-def ways_among(folder: Path, names: Sequence[str]) -> dict[tuple[str, str], Way]:
+def ways_among(folder: Path, names: Sequence[str]) -> dict[tuple[str, str], ProxyLink]:
     """Create proxy links for nodes that may join or leave. Each link looks up its target for every connection."""
 
     def address(name: str) -> Address | None:
@@ -141,7 +141,10 @@ def ways_among(folder: Path, names: Sequence[str]) -> dict[tuple[str, str], Way]
     return _ways({name: partial(address, name) for name in names})
 
 
-def _ways(places: Mapping[str, Place]) -> dict[tuple[str, str], Way]:
+def _ways(places: Mapping[str, Target]) -> dict[tuple[str, str], ProxyLink]:
     pairs = [(a, b) for a in places for b in places if a != b]
     ports = free_ports(len(pairs))
-    return {pair: Way(Address(LOCAL, port), places[pair[1]]) for pair, port in zip(pairs, ports, strict=True)}
+    return {
+        pair: ProxyLink(Address(LOCAL, port), places[pair[1]])
+        for pair, port in zip(pairs, ports, strict=True)
+    }

@@ -11,7 +11,7 @@ from typing import Any
 from impl.cluster.client import Unanswered
 from impl.services.store.changes import Change
 from impl.services.store.client import StoreClient
-from impl.services.store.histories import Event, watched
+from impl.services.store.histories import Event, watch_event
 from impl.services.store.json_values import value_from_json
 from impl.services.store.watch_client import Forgotten, Watching
 
@@ -49,8 +49,8 @@ class Watcher:
             while True:
                 try:
                     for line in Watching(store, "", prefix=True, after=after):
-                        changes = [changed(line["revision"], each) for each in line["changes"]]
-                        self._note(watched("watcher", 0, after, line["revision"], changes))
+                        changes = [parse_change(line["revision"], each) for each in line["changes"]]
+                        self._note(watch_event("watcher", 0, after, line["revision"], changes))
                         after = line["revision"]
                         if any(each.key == LAST for each in changes):
                             return
@@ -60,6 +60,6 @@ class Watcher:
                     return
 
 
-def changed(revision: int, notification: dict[str, Any]) -> Change:
+def parse_change(revision: int, notification: dict[str, Any]) -> Change:
     """Decode a change from a watch notification."""
     return Change(revision, notification["key"], value_from_json(notification), "expired" in notification)

@@ -23,7 +23,7 @@ from attrs import frozen
 
 from impl.cluster import membership
 from impl.cluster.creation import LOCAL, free_ports
-from impl.cluster.status import survey
+from impl.cluster.status import collect_status
 from tests.benchmarks.stores import Store, etcd, etcd_node, ours, writes
 from tests.benchmarks.table import head, row
 
@@ -70,7 +70,7 @@ class OurMembers:
         membership.remove(self.folder, NEW, lambda text: None)
 
     def term(self) -> int:
-        return max(int(node.get("term", 0)) for node in survey(self.folder))
+        return max(int(node.get("term", 0)) for node in collect_status(self.folder))
 
 
 class EtcdMembers:
@@ -87,7 +87,7 @@ class EtcdMembers:
             answer = self._client.post(f"{self._url}/{path}", json=body)
             if answer.is_success:
                 return answer.json()
-            time.sleep(membership.LOOKS_S)
+            time.sleep(membership.POLL_S)
         raise TimeoutError(answer.text)
 
     def add(self) -> None:

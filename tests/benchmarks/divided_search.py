@@ -19,13 +19,13 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script,
 
 from checker import check
 from checker.explore.storage import RayOptions
-from checker.native.parts import ray_pool
-from checker.native.parts.distributed_search import PoolPlan
-from checker.native.parts.turns import Turns
+from checker.native.partitions import ray_pool
+from checker.native.partitions.distributed_search import PoolPlan
+from checker.native.partitions.scheduler import PassScheduler
 from specs.consensus.raft import Raft
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.benchmarks.cases import RAFT_SAFETY, TWO_PHASE_SAFETY
-from tests.native.parts.local_pool import LocalPool
+from tests.native.partitions.local_pool import LocalPool
 
 
 def time_checkpoints() -> list[float]:
@@ -33,14 +33,14 @@ def time_checkpoints() -> list[float]:
     took: list[float] = []
 
     def timed(name: str) -> None:
-        method = getattr(Turns, name)
+        method = getattr(PassScheduler, name)
 
-        def replaced(turns: Turns) -> None:
+        def replaced(turns: PassScheduler) -> None:
             began, before = time.perf_counter(), len(took)
             method(turns)
             took[before:] = [time.perf_counter() - began]
 
-        setattr(Turns, name, replaced)
+        setattr(PassScheduler, name, replaced)
 
     for name in ("begin_save", "finish_save", "save_from_memory"):
         timed(name)

@@ -22,8 +22,8 @@ from attrs import evolve
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script, by path
 
 from checker import check
+from checker.frontend.declarations import declare
 from checker.lang import Map
-from checker.lang.declarations import declare
 from checker.lang.model import Model
 from specs.consensus.paxos import Paxos
 from specs.consensus.raft import Raft

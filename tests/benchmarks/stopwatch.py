@@ -22,7 +22,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script,
 
 from checker import check
 from checker.library.constants import instantiate
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.native import engine, graph
 from checker.result.result import Evidence
 

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.library.constants import instantiate
-from checker.library.finding import find, library
+from checker.library.discovery import find, library
 from tests.benchmarks import cases, table
 from tests.benchmarks.measure import WrongResult
 from tests.benchmarks.peers.prover import ProofRun, Proving, without_lemmas

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from checker.browser.explorer import Explorer
-from checker.browser.server import listening, server
+from checker.browser.server import open_listener, server
 from tests.browser.walks import explorer_of
 
 
@@ -21,7 +21,7 @@ def serve() -> Iterator[Callable[..., str]]:
 
     def serving(spec: str, *constants: str) -> str:
         explorer = explorer_of(spec, *constants)
-        listener = listening(0)
+        listener = open_listener(0)
         one = server(explorer, listener)
         thread = threading.Thread(target=one.run, kwargs={"sockets": [listener]}, daemon=True)
         thread.start()

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner, Result
 
-from checker.browser.server import listening
+from checker.browser.server import open_listener
 from checker.cli.app import group
 from tests.browser.walks import LETTERS
 
@@ -74,7 +74,7 @@ def test_where_a_check_has_no_run_to_show_it_says_its_verdict(tmp_path: Path) ->
 
 
 def test_a_port_that_is_taken_is_an_error_only_if_it_was_asked_for() -> None:
-    with listening(0) as taken:
+    with open_listener(0) as taken:
         done = quorate("explore", LETTERS, "--no-open", "--port", taken.getsockname()[1])
     assert done.exit_code == 2
     assert "explore/port" in done.output

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from checker.browser.links import Run, read, written
+from checker.browser.links import LinkedTrace, decode_link, encode_link
 from checker.lang.errors import CallError
-from checker.library.finding import library
+from checker.library.discovery import library
 from tests.browser.walks import LETTERS, explorer_of, offered, possible, step, walk
 from tests.tiers import tier_of
 
@@ -102,7 +102,7 @@ def test_a_link_opens_with_other_constants_as_far_as_it_fits() -> None:
     assert "rm3" in fewer["parted"]["why"][0]
     chosen = explorer.choose({"run": view["run"], "constants": {"rms": "2"}})
     assert chosen["parted"] == fewer["parted"]
-    assert read(chosen["run"]).constants == {"rms": "2"}
+    assert decode_link(chosen["run"]).constants == {"rms": "2"}
 
 
 @pytest.mark.parametrize(
@@ -139,4 +139,4 @@ def test_several_initial_states_are_offered() -> None:
 
 def test_a_constant_that_the_model_refuses_is_an_error_of_the_call() -> None:
     with pytest.raises(CallError):
-        explorer_of("raft").look({"run": written(Run(constants={"nodes": "many"}))})
+        explorer_of("raft").look({"run": encode_link(LinkedTrace(constants={"nodes": "many"}))})

@@ -15,7 +15,7 @@ import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from checker.library.finding import library
+from checker.library.discovery import library
 from tests.browser.walks import LETTERS
 
 pytestmark = pytest.mark.slow

@@ -7,10 +7,10 @@ from base64 import urlsafe_b64encode
 
 import pytest
 
-from checker.browser.links import LARGEST, Run, read, written
+from checker.browser.links import MAX_BYTES, LinkedTrace, decode_link, encode_link
 from checker.lang.errors import CallError
 
-RUN = Run((("boots", {"lost": {"#set": []}}), ("grüßt", {"who": "<n1>"})), {"nodes": "5"})
+RUN = LinkedTrace((("boots", {"lost": {"#set": []}}), ("grüßt", {"who": "<n1>"})), {"nodes": "5"})
 
 
 def packed(text: bytes) -> str:
@@ -18,15 +18,15 @@ def packed(text: bytes) -> str:
 
 
 def test_a_run_is_read_as_it_was_written() -> None:
-    assert read(written(RUN)) == RUN
-    assert read("") == Run()
+    assert decode_link(encode_link(RUN)) == RUN
+    assert decode_link("") == LinkedTrace()
 
 
 @pytest.mark.parametrize("cut", [1, 2, 5, 20])
 def test_a_link_that_was_cut_off_is_refused(cut: int) -> None:
     """A run that lacks its end would be another run."""
     with pytest.raises(CallError, match="does not contain a valid trace"):
-        read(written(RUN)[:-cut])
+        decode_link(encode_link(RUN)[:-cut])
 
 
 @pytest.mark.parametrize(
@@ -39,16 +39,16 @@ def test_a_link_that_was_cut_off_is_refused(cut: int) -> None:
         b'{"steps": [["a", 1]]}',
         b'{"constants": {"nodes": 5}}',
         b"[" * 100_000,
-        b" " * (LARGEST + 10),
+        b" " * (MAX_BYTES + 10),
     ],
     ids=lambda text: repr(text[:12]),
 )
 def test_what_is_no_run_is_refused(text: bytes) -> None:
     with pytest.raises(CallError):
-        read(packed(text))
+        decode_link(packed(text))
 
 
 @pytest.mark.parametrize("text", ["?", "ä", "AAAA", "%00", "a b"])
 def test_any_other_text_is_refused(text: str) -> None:
     with pytest.raises(CallError):
-        read(text)
+        decode_link(text)

@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
+from checker.browser.background_search import BackgroundSearch
 from checker.browser.explorer import Explorer
-from checker.browser.hunt import Hunt
-from checker.browser.links import Run
+from checker.browser.links import LinkedTrace
 from tests.browser.walks import COUNTS, LETTERS, explorer_of, step
 
 
@@ -67,8 +67,8 @@ def test_a_search_without_time_promises_no_more_steps_than_its_bounds_allow() ->
         ("raft", ("max_in_flight=1",), "violate nothing within the bounds of this model."),
         ("paxos", (), "violate nothing."),
     ):
-        game = explorer_of(spec, *constants).game(Run())
-        hunt = Hunt(game.model, game.follow(()).moments, max_states=200)
+        game = explorer_of(spec, *constants).get_simulator(LinkedTrace())
+        hunt = BackgroundSearch(game.model, game.follow(()).states, max_states=200)
         hunt.start()
         assert hunt.wait()["said"].endswith(said)
 

@@ -16,14 +16,14 @@ import networkx
 import pytest
 from click.testing import CliRunner, Result
 
-from checker.browser.links import Run, written
-from checker.browser.site import PAGE, PYODIDE, TESTED, write_site
+from checker.browser.links import LinkedTrace, encode_link
+from checker.browser.site import PAGE, PYODIDE, PYODIDE_VERSION, write_site
 from checker.browser.stand_ins import networkx as stand_in
 from checker.cli.app import group
 from checker.exercises.exercise import Exercise, course
-from checker.exercises.runs import game_of, typed
-from checker.exercises.site_page import files_of_course
-from checker.library.finding import library
+from checker.exercises.site_page import build_course_files
+from checker.exercises.traces import build_simulator, parse_steps
+from checker.library.discovery import library
 from checker.library.imports import ROOT
 
 pytestmark = pytest.mark.slow
@@ -53,7 +53,7 @@ def files_in(site: Path) -> dict[str, bytes]:
         return {name: archive.read(name) for name in archive.namelist()}
 
 
-def copy_of_pyodide(folder: Path, version: str = TESTED) -> Path:
+def copy_of_pyodide(folder: Path, version: str = PYODIDE_VERSION) -> Path:
     """What looks like a copy of Pyodide to whoever does not run it."""
     folder.mkdir()
     for name in PYODIDE:
@@ -64,7 +64,7 @@ def copy_of_pyodide(folder: Path, version: str = TESTED) -> Path:
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     folder = tmp_path_factory.mktemp("sites")
-    write_site(folder / "site", copy_of_pyodide(folder / "pyodide"), files_of_course)
+    write_site(folder / "site", copy_of_pyodide(folder / "pyodide"), build_course_files)
     return folder / "site"
 
 
@@ -99,7 +99,7 @@ def test_a_site_is_the_same_every_time(site: Path, tmp_path: Path) -> None:
     other = tmp_path / "other"
     python = copy_of_pyodide(tmp_path / "pyodide")
     write_site(other, python)
-    write_site(other, python, files_of_course)
+    write_site(other, python, build_course_files)
     files = sorted(file.relative_to(site) for file in site.rglob("*") if file.is_file())
     assert files == sorted(file.relative_to(other) for file in other.rglob("*") if file.is_file())
     assert [file for file in files if (site / file).read_bytes() != (other / file).read_bytes()] == []
@@ -250,8 +250,8 @@ def test_exercises_are_judged(ask: Ask, exercise: Exercise) -> None:
     for text, right in ((exercise.solution, True), (exercise.wrong[0][0], False)):
         answer = text
         if exercise.kind == "reach":
-            steps = typed(game_of(exercise), exercise.solution.strip().splitlines())
-            answer = "#at=0&run=" + written(Run(steps if right else steps[:2]))
+            steps = parse_steps(build_simulator(exercise), exercise.solution.strip().splitlines())
+            answer = "#at=0&run=" + encode_link(LinkedTrace(steps if right else steps[:2]))
         if exercise.kind == "mend":
             answer = re.sub("return .*", text, exercise.start)
         told = ask("judge", name=exercise.id, text=answer)
@@ -275,7 +275,7 @@ def quorate(*arguments: object) -> Result:
 def test_without_pyodide_a_message_says_how_to_get_it(tmp_path: Path) -> None:
     done = quorate("explore", "--site", tmp_path / "site")
     assert done.exit_code == 2
-    assert f"npm pack pyodide@{TESTED}" in done.output
+    assert f"npm pack pyodide@{PYODIDE_VERSION}" in done.output
     assert not (tmp_path / "site").exists()
 
 

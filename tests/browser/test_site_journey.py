@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 
 from checker.browser.site import write_site
-from checker.exercises.site_page import files_of_course
+from checker.exercises.site_page import build_course_files
 from tests.browser.python_beside import LOADS, pythons
 from tests.browser.test_site import copy_of_pyodide
 
@@ -44,11 +44,11 @@ def address(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[str]:
         python = os.environ.get("QUORATE_PYODIDE")
         if not python:
             pytest.skip("QUORATE_PYODIDE names no copy of Pyodide")
-        write_site(site, Path(python), files_of_course)
+        write_site(site, Path(python), build_course_files)
         with serving(Quiet, site) as found:
             yield found
         return
-    write_site(site, copy_of_pyodide(tmp_path / "pyodide"), files_of_course)
+    write_site(site, copy_of_pyodide(tmp_path / "pyodide"), build_course_files)
     (site / "pyodide" / "pyodide.mjs").write_text(LOADS)
     with pythons(site) as answering, serving(answering, site) as found:
         yield found

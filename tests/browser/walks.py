@@ -8,7 +8,7 @@ from random import Random
 from typing import Any
 
 from checker.browser.explorer import Explorer
-from checker.library.finding import find
+from checker.library.discovery import find
 
 LETTERS = str(Path(__file__).parent / "specs" / "letters.py")
 """A user's own spec."""

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from checker.report.difference import render, verdict
+from checker.report.difference import format_headline, render
 from checker.report.difference_report import DifferenceReport
 from tests.changes.comparing import compare, edited, outcomes
 from tests.changes.test_diff import TICKETS
@@ -107,7 +107,10 @@ FIXES: dict[str, Edits] = {
 @pytest.mark.parametrize("fix", FIXES)
 def test_a_gained_property_is_evidence(tmp_path: Path, fix: str) -> None:
     difference = compare(tmp_path, PAYMENTS, edited(PAYMENTS, *FIXES[fix]), "Payments")
-    assert (difference.exit_code, verdict(difference)) == (0, "nothing is lost; charged_once is gained")
+    assert (difference.exit_code, format_headline(difference)) == (
+        0,
+        "nothing is lost; charged_once is gained",
+    )
 
 
 OBSERVED: dict[str, Edits] = {
@@ -199,7 +202,7 @@ def test_a_fix_that_breaks_something_else_says_both(tmp_path: Path) -> None:
         tmp_path, PAYMENTS, edited(PAYMENTS, ("charged=s.charged + 1", "charged=0")), "Payments"
     )
     assert difference.exit_code == 1
-    assert verdict(difference) == "NOT safe: done_means_paid is lost; charged_once is gained"
+    assert format_headline(difference) == "NOT safe: done_means_paid is lost; charged_once is gained"
 
 
 def test_a_fix_that_stops_all_progress_loses_liveness(tmp_path: Path) -> None:
@@ -215,14 +218,16 @@ def test_half_a_fix_names_what_still_fails(tmp_path: Path) -> None:
     hasty = edited(PAYMENTS, ("s.answered and s.phase", "s.phase"))
     difference = compare(tmp_path, hasty, edited(hasty, *DEDUPLICATES), "Payments")
     assert difference.exit_code == 0
-    assert verdict(difference) == "nothing is lost; charged_once is gained; done_means_paid still fails"
+    assert (
+        format_headline(difference) == "nothing is lost; charged_once is gained; done_means_paid still fails"
+    )
 
 
 def test_a_property_that_fails_anyway_tests_no_condition(tmp_path: Path) -> None:
     change = UNOBSERVED["a counter under a condition"]
     difference = compare(tmp_path, PAYMENTS, edited(PAYMENTS, *change), "Payments")
     assert difference.exit_code == 3
-    assert verdict(difference).endswith("; charged_once still fails")
+    assert format_headline(difference).endswith("; charged_once still fails")
 
 
 def test_a_condition_that_a_property_needs_is_evidence(tmp_path: Path) -> None:
@@ -296,7 +301,9 @@ def test_a_property_that_still_fails_hides_no_loss_with_larger_bounds(tmp_path: 
         old, ("s.served >= s.given:", "s.served >= s.given and (s.given != 2 or s.served == self.most):")
     )
     difference = compare(tmp_path, old, new, "Tickets")
-    assert verdict(difference) == "NOT safe: nobody_is_served_without_a_ticket is lost; few still fails"
+    assert (
+        format_headline(difference) == "NOT safe: nobody_is_served_without_a_ticket is lost; few still fails"
+    )
     assert dict(difference.constants)["most"] == 3
 
 

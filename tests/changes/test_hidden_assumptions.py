@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from checker.report.difference import render, verdict
+from checker.report.difference import format_headline, render
 from tests.changes.comparing import compare, edited, outcomes
 
 pytestmark = pytest.mark.slow
@@ -81,7 +81,7 @@ def test_replacing_a_fair_action_by_two_is_inconclusive(tmp_path: Path, finish: 
     new = action("finishes", finish) + action("blinks", BLINK)
     difference = compare(tmp_path, WORKER + WHOLE, WORKER + new, "Worker")
     assert difference.exit_code == 3
-    assert "may be a part of `works`" in verdict(difference)
+    assert "may be a part of `works`" in format_headline(difference)
 
 
 def test_a_split_that_the_old_fairness_covers_keeps_the_property(tmp_path: Path) -> None:

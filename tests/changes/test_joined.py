@@ -8,12 +8,12 @@ from typing import Any
 import pytest
 
 from checker import check
-from checker.changes.joined import joinable, joined
-from checker.changes.methods import steps_of
+from checker.changes.mutant_schema import build_schema, select_joinable
 from checker.changes.mutants import mutants_of, mutated
-from checker.compiler.ir.program import RUNNING
-from checker.lang.declarations import declare
-from checker.library.finding import load_file
+from checker.compiler.ir.program import RUNNING_MUTANT
+from checker.frontend.declarations import declare
+from checker.frontend.methods import steps_of
+from checker.library.discovery import load_file
 from checker.native.compiled_model import compiled
 from specs.consensus.paxos_nodes import PaxosNodes
 from specs.counters.grow_only_counter import GrowOnlyCounter
@@ -34,22 +34,24 @@ def seen(model: Any, engine: str) -> tuple[Any, ...]:
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_joined_model_is_each_of_its_mutants(engine: str) -> None:
     """And the original, where none of them runs."""
-    together = joinable(TURNS, MUTANTS, {})
+    together = select_joinable(TURNS, MUTANTS, {})
     assert len(together) > 5
-    family = joined(TURNS, together)
+    family = build_schema(TURNS, together)
     assert seen(family(), engine) == seen(TURNS(), "python")
     different = 0
     for number, mutant in together.items():
         expected = seen(mutated(TURNS, [mutant])(), "python")
-        assert seen(family(**{RUNNING: number}), engine) == expected
+        assert seen(family(**{RUNNING_MUTANT: number}), engine) == expected
         different += expected != seen(TURNS(), "python")
     assert different > 3
 
 
 def test_one_library_serves_for_all() -> None:
     """Its text does not depend on which mutant runs."""
-    family = joined(TURNS, joinable(TURNS, MUTANTS, {}))
-    libraries = {compiled(declare(family(**{RUNNING: number}))).library._loaded._name for number in (0, 1, 2)}
+    family = build_schema(TURNS, select_joinable(TURNS, MUTANTS, {}))
+    libraries = {
+        compiled(declare(family(**{RUNNING_MUTANT: number}))).library._loaded._name for number in (0, 1, 2)
+    }
     assert len(libraries) == 1
 
 
@@ -57,7 +59,7 @@ def test_one_library_serves_for_all() -> None:
 def test_methods_of_a_generic_base_can_be_joined(cls: type) -> None:
     """Type parameters that their bodies name keep their meaning."""
     mutants = dict(enumerate(mutants_of(cls), 1))
-    assert len(joinable(cls, mutants, {})) > len(mutants) // 2
+    assert len(select_joinable(cls, mutants, {})) > len(mutants) // 2
 
 
 @pytest.mark.full
@@ -66,6 +68,6 @@ def test_one_mutant_that_does_not_compile_costs_no_other() -> None:
     (later,) = [one for one in steps_of(PaxosNodes) if one.name == "later"]
     mutants = dict(enumerate(mutants_of(PaxosNodes, [later]), 1))
     left_out = {
-        one.text for number, one in mutants.items() if number not in joinable(PaxosNodes, mutants, {})
+        one.text for number, one in mutants.items() if number not in select_joinable(PaxosNodes, mutants, {})
     }
     assert left_out == {"one", "other", "one is None", "other is None"}

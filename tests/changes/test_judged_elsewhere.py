@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from checker.changes.judged_elsewhere import judges, told_by_spec
+from checker.changes.mutant_owners import count_by_spec, find_other_owners
 from checker.changes.mutants import Mutant, mutants_of
 from checker.changes.mutation_run import MutationRequest, mutate
 from checker.frontend.per_class import once_per_class
-from checker.library.finding import library, load_file
+from checker.library.discovery import library, load_file
 from checker.report.mutation import summary
-from checker.result.mutation import Elsewhere
+from checker.result.mutation import InheritedCoverage
 
 HERE = Path(__file__).parent
 TURNS = load_file(HERE / "turns.py")
@@ -21,13 +21,13 @@ TURNS = load_file(HERE / "turns.py")
 def test_what_a_base_has_is_judged_there() -> None:
     """And what an override adds is judged here."""
     mutants = mutants_of(TURNS.CarefulTurns)
-    found = judges(TURNS.CarefulTurns, mutants, mutants_of)
+    found = find_other_owners(TURNS.CarefulTurns, mutants, mutants_of)
     assert {one.method.name for one in mutants if one not in found} == {"enter", "may_enter"}
     assert {*found.values()} == {TURNS.Turns}
-    (said,) = told_by_spec(found)
+    (said,) = count_by_spec(found)
     assert said.spec.endswith("turns.py:Turns")
     assert said.methods == len({one.method.name for one in found})
-    assert judges(TURNS.Turns, mutants_of(TURNS.Turns), mutants_of) == {}
+    assert find_other_owners(TURNS.Turns, mutants_of(TURNS.Turns), mutants_of) == {}
 
 
 def test_a_spec_without_steps_of_its_own_says_who_judges_them(tmp_path: Path) -> None:
@@ -48,7 +48,7 @@ def test_a_report_says_where_methods_are_judged() -> None:
     """In every format that has the summary."""
     found = mutate(MutationRequest(f"{HERE / 'turns.py'}:CarefulTurns", at_once=1))
     (said,) = found.elsewhere
-    assert isinstance(said, Elsewhere)
+    assert isinstance(said, InheritedCoverage)
     assert summary(found).endswith(f"; methods tested elsewhere: {said.methods} in {said.spec}")
     every = mutate(MutationRequest(f"{HERE / 'turns.py'}:CarefulTurns", at_once=1, inherited=True))
     assert every.elsewhere == ()
@@ -65,7 +65,7 @@ def test_every_change_in_the_library_is_judged_in_some_spec() -> None:
     left_out: set[Mutant] = set()
     for cls in correct:
         changes = changes_of(cls)
-        elsewhere = judges(cls, changes, changes_of)
+        elsewhere = find_other_owners(cls, changes, changes_of)
         judged |= {*changes} - elsewhere.keys()
         left_out |= elsewhere.keys()
     assert judged

@@ -6,11 +6,11 @@ import tomllib
 
 import pytest
 
-from checker.changes.baseline import constants_reviewed
+from checker.changes.baseline import read_pinned_constants
 from checker.changes.mutation_run import LIBRARY_BASELINE, MutationRequest, mutate
-from checker.changes.property_parts import weigh
+from checker.changes.vacuity import check_vacuity
 from checker.library.constants import instantiate
-from checker.library.finding import find, library
+from checker.library.discovery import find, library
 from checker.result.mutation import Mutation
 
 DONE = [
@@ -68,7 +68,7 @@ def test_reasons_are_for_specs_that_are_done() -> None:
 def test_constants_are_those_of_specs() -> None:
     """A misspelt name would end each call without `-c`."""
     for spec in tomllib.loads(LIBRARY_BASELINE.read_text(encoding="utf-8"))["constants"]:
-        assert instantiate(find(spec), constants_reviewed(LIBRARY_BASELINE, spec))
+        assert instantiate(find(spec), read_pinned_constants(LIBRARY_BASELINE, spec))
 
 
 IN_CI = ("two-phase-commit", "consensus", "transaction-commit", "mutex", "cas-counter")
@@ -96,4 +96,4 @@ def test_steps_that_are_judged_elsewhere(spec: str) -> None:
 @pytest.mark.parametrize("spec", NEEDED)
 def test_every_part_of_every_property_matters(spec: str) -> None:
     """Or a property would hold of nothing."""
-    assert_explained(weigh(MutationRequest(spec)))
+    assert_explained(check_vacuity(MutationRequest(spec)))

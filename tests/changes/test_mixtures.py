@@ -7,12 +7,12 @@ from pathlib import Path
 import pytest
 
 from checker import check
-from checker.changes.behaviours import MAPPING, within
-from checker.changes.methods import steps_of
+from checker.changes.behaviours import MAPPING, with_identity_refinement
 from checker.changes.mixtures import OLD_NODES, mixed, patched
-from checker.changes.same_code import SameCode
-from checker.lang.declarations import declare
-from checker.library.finding import load_file
+from checker.frontend.declarations import declare
+from checker.frontend.methods import steps_of
+from checker.frontend.same_code import SameCode
+from checker.library.discovery import load_file
 from specs.consensus.raft import Node, Raft, RaftVotesTwice
 
 CHANGES = load_file(Path(__file__).parent / "raft_changes.py")
@@ -72,11 +72,13 @@ def test_a_release_between_two_versions_has_methods_of_both() -> None:
 @pytest.mark.parametrize(("here", "there", "steps"), [(EMPTY, TRUSTS, 4), (TRUSTS, EMPTY, 5)])
 def test_the_first_step_that_another_version_lacks_ends_the_run(here: type, there: type, steps: int) -> None:
     """Only the new leader sends an entry at once; only the old heartbeat carries entries."""
-    found = check(within(here, declare(here()), there)(crashes=0), properties=[MAPPING])
+    found = check(with_identity_refinement(here, declare(here()), there)(crashes=0), properties=[MAPPING])
     assert len(found[MAPPING].trace.steps) - 1 == steps
 
 
 @pytest.mark.slow
 def test_a_version_does_what_it_does() -> None:
     """Compared with itself there is no difference."""
-    assert check(within(Raft, declare(Raft()), Raft)(crashes=0, max_term=1), properties=[MAPPING]).holds
+    assert check(
+        with_identity_refinement(Raft, declare(Raft()), Raft)(crashes=0, max_term=1), properties=[MAPPING]
+    ).holds

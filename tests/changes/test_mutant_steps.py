@@ -7,10 +7,10 @@ from typing import Annotated
 
 import pytest
 
-from checker.changes.mutant_steps import SAME, difference
+from checker.changes.mutant_steps import SAME, describe_difference
 from checker.changes.mutants import mutants_of, mutated
 from checker.lang import Between, Model, action, frozen, initial
-from checker.library.finding import load_file
+from checker.library.discovery import load_file
 from specs.consensus.consensus import Consensus
 from specs.counters.grow_only_counter import GrowOnlyCounter
 from specs.fault_tolerance.retry import Retry
@@ -37,7 +37,7 @@ TURNS = load_file(Path(__file__).parent / "turns.py")
 def test_the_nearest_step_that_only_one_takes(cls: type, text: str, instead: str, said: str) -> None:
     """One that the mutant adds, if there is any: a property can forbid that."""
     *_, mutant = [one for one in mutants_of(cls) if (one.text, one.instead) == (text, instead)]
-    assert difference(cls(), mutated(cls, [mutant])()) == said
+    assert describe_difference(cls(), mutated(cls, [mutant])()) == said
 
 
 @frozen
@@ -67,12 +67,12 @@ class BegunLate(Begun):
 
 def test_another_beginning_is_no_equal_step() -> None:
     """All steps are the same from there on, and the change matters all the same."""
-    assert difference(Begun(), BegunLate()) == "only the mutant begins with now = 3"
-    assert difference(BegunLate(), Begun()) == "it never begins with now = 3"
+    assert describe_difference(Begun(), BegunLate()) == "only the mutant begins with now = 3"
+    assert describe_difference(BegunLate(), Begun()) == "it never begins with now = 3"
 
 
 def test_nothing_is_said_of_states_that_were_not_looked_at() -> None:
     """A search that was stopped has not seen that all steps are the same."""
     mutant, *_ = [one for one in mutants_of(TURNS.CarefulTurns) if one.text == "len(room.inside) > 2"]
     cls = TURNS.CarefulTurns
-    assert difference(cls(), mutated(cls, [mutant])(), lambda: True) == ""
+    assert describe_difference(cls(), mutated(cls, [mutant])(), lambda: True) == ""

@@ -9,9 +9,9 @@ import pytest
 from checker import check
 from checker.changes.mutants import Mutant, mutants_of, mutated
 from checker.changes.operators import NOT_PERSISTED, OFF_BY_ONE
+from checker.frontend.declarations import declare
 from checker.lang import evolve
-from checker.lang.declarations import declare
-from checker.library.finding import load_file
+from checker.library.discovery import load_file
 from specs.consensus.paxos import Paxos
 from specs.consensus.raft import Node, Raft
 from specs.counters.grow_only_counter import GrowOnlyCounter

@@ -8,7 +8,7 @@ import pytest
 
 from checker.changes.mutation_run import LIBRARY_BASELINE, MutationRequest, accepted_for, every_mutant
 from checker.changes.survival import tried
-from checker.library.finding import find
+from checker.library.discovery import find
 
 REVIEWED = sorted(
     {one["spec"] for one in tomllib.loads(LIBRARY_BASELINE.read_text(encoding="utf-8"))["accepted"]}
@@ -22,4 +22,4 @@ def test_reasons_are_about_changes_that_exist(spec: str) -> None:
     cls = find(spec)
     changes = [tried(one, "undecided") for one in every_mutant(cls)]
     entries = accepted_for(MutationRequest(spec), cls, "steps")
-    assert [str(entry) for entry in entries if not any(map(entry.is_about, changes))] == []
+    assert [str(entry) for entry in entries if not any(map(entry.matches, changes))] == []

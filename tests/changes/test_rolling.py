@@ -10,16 +10,16 @@ import pytest
 from checker import check
 from checker.changes.diff import compare_versions
 from checker.changes.mixtures import OLD_NODES, mixed, patched
-from checker.changes.releases_joined import Mixtures, mixtures_of
+from checker.changes.release_schema import Mixtures, mixtures_of
 from checker.changes.rolling import UNDERSTOOD, Rolling
-from checker.changes.same_code import SameCode
 from checker.changes.searching import ComparisonRequest, Searching
-from checker.changes.upgrades import begins_like, upgrading
+from checker.changes.upgrades import build_rolling_upgrade, reaches_initial_state
 from checker.changes.versions import two_versions
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
+from checker.frontend.same_code import SameCode
 from checker.lang.errors import SpecError
 from checker.lang.model import constants_of
-from checker.library.finding import load_file
+from checker.library.discovery import load_file
 from checker.native.compiled_model import compiled
 
 pytestmark = pytest.mark.slow
@@ -73,14 +73,17 @@ def test_one_library_serves_for_all_mixtures() -> None:
 
 def test_an_upgrade_reads_what_the_old_version_has_written() -> None:
     """A durable field whose meaning has changed lets a node vote twice; both engines see as many states until then."""
-    found = [check(upgrading(OLD, NEW)(), engine=engine, deadlock=False) for engine in ("python", "native")]
+    found = [
+        check(build_rolling_upgrade(OLD, NEW)(), engine=engine, deadlock=False)
+        for engine in ("python", "native")
+    ]
     assert [[one.name for one in each.violated] for each in found] == [["one_is_elected"]] * 2
     assert found[0].states == found[1].states
 
 
 def test_volatile_fields_are_lost_in_an_upgrade() -> None:
     """A node that was upgraded has no votes of the time before, and keeps its mark."""
-    found = check(upgrading(OLD, NEW)(), deadlock=False, engine="native")
+    found = check(build_rolling_upgrade(OLD, NEW)(), deadlock=False, engine="native")
     trace = found.violated[0].trace
     assert trace is not None
     before, after = next(
@@ -112,7 +115,7 @@ def test_what_cannot_be_upgraded_is_left_open(monkeypatch: pytest.MonkeyPatch) -
     def unable(old: type[Any], new: type[Any]) -> type[Any]:
         raise SpecError("changes/no-upgrade", "the state is a number")
 
-    monkeypatch.setattr("checker.changes.rolling.upgrading", unable)
+    monkeypatch.setattr("checker.changes.rolling.build_rolling_upgrade", unable)
     found = rolling(RELUCTANT).mixture()
     assert (found.refuted, found.stopped) == (
         None,
@@ -164,4 +167,4 @@ def test_a_message_that_only_one_version_knows_is_no_fault_of_a_spec(tmp_path: P
 def test_upgrades_at_the_beginning_make_a_mixture(new: type[Any], expected: bool) -> None:
     """But not where the new version reads another meaning into a field that the old one has written."""
     mixture = mixed(OLD, new, SameCode())(**{OLD_NODES: frozenset(NODES[:1])})
-    assert begins_like(upgrading(OLD, new)(), NODES[1:], mixture) is expected
+    assert reaches_initial_state(build_rolling_upgrade(OLD, new)(), NODES[1:], mixture) is expected

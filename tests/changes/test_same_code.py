@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from checker.changes.same_code import SameCode
-from checker.library.finding import load_file
+from checker.frontend.same_code import SameCode
+from checker.library.discovery import load_file
 
 BESIDE = {
     "a module constant": "LIMIT = {v}\ndef asked():\n    return LIMIT",

@@ -14,7 +14,7 @@ from checker.changes.same_program import same_steps
 from checker.changes.versions import two_versions
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.nodes import BOOL, And, Expr, If, Local, Not, Or
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.changes.test_diff import TICKETS
 

@@ -12,8 +12,8 @@ from checker.changes.old_properties import check_old_properties
 from checker.changes.same_property import Match, PropertyMatcher, properties_of
 from checker.changes.searching import Searching
 from checker.changes.versions import two_versions
-from checker.lang.declarations import declare
-from checker.report.difference import render, verdict
+from checker.frontend.declarations import declare
+from checker.report.difference import format_headline, render
 from checker.result.difference import Difference
 from tests.changes.comparing import IMPORTS, compare, compare_classes, edited, outcomes
 
@@ -125,7 +125,7 @@ def test_an_unchanged_property_is_gained_by_a_fix(tmp_path: Path, way: str) -> N
 def test_weakening_a_failing_property_gains_nothing(tmp_path: Path, way: str) -> None:
     difference = compare(tmp_path, lock(way, 1, BUG), lock(way, 2, BUG), "Lock")
     assert (difference.exit_code, difference.gained) == (3, ())
-    assert verdict(difference).endswith("exclusive still fails")
+    assert format_headline(difference).endswith("exclusive still fails")
 
 
 @pytest.mark.slow
@@ -190,7 +190,7 @@ def test_an_old_property_that_cannot_be_checked_is_inconclusive(tmp_path: Path) 
     new = edited(PLAIN, BUG, ("<= 1", "<= 2"), ("inside", "holders"))
     difference = compare(tmp_path, PLAIN, new, "Lock")
     assert difference.exit_code == 3
-    assert verdict(difference).startswith(
+    assert format_headline(difference).startswith(
         "inconclusive: the old definition of exclusive could not be checked"
     )
     assert "nothing is lost" not in render(difference) + str(difference)
@@ -375,7 +375,7 @@ def test_renaming_several_changed_actions_with_other_fairness_is_inconclusive(tm
     edits = NEEDS_LIGHT, RENAMED, STRONGER, ("def blinks", "def flips"), ("on=not s.on", "on=s.on is False")
     difference = climb(tmp_path, *edits, base=(*BLINKS, FAIR_LIGHT))
     assert difference.exit_code == 3
-    assert "`advance` may replace `step`" in verdict(difference)
+    assert "`advance` may replace `step`" in format_headline(difference)
 
 
 @pytest.mark.parametrize("in_formula", [False, True])

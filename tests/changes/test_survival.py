@@ -8,25 +8,25 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
-from checker.changes.baseline import constants_reviewed, read_baseline, stale, with_reasons
+from checker.changes.baseline import find_stale, read_baseline, read_pinned_constants, with_reasons
 from checker.changes.changed_lines import changed_lines
 from checker.changes.mutants import Mutant, mutants_of
 from checker.changes.mutation_run import MutationRequest, mutate
-from checker.changes.operators import LEFT_OUT, OFF_BY_ONE
-from checker.changes.survival import MutationLimits, survival, usual
+from checker.changes.operators import OFF_BY_ONE, REMOVE_CONDITION
+from checker.changes.survival import MutationLimits, check_mutant, check_reference
 from checker.lang.errors import CallError
-from checker.library.finding import load_file
+from checker.library.discovery import load_file
 from checker.report.mutation import summary
-from checker.result.mutation import Mutation, Tried
+from checker.result.mutation import MutantResult, Mutation
 
 TURNS = load_file(Path(__file__).parent / "turns.py")
 
 
-def fate_of(cls: type, text: str, instead: str, times: int = 3) -> Tried:
+def fate_of(cls: type, text: str, instead: str, times: int = 3) -> MutantResult:
     """What becomes of the mutant that has one text in the place of another."""
     (mutant,) = [one for one in mutants_of(cls) if (one.text, one.instead) == (text, instead)]
-    original, _ = usual(cls, {}, None, MutationLimits())
-    return survival(cls, mutant, [original], None, MutationLimits(times=times))
+    original, _ = check_reference(cls, {}, None, MutationLimits())
+    return check_mutant(cls, mutant, [original], None, MutationLimits(times=times))
 
 
 def test_a_mutant_is_noticed_by_a_property_or_an_exception() -> None:
@@ -55,14 +55,14 @@ def test_a_condition_that_nothing_needs_survives_with_the_same_states() -> None:
 def test_time_that_is_over_decides_nothing() -> None:
     """No mutant survives because nobody looked."""
     (first, *_) = mutants_of(TURNS.Turns)
-    original, _ = usual(TURNS.Turns, {}, None, MutationLimits())
-    found = survival(TURNS.Turns, first, [original], None, MutationLimits(deadline=1.0))
+    original, _ = check_reference(TURNS.Turns, {}, None, MutationLimits())
+    found = check_mutant(TURNS.Turns, first, [original], None, MutationLimits(deadline=1.0))
     assert found.fate == "undecided"
     assert Mutation("turns", "steps", (), (found,), 1).exit_code == 3
 
 
-SURVIVOR = Tried("Turns.enter", LEFT_OUT, "a > b", "False", "turns.py", 3, "same states")
-NOTICED = Tried("Turns.enter", OFF_BY_ONE, "a > b", "a >= b", "turns.py", 3, "noticed", ("never_two",))
+SURVIVOR = MutantResult("Turns.enter", REMOVE_CONDITION, "a > b", "False", "turns.py", 3, "same states")
+NOTICED = MutantResult("Turns.enter", OFF_BY_ONE, "a > b", "a >= b", "turns.py", 3, "noticed", ("never_two",))
 ENTRY = (
     '[[accepted]]\nspec = "turns"\nmethod = "Turns.enter"\ntext = "a > b"\nreason = "b is never reached."\n'
 )
@@ -87,7 +87,7 @@ def test_an_entry_that_accepts_nothing_is_said(tmp_path: Path) -> None:
     accepted = read_baseline(file, "turns")
     found = with_reasons([SURVIVOR, NOTICED], accepted)
     assert found[0].survives
-    assert stale(found, accepted) == [
+    assert find_stale(found, accepted) == [
         "Turns.enter: `a > b` → `a >= b`: it is noticed by never_two",
         "Turns.enter: `a > c`: there is no such mutant",
     ]
@@ -118,12 +118,12 @@ def test_a_baseline_names_the_constants_that_its_reasons_are_about(tmp_path: Pat
     spec = f"{Path(__file__).parent / 'turns.py'}:Turns"
     file = tmp_path / "mutants.toml"
     file.write_text(f'[constants]\n"{spec}" = {{ workers = 1 }}\nother = 3\n')
-    assert constants_reviewed(file, "turns") == ()
+    assert read_pinned_constants(file, "turns") == ()
     asked = MutationRequest(spec, baseline=str(file), at_once=1)
     assert mutate(asked).sizes == ((("workers", 1),),)
     assert mutate(evolve(asked, constants=("workers=2",))).sizes == ((("workers", 2),),)
     with pytest.raises(CallError, match="constants of `other`"):
-        constants_reviewed(file, "other")
+        read_pinned_constants(file, "other")
 
 
 def git(folder: Path, *arguments: str) -> None:

@@ -15,7 +15,7 @@ from attrs import evolve, frozen
 from checker.api import check, prove, simulate
 from checker.changes import diff, survival
 from checker.changes.mutants import mutants_of
-from checker.cli.verdict_cache import is_certain
+from checker.cli.verdict_cache import is_reproducible
 from checker.diagnostics import Diagnostic, NoteCode, StopReason, WarningCode
 from checker.lang import Model, action, always, initial
 from checker.report.as_json import render
@@ -126,7 +126,7 @@ def test_a_message_without_a_code_is_never_taken_for_a_limit() -> None:
     result = evolve(check(Careless(), engine="python"), stopped="the budget of 5 states ran out")
     assert result.stop_reason is StopReason.OTHER
     larger = WithLarger((), "not finished", said="the budget of 5 states ran out")
-    assert not is_certain(evolve(result, stopped=None, larger_bounds=(larger,)))
+    assert not is_reproducible(evolve(result, stopped=None, larger_bounds=(larger,)))
 
 
 def decisions() -> list[object]:
@@ -136,15 +136,15 @@ def decisions() -> list[object]:
     assert limited.stopped is not None
     larger = WithLarger((), "not finished", said=limited.stopped)
     limits = survival.MutationLimits(engine="python")
-    original, _ = survival.usual(Careless, {}, None, limits)
+    original, _ = survival.check_reference(Careless, {}, None, limits)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(survival, "check", lambda *_, **__: limited)
-        fate = survival.survival(Careless, mutants_of(Careless)[0], [original], None, limits).fate
+        fate = survival.check_mutant(Careless, mutants_of(Careless)[0], [original], None, limits).fate
     return [
         [str(prop.verdict) for result in (passed, limited) for prop in result.properties],
         [exit_code(result, strict=True) for result in (passed, limited)],
-        diff._says_untested(passed, "dark_if_broken"),
-        is_certain(evolve(passed, larger_bounds=(larger,))),
+        diff._is_vacuous(passed, "dark_if_broken"),
+        is_reproducible(evolve(passed, larger_bounds=(larger,))),
         outlook(limited),
         fate,
     ]

@@ -8,16 +8,16 @@ import pytest
 
 from checker import check, simulate
 from checker.compiler.compile_model import compile_model
-from checker.compiler.ir.printer import printed
-from checker.compiler.ir.verify import verify
+from checker.compiler.ir.printer import format_program
+from checker.frontend.declarations import declare
 from checker.lang import Between, Model, action, always, evolve, frozen, initial, lemma, sometimes
-from checker.lang.declarations import declare
 from checker.lang.errors import CallError
-from checker.native.generate import generated
+from checker.native.generate import generate_code
 from checker.report.as_json import result_data
 from checker.result.result import Evidence, Result
 from checker.testing.machine import state_machine
 from checker.traces.replay import read_trace, replay
+from tests.compiler.ir.verifier import verify
 
 
 @frozen
@@ -190,17 +190,17 @@ def test_a_program_has_the_lemmas_after_the_properties() -> None:
         ("full", "sometimes"),
         *[(name, "lemma") for name in LEMMAS],
     ]
-    assert [p.name for p in program.asked("always")] == ["never_odd", *LEMMAS]
-    assert [p.name for p in program.asked("sometimes")] == ["full"]
-    assert "\n\nlemma n_is_below_ten(s: State)\n  s.n < 10\n\n" in printed(program)
+    assert [p.name for p in program.properties_of_kind("always")] == ["never_odd", *LEMMAS]
+    assert [p.name for p in program.properties_of_kind("sometimes")] == ["full"]
+    assert "\n\nlemma n_is_below_ten(s: State)\n  s.n < 10\n\n" in format_program(program)
 
 
 def test_generated_code_numbers_lemmas_after_every_always() -> None:
     """So that leaving them out changes no other number."""
     declaration = declare(Pairs())
-    made = generated(compile_model(declaration))
+    made = generate_code(compile_model(declaration))
     assert made.always == ("never_odd", *LEMMAS)
-    assert generated(compile_model(declaration.without_lemmas())).always == ("never_odd",)
+    assert generate_code(compile_model(declaration.without_lemmas())).always == ("never_odd",)
 
 
 @pytest.mark.slow

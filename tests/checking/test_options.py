@@ -12,10 +12,10 @@ from checker.api import check, prove, simulate
 from checker.cli.check import command
 from checker.explore.storage import DiskOptions, RayOptions
 from checker.lang.errors import CallError
-from checker.native.parts import ray_pool
-from checker.native.parts.distributed_search import PoolPlan
+from checker.native.partitions import ray_pool
+from checker.native.partitions.distributed_search import PoolPlan
 from specs.transactions.two_phase_commit import TwoPhaseCommit
-from tests.native.parts.local_pool import LocalPool
+from tests.native.partitions.local_pool import LocalPool
 
 SEEDS = range(1, 6)
 

@@ -9,9 +9,9 @@ from typing import Annotated, Any
 import pytest
 
 from checker.api import check, simulate
-from checker.browser.playing import Game
-from checker.browser.recorded_runs import steps_of_trace
-from checker.browser.view import view
+from checker.browser.simulator import Simulator
+from checker.browser.trace_conversion import steps_of_trace
+from checker.browser.view import build_view
 from checker.lang import (
     Bag,
     Between,
@@ -208,15 +208,15 @@ def test_a_simulation_checks_the_successors_that_it_cannot_take(name: str) -> No
 def test_the_trace_can_be_printed_saved_and_explored() -> None:
     result = check(Overflowing(), engine="python", keep_going=True)
     assert "never_leaps" in text.render(result)
-    game = Game(Overflowing())
+    game = Simulator(Overflowing())
     for prop in result.violated:
         assert prop.trace is not None
         saved = json.loads(as_itf.render_trace(result, prop))["states"][-1]
         assert decode(saved, prop.trace.state_type, bounded=False) == prop.trace.steps[-1].state
-        moments = game.follow(steps_of_trace(game, prop.trace)).moments
+        moments = game.follow(steps_of_trace(game, prop.trace)).states
         assert len(moments) == len(prop.trace.steps)
         assert not moments[-1].truth[prop.name]
-        assert not view(game, moments, len(moments) - 1)["steps"]["moves"]
+        assert not build_view(game, moments, len(moments) - 1)["steps"]["moves"]
 
 
 @frozen

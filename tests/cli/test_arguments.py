@@ -11,11 +11,11 @@ from click.testing import CliRunner
 from hypothesis import given, settings
 from hypothesis import strategies as some
 
-from checker.cli.arguments import Taking
-from checker.cli.quoting import shown
+from checker.cli.arguments import HyphenArgumentsCommand
+from checker.cli.quoting import quote_name
 
 
-@click.command("put", cls=Taking, context_settings={"help_option_names": ["-h", "--help"]})
+@click.command("put", cls=HyphenArgumentsCommand, context_settings={"help_option_names": ["-h", "--help"]})
 @click.argument("key")
 @click.argument("value")
 @click.option("--revision", type=int)
@@ -25,7 +25,7 @@ def put(key: str, value: str, revision: int | None, raw: bool) -> None:
     click.echo(json.dumps([key, value, revision, raw]))
 
 
-@click.command("list", cls=Taking)
+@click.command("list", cls=HyphenArgumentsCommand)
 @click.argument("prefix", default="")
 @click.option("--format", "form")
 def show(prefix: str, form: str | None) -> None:
@@ -114,7 +114,7 @@ LOOKALIKES = [
 
 def test_names_that_look_alike_are_told_apart() -> None:
     """Also by somebody who sees composed letters, and no blanks at an end."""
-    seen = {unicodedata.normalize("NFC", shown(name)).strip() for name in LOOKALIKES}
+    seen = {unicodedata.normalize("NFC", quote_name(name)).strip() for name in LOOKALIKES}
     assert len(seen) == len(LOOKALIKES)
 
 
@@ -122,6 +122,6 @@ def test_names_that_look_alike_are_told_apart() -> None:
 @settings(derandomize=True, database=None)
 @given(some.text(max_size=10))
 def test_a_name_takes_one_line_from_which_it_can_be_read(name: str) -> None:
-    line = shown(name)
+    line = quote_name(name)
     assert line.isprintable()
     assert name == (json.loads(line) if line.startswith('"') else line)

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from checker.cli.extras import missing
+from checker.cli.extras import explain_missing_package
 
 HIDDEN = """
 import sys
@@ -77,12 +77,15 @@ def test_commands_without_their_packages(tmp_path: Path) -> None:
 def test_windows_is_told_plainly(monkeypatch: pytest.MonkeyPatch) -> None:
     """What Python has on POSIX systems only cannot be installed there."""
     monkeypatch.setattr(sys, "platform", "win32")
-    told = missing(ModuleNotFoundError("No module named 'fcntl'", name="fcntl"))
+    told = explain_missing_package(ModuleNotFoundError("No module named 'fcntl'", name="fcntl"))
     assert told is not None
     assert "WSL" in told.problem.instead
 
 
 def test_a_module_of_nobody_is_a_fault_of_ours() -> None:
     """Only what can be installed is the caller's business."""
-    assert missing(ModuleNotFoundError("No module named 'checker.gone'", name="checker.gone")) is None
-    assert missing(ValueError("something else")) is None
+    assert (
+        explain_missing_package(ModuleNotFoundError("No module named 'checker.gone'", name="checker.gone"))
+        is None
+    )
+    assert explain_missing_package(ValueError("something else")) is None

@@ -8,7 +8,7 @@ import pytest
 
 from checker.lang.errors import CallError, SpecError
 from checker.library.constants import instantiate
-from checker.library.finding import find, library
+from checker.library.discovery import find, library
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 
 

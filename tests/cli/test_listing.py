@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from checker.lang import Model, action, frozen, initial, variant_of
-from checker.library.finding import Entry, library
-from checker.library.finding import variant_of as original_of
+from checker.library.discovery import Entry, library
+from checker.library.discovery import variant_of as original_of
 from checker.library.search import matches
 
 

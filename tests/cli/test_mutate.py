@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from checker.report.mutation import MutationReport, render, render_json
-from checker.result.mutation import Elsewhere, Mutation, Tried
+from checker.result.mutation import InheritedCoverage, MutantResult, Mutation
 
 TURNS = f"{Path(__file__).parent.parent / 'changes' / 'turns.py'}:Turns"
 Quorate = Callable[..., Any]
@@ -64,10 +64,10 @@ def test_parts_of_properties_that_never_matter(quorate: Quorate) -> None:
     assert done.exit_code == 3
 
 
-SURVIVOR = Tried(
+SURVIVOR = MutantResult(
     "Turns.enter", "condition left out", "a > b", "False", "specs/consensus/raft.py", 3, "same states"
 )
-NOTICED = Tried(
+NOTICED = MutantResult(
     "Turns.enter", "comparison off by one", "a > b", "a >= b", "turns.py", 3, "noticed", ("never_two",)
 )
 
@@ -90,7 +90,7 @@ def test_the_report_ends_with_what_survives() -> None:
 
 def test_the_report_begins_with_what_was_searched_and_what_was_not_changed() -> None:
     """Or a reader takes a layer for tested because the protocol below is."""
-    elsewhere = (Elsewhere("raft", 24), Elsewhere("raft-reads", 3))
+    elsewhere = (InheritedCoverage("raft", 24), InheritedCoverage("raft-reads", 3))
     found = Mutation("layer", "steps", ((("nodes", 2),), (("nodes", 3),)), (NOTICED,), 1, elsewhere=elsewhere)
     assert render(found).partition("\n\n")[0] == (
         "layer\n"

@@ -12,7 +12,7 @@ from checker.cli.app import group
 from impl.cluster import membership, settings
 from impl.cluster.client import SILENT, Unanswered
 from impl.cluster.creation import make
-from impl.cluster.status import without_majority
+from impl.cluster.status import majority_warning
 from impl.services.store.client import StoreClient
 
 
@@ -72,7 +72,7 @@ def test_a_stopped_cluster_is_told_in_words(tmp_path: Path) -> None:
 )
 def test_the_status_says_that_there_is_no_majority(silent: int, said: list[str]) -> None:
     rows = [{"role": SILENT if place < silent else "follower"} for place in range(3)]
-    assert without_majority(rows) == said
+    assert majority_warning(rows) == said
 
 
 @pytest.mark.slow

@@ -58,7 +58,7 @@ def test_what_the_library_prints_is_not_in_list(tmp_path, monkeypatch, quorate):
     """A module that is imported for the list prints to standard error."""
     (tmp_path / "loud.py").write_text("print('importing')\n")
     monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setattr("checker.library.finding._module_names", lambda: iter(["loud"]))
+    monkeypatch.setattr("checker.library.discovery._module_names", lambda: iter(["loud"]))
     result = quorate("list")
     assert "importing" not in result.stdout
     assert result.stderr == "importing\n"

@@ -11,11 +11,11 @@ from types import MethodType, ModuleType
 from typing import Any
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.interpreter.machine import Machine
+from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir.program import Program
-from checker.compiler.ir.verify import verify
-from checker.lang.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare
+from tests.compiler.ir.verifier import verify
 from tests.programs.twins import sampled
 
 PRELUDE = """
@@ -209,7 +209,7 @@ def compared(declared: Declaration, title: str, states: int) -> list[tuple[Any, 
     """Where CPython and a compiled method of a model differ, in random states."""
     program = compile_model(declared)
     verify(program)
-    run = Machine(program).function(next(f.name for f in program.functions if f.title == title))
+    run = Evaluator(program).function(next(f.name for f in program.functions if f.title == title))
     method = getattr(declared.model, title.partition(".")[2])
     found = []
     for state in sampled(declared, states):

@@ -12,11 +12,11 @@ from typing import Any
 
 import pytest
 
-from checker.compiler.interpreter.machine import Machine
+from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.interpreter.stuck import Stuck
-from checker.compiler.ir.verify import verify
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
+from tests.compiler.ir.verifier import verify
 from tests.compiler.snippets import PRELUDE, compiled, differences, loaded
 from tests.programs.twins import sampled
 
@@ -90,18 +90,18 @@ def _compiled(declared: Any, name: str) -> Any:
     """A function of a declared model by itself, as the interpreter runs it."""
     from attrs import evolve
 
-    from checker.compiler.compile_model import _Compiler
-    from checker.compiler.instances import instance
+    from checker.compiler.compile_model import ModelCompiler
+    from checker.compiler.functions import specialise
     from checker.compiler.ir.nodes import Local
     from checker.compiler.scope import SELF
 
-    compiler = _Compiler(evolve(declared, actions=(), initial=(), properties=(), lemmas=()))
+    compiler = ModelCompiler(evolve(declared, actions=(), initial=(), properties=(), lemmas=()))
     function = next(lemma.function for lemma in declared.lemmas if lemma.name == name)
     state = Local("s", type=compiler.state)
-    made = instance(compiler.unit, compiler._source(function), {"self": SELF, "s": state}, None)
+    made = specialise(compiler.unit, compiler._source(function), {"self": SELF, "s": state}, None)
     program = evolve(compiler.program(None), functions=tuple(compiler.unit.functions))
     verify(program)
-    run = Machine(program).function(made.name)
+    run = Evaluator(program).function(made.name)
 
     def answer(state: Any) -> Any:
         try:

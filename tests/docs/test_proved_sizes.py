@@ -17,9 +17,9 @@ from typing import Any
 import pytest
 from attrs import asdict
 
-from checker.lang.declarations import declare
-from checker.library.finding import find, library
-from checker.report.text import listed
+from checker.frontend.declarations import declare
+from checker.library.discovery import find, library
+from checker.report.text import join_names
 from checker.result.proof import WELL_DEFINED
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -45,7 +45,7 @@ def promises(spec: str) -> list[str]:
 
 def in_code(names: list[str]) -> str:
     """Format names as a list of code spans."""
-    return listed([f"`{name}`" for name in names])
+    return join_names([f"`{name}`" for name in names])
 
 
 def command(entry: dict[str, Any]) -> str:
@@ -71,7 +71,7 @@ def for_any_size(spec: str) -> str:
     conditions = "".join(f" and `{one}`" for one in entry.get("provided", ())).replace(
         " and", ", as long as", 1
     )
-    text = f"`quorate prove {spec} --any-size` proves the safety properties of `{spec}` for all values of {listed(quoted)}{conditions}."
+    text = f"`quorate prove {spec} --any-size` proves the safety properties of `{spec}` for all values of {join_names(quoted)}{conditions}."
     for name, reason in entry.get("not_proved", {}).items():
         text += f" It does not prove `{name}`: {reason}."
     return text
@@ -92,7 +92,7 @@ def for_one_size(spec: str) -> str:
         assert other.get("not_proved") == entry.get("not_proved")
         assert other["bounds_left"] <= entry["bounds_left"]
     if others:
-        text += f" The same properties are proved by {listed([command(other) for other in others])}."
+        text += f" The same properties are proved by {join_names([command(other) for other in others])}."
     return f"{text} {entry.get('note', '')}"
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from checker.library.finding import library
+from checker.library.discovery import library
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 ENGLISH = DOCS / "what-sketches-get-wrong.md"

@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 
 from checker.browser.explorer import Explorer
-from checker.browser.links import Run, written
+from checker.browser.links import LinkedTrace, encode_link
 from checker.exercises.exercise import Exercise, course, read_exercise
-from checker.exercises.judge import judge, means_the_same
-from checker.exercises.runs import typed
+from checker.exercises.grading import grade_answer, is_same_value
+from checker.exercises.traces import parse_steps
 from checker.lang.errors import CallError
-from checker.library.finding import find
+from checker.library.discovery import find
 
 COURSE = {exercise.id: exercise for exercise in course()}
 
@@ -36,14 +36,14 @@ def answer(exercise: Exercise, text: str, folder: Path) -> str:
 @pytest.mark.parametrize("name", COURSE)
 def test_the_solution_is_right_and_wrong_answers_are_not(name: str, tmp_path: Path) -> None:
     exercise = COURSE[name]
-    judged = judge(exercise, answer(exercise, exercise.solution, tmp_path))
-    assert judged.right, judged.said
+    judged = grade_answer(exercise, answer(exercise, exercise.solution, tmp_path))
+    assert judged.right, judged.feedback
     assert exercise.wrong
     for number, (text, said) in enumerate(exercise.wrong):
         (tmp_path / f"{number}").mkdir()
-        judged = judge(exercise, answer(exercise, text, tmp_path / f"{number}"))
+        judged = grade_answer(exercise, answer(exercise, text, tmp_path / f"{number}"))
         assert not judged.right, text
-        assert said in judged.said
+        assert said in judged.feedback
 
 
 def test_every_lecture_has_each_kind_that_it_needs() -> None:
@@ -67,7 +67,7 @@ def test_every_lecture_has_each_kind_that_it_needs() -> None:
 )
 def test_an_answer_of_another_form_is_told(name: str, given: str, said: str) -> None:
     with pytest.raises(CallError, match=said):
-        judge(COURSE[name], given)
+        grade_answer(COURSE[name], given)
 
 
 def test_whoever_changes_a_property_is_told(tmp_path: Path) -> None:
@@ -75,7 +75,7 @@ def test_whoever_changes_a_property_is_told(tmp_path: Path) -> None:
     cheat = exercise.start + "\n    def no_disagreement(self, s: State) -> bool:\n        return True\n"
     (tmp_path / "cheat.py").write_text(cheat)
     with pytest.raises(CallError, match="also has `no_disagreement`"):
-        judge(exercise, str(tmp_path / "cheat.py"))
+        grade_answer(exercise, str(tmp_path / "cheat.py"))
 
 
 def test_whoever_changes_a_property_in_a_class_between_is_told(tmp_path: Path) -> None:
@@ -90,15 +90,17 @@ class Between(TwoPhaseCommitDecidesEarly):
     cheat = head + between + mark + mine.replace("(TwoPhaseCommitDecidesEarly)", "(Between)")
     (tmp_path / "cheat.py").write_text(cheat)
     with pytest.raises(CallError, match="also has `no_disagreement`"):
-        judge(exercise, f"{tmp_path / 'cheat.py'}:Mine")
+        grade_answer(exercise, f"{tmp_path / 'cheat.py'}:Mine")
 
 
 def test_a_run_of_the_explorer_is_an_answer() -> None:
     """The explorer has more room on its network than a search: both candidates ask before anybody answers."""
     explorer = Explorer("raft-sketch", find("raft-sketch"))
-    game = explorer.game(Run())
-    steps = typed(game, [f"timer_fires(node={node}, timer=ELECTION)" for node in ("n1", "n2")])
-    assert judge(COURSE["two-leaders"], f"http://localhost/#at=2&run={written(Run(steps))}").right
+    game = explorer.get_simulator(LinkedTrace())
+    steps = parse_steps(game, [f"timer_fires(node={node}, timer=ELECTION)" for node in ("n1", "n2")])
+    assert grade_answer(
+        COURSE["two-leaders"], f"http://localhost/#at=2&run={encode_link(LinkedTrace(steps))}"
+    ).right
 
 
 @pytest.mark.parametrize(
@@ -114,7 +116,7 @@ def test_a_run_of_the_explorer_is_an_answer() -> None:
     ],
 )
 def test_only_the_order_in_a_set_does_not_count(answer: str, held: str, same: bool) -> None:
-    assert means_the_same(answer, held) is same
+    assert is_same_value(answer, held) is same
 
 
 OWN = """
@@ -135,7 +137,7 @@ def own(folder: Path, text: str) -> Exercise:
 
 def test_a_teacher_writes_what_is_needed_and_no_more(tmp_path: Path) -> None:
     exercise = own(tmp_path, 'kind = "predict"\nnext = "rm_prepares(rm1)"\nasks = "phase[rm1]"')
-    assert judge(exercise, "prepared").right
+    assert grade_answer(exercise, "prepared").right
 
 
 @pytest.mark.parametrize(
@@ -152,7 +154,7 @@ def test_a_teacher_writes_what_is_needed_and_no_more(tmp_path: Path) -> None:
 def test_a_slip_of_a_teacher_is_told(text: str, said: str, tmp_path: Path) -> None:
     (tmp_path / "run.txt").write_text("rm_prepares(rm1)")
     with pytest.raises(CallError, match=said):
-        judge(own(tmp_path, text), str(tmp_path / "run.txt") if "reach" in text else "1")
+        grade_answer(own(tmp_path, text), str(tmp_path / "run.txt") if "reach" in text else "1")
 
 
 BROKEN = [

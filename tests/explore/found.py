@@ -9,7 +9,7 @@ from checker.checking.task import Task
 from checker.explore.budget import Budget, Meter
 from checker.explore.exploration import Exploration
 from checker.explore.options import CheckOptions, Engine, Order
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 
 
 def found(

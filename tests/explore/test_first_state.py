@@ -9,7 +9,7 @@ from attrs import evolve
 
 from checker import check
 from checker.explore.reference.system import ReferenceSystem
-from checker.lang.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare
 from checker.result.result import Result
 from specs.transactions.two_phase_commit import Phase, TwoPhaseCommit, TwoPhaseCommitDecidesEarly
 

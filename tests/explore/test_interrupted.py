@@ -21,7 +21,7 @@ import pytest
 
 from checker import check, simulate
 from checker.explore import budget
-from checker.explore.behaviour import Behaviours
+from checker.explore.behaviour import TraceBuilder
 from checker.explore.budget import Meter
 from checker.explore.reference import endless, watchdog
 from checker.explore.reference.watchdog import Watchdog
@@ -42,7 +42,7 @@ from checker.lang import (
     temporal,
 )
 from checker.lang.errors import SpecError
-from checker.native.behaviour import Rebuilder
+from checker.native.behaviour import TraceBuilder as Rebuilder
 from checker.result.result import Evidence
 from specs.transactions.transaction_commit import TransactionCommit
 
@@ -608,8 +608,8 @@ def test_a_violation_stays_though_its_behaviour_cannot_be_found_again(
         asked.append(True)
         return grows(3)
 
-    monkeypatch.setattr(Behaviours, "beyond", looks)
-    monkeypatch.setattr(Rebuilder, "to", looks)
+    monkeypatch.setattr(TraceBuilder, "beyond", looks)
+    monkeypatch.setattr(Rebuilder, "trace_to", looks)
     result = check(Breaks(), properties=["is_small"], stopped=lambda: bool(asked), engine=engine)
     assert result.exit_code == 1
     violated = result["is_small"]

@@ -19,7 +19,7 @@ from checker.api import checks_of
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK, Order, Search
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.result.result import Evidence
 from tests.explore.models import At, Graph
 

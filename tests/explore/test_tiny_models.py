@@ -11,7 +11,7 @@ from checker.api import checks_of
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Order, Search
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.model import Model
 from checker.result.result import ActionResult, Counts, Evidence
 from tests.explore.models import At, Clock, Graph, Hand, LinearEquation, Numbers

@@ -23,9 +23,9 @@ from checker.cli.app import group
 from checker.files import text
 from checker.files.text import read_text
 from checker.files.toml import read_toml
-from checker.history import read_history, reading, wording
+from checker.history import read_history, reader, wording
 from checker.lang.errors import CallError
-from checker.traces.lines import by_container, log_of
+from checker.traces.log_reader import parse_log, split_by_container
 
 HISTORY = ["history", "check", "--object", "register"]
 VALIDATE = ["validate", "two-phase-commit"]
@@ -260,7 +260,7 @@ SHAPES = {
 def test_repetitive_input_is_read_or_refused(content: str, tmp_path: Path) -> None:
     (tmp_path / "file").write_text(content)
     with suppress(CallError):
-        by_container(log_of("file", content))
+        split_by_container(parse_log("file", content))
     with pytest.raises(CallError):
         read_history(tmp_path / "file")
 
@@ -306,7 +306,7 @@ def test_long_values_are_shortened_and_still_differ(tmp_path: Path) -> None:
     result = run(tmp_path, HISTORY, history)
     assert result.exit_code == 1
     assert len(result.stdout) < 3000
-    assert wording.text(written) != wording.text(read)
+    assert wording.format_value(written) != wording.format_value(read)
 
 
 @pytest.mark.parametrize(
@@ -321,5 +321,5 @@ def test_long_values_are_shortened_and_still_differ(tmp_path: Path) -> None:
 def test_the_advice_fits_the_cause(
     content: bytes, advice: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reading, "LIMIT", 1 << 20)
+    monkeypatch.setattr(reader, "MAX_BYTES", 1 << 20)
     assert advice in run(tmp_path, HISTORY, content).stderr

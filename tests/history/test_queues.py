@@ -10,7 +10,7 @@ from attrs import evolve
 
 from checker.history import Operation, Outcome, judge
 from checker.history.objects import Contradiction
-from checker.history.pruning.overtaking import overtaken
+from checker.history.pruning.overtaking import find_overtaking
 from tests.history import brute
 from tests.history.random_histories import history
 from tests.history.test_violations import with_free
@@ -34,7 +34,7 @@ def test_who_overtook_whom_has_no_order(once: bool) -> None:
         ]
         bound = [each for each in operations if each.known]
         free = [each for each in operations if each.outcome is Outcome.UNKNOWN]
-        found = overtaken(bound, free, ())
+        found = find_overtaking(bound, free, ())
         if isinstance(found, Contradiction):
             met += 1
             assert not brute.holds("queue", "linearizable", with_free(operations, found.operations)), seed

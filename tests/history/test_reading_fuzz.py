@@ -11,11 +11,11 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from checker.files.text import Undecodable, decode
-from checker.history.edn import forms
-from checker.history.edn_values import written
-from checker.history.events import Event, pair
+from checker.history.edn import parse_forms
+from checker.history.edn_values import format_edn
+from checker.history.events import Event, pair_events
 from checker.history.operations import same
-from checker.history.reading import _events
+from checker.history.reader import _events
 from checker.lang.errors import CallError
 
 quickly = settings(max_examples=40, derandomize=True, deadline=None, database=None)
@@ -56,7 +56,7 @@ def read(text: str) -> list[tuple[Any, ...]]:
 
 def in_edn(value: Any) -> str:
     """With names as keywords, as Jepsen has them."""
-    return "{" + ", ".join(f":{name} {written(item)}" for name, item in value.items()) + "}"
+    return "{" + ", ".join(f":{name} {format_edn(item)}" for name, item in value.items()) + "}"
 
 
 @pytest.mark.slow
@@ -85,7 +85,7 @@ def test_events_in_edn_are_read_back(events: list[dict[str, Any]], between: str)
 @given(EVENTS, st.sampled_from(["", "INFO  jepsen.util - ", "x{GMT}\tINFO\t[jepsen worker 0] jepsen.util: "]))
 def test_printed_events_are_read_back(events: list[dict[str, Any]], before: str) -> None:
     lines = [
-        f"{before}{one['process']}\t:{one['type']}\t:{one['f']}\t{written(one['value'])}" for one in events
+        f"{before}{one['process']}\t:{one['type']}\t:{one['f']}\t{format_edn(one['value'])}" for one in events
     ]
     named = [{name: one[name] for name in ("process", "type", "f", "value")} for one in events]
     assert read("\n".join(line + "\t#<E (" for line in lines)) == [event_of(one) for one in named]
@@ -108,7 +108,7 @@ PIECES = st.sampled_from([
 def test_any_text_is_read_or_refused(text: str) -> None:
     with suppress(CallError):
         notation, events = _events(text, "h")
-        pair(events, notation)
+        pair_events(events, notation)
 
 
 @pytest.mark.slow
@@ -129,8 +129,8 @@ def test_any_bytes_are_decoded_or_refused(content: bytes) -> None:
 def test_forms_that_differ_are_told_apart() -> None:
     """Also where Python takes them for equal, or where JSON has no such value."""
     text = '1 true "1" 1/3 "1/3" ##NaN "##NaN" ##Inf #inst "1" #uuid "1" [#inst "1"] #{1 true} #{1} {1 2, true 3} {[1] 2} nil "nil"'
-    values = [same(value) for value, _ in forms(text)]
-    again = [same(value) for value, _ in forms(text)]
+    values = [same(value) for value, _ in parse_forms(text)]
+    again = [same(value) for value, _ in parse_forms(text)]
     assert len(set(values)) == len(values)
     assert values == again
     assert Event(0, "ok", "read", value=values[0]) == Event(0, "ok", "read", value=again[0])

@@ -12,7 +12,7 @@ from attrs import evolve
 
 from checker.history import Operation, Outcome, Verdict, judge
 from checker.history.budget import Meter
-from checker.history.wording import label
+from checker.history.wording import format_operation
 from checker.lang.errors import CallError
 from tests.history.brute import before, chosen
 
@@ -164,7 +164,7 @@ def test_a_write_without_its_condition_is_seen() -> None:
     found = judge(history)
     assert (found.object, found.holds) == ("store", False)
     assert found.violation is not None
-    labels = [label(each) for each in found.violation.operations]
+    labels = [format_operation(each) for each in found.violation.operations]
     assert labels == ['txn if "a" is "y", put "b"="z" → (version 2)']
 
 

@@ -13,7 +13,7 @@ from checker.history.objects import SequentialObject
 from checker.history.objects.bank import Bank
 from checker.history.objects.locks import Lock
 from checker.history.objects.registers import CasRegister, VersionedKeyValue
-from checker.history.window import since
+from checker.history.window import window_from
 from tests.history import brute
 from tests.history.random_histories import history
 
@@ -38,7 +38,7 @@ def test_what_is_impossible_from_any_state_is_impossible(
         bound = [op for op in operations if op.known]
         free = [op for op in operations if op.outcome.value == "info"]
         for moment in (3, 6):
-            part = since(thing, bound, free, moment, Meter(Budget()))
+            part = window_from(thing, bound, free, moment, Meter(Budget()))
             if part.completed and part.impossible(part.completed, part.pending):
                 met += 1
                 assert not brute.holds(name, "linearizable", operations)

@@ -7,7 +7,14 @@ from typing import Any
 import pytest
 
 from checker.history import Operation, Outcome
-from checker.history.wording import Notation, label, notation_of, some, text, written_as
+from checker.history.wording import (
+    Notation,
+    format_operation,
+    format_value,
+    format_values,
+    notation_of,
+    use_notation,
+)
 
 LOST = Outcome.UNKNOWN
 SAID = {
@@ -28,7 +35,7 @@ SAID = {
 
 @pytest.mark.parametrize("words", SAID)
 def test_an_operation_is_said_with_its_answer(words: str) -> None:
-    assert label(SAID[words]) == words
+    assert format_operation(SAID[words]) == words
 
 
 SHOWN = [
@@ -51,10 +58,10 @@ SHOWN = [
 
 @pytest.mark.parametrize(("value", "json", "edn"), SHOWN, ids=range(len(SHOWN)))
 def test_a_value_is_shown_as_its_file_writes_it(value: Any, json: str, edn: str) -> None:
-    assert text(value) == json
-    with written_as(Notation.EDN):
-        assert text(value) == edn
-    assert text(value) == json
+    assert format_value(value) == json
+    with use_notation(Notation.EDN):
+        assert format_value(value) == edn
+    assert format_value(value) == json
 
 
 @pytest.mark.parametrize(
@@ -66,6 +73,6 @@ def test_values_show_what_they_are_written_in(value: Any, notation: str) -> None
 
 
 def test_values_in_a_sentence_are_few_and_in_order() -> None:
-    assert some([2]) == "2"
-    assert some({3, 1, 2}) == "1, 2 and 3"
-    assert some(range(1007)) == "0, 1, 2, 3, 4 and 1,002 more"
+    assert format_values([2]) == "2"
+    assert format_values({3, 1, 2}) == "1, 2 and 3"
+    assert format_values(range(1007)) == "0, 1, 2, 3, 4 and 1,002 more"

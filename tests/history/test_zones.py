@@ -10,7 +10,7 @@ from attrs import evolve
 
 from checker.history import Budget, Operation, Outcome, Verdict, judge
 from checker.history.budget import Meter
-from checker.history.linear import NOT_FOUND
+from checker.history.linearizability import NOT_FOUND
 from checker.history.objects import UNDECIDED, Contradiction
 from checker.history.objects.registers import Cell, Register
 from tests.history import brute

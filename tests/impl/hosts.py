@@ -10,17 +10,17 @@ from pathlib import Path
 from typing import Any
 
 from checker.lang import Timeout
-from impl.calls import ask
+from impl.calls import submit_and_wait
 from impl.cluster.settings import Timing
 from impl.host import Host
 from impl.node import Input
-from impl.services.assembly import Assembly, Place
+from impl.services.assembly import Assembly, NodeConfig
 from impl.services.registry import assemble
 from impl.services.store import operations as op
-from impl.services.store.protocol import command_of
+from impl.services.store.protocol import encode_command
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
-from impl.storage.journal import FILE, Journal, Silence
+from impl.storage.journal import FILE, Journal, NullJournal
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_server import Timer
 
@@ -29,7 +29,7 @@ NODES = ("n1", "n2", "n3")
 
 def parts_of(name: str) -> Assembly:
     """A node as it runs in a cluster."""
-    return assemble("store", Place(name, NODES, dict.fromkeys(NODES, ""), Timing(), ""))
+    return assemble("store", NodeConfig(name, NODES, dict.fromkeys(NODES, ""), Timing(), ""))
 
 
 class Hosts:
@@ -53,17 +53,17 @@ class Hosts:
             notes = (
                 Journal(folder, parts.script(), "store", name, NODES, self._most.get(name, 0), 1)
                 if journal
-                else Silence(folder)
+                else NullJournal(folder)
             )
             host = Host(parts.node, parts.service, archive, disk, {}, parts.names, self._from(name), notes)
             self.up[name] = host
             self._lives[name] = asyncio.create_task(host.run())
-        await self.until(lambda: all(self.up[name].figures.turns for name in names))
+        await self.until(lambda: all(self.up[name].metrics.turns for name in names))
 
     def _from(self, sender: str) -> Callable[[str, str, Any], None]:
         def send(to: str, instance: str, message: Any) -> None:
             if to in self.up:
-                self.up[to].hear(sender, instance, message, 0)
+                self.up[to].deliver(sender, instance, message, 0)
 
         return send
 
@@ -92,7 +92,7 @@ class Hosts:
 
     def fires(self, name: str, timer: Timer) -> None:
         """A timer of a node fires."""
-        self.up[name].ask(Input("", Timeout(timer)))
+        self.up[name].submit(Input("", Timeout(timer)))
 
     async def elect(self, name: str) -> None:
         """Have a server elected."""
@@ -101,8 +101,8 @@ class Hosts:
 
     async def put(self, name: str, key: str, value: bytes = b"") -> None:
         """Ask a leader to write, and wait until all others that run have it as well: any of them can be elected then."""
-        command = command_of(op.Put(key, value), read_ms=0, clock=0)
-        asked = asyncio.create_task(ask(self.up[name], "", command))
+        command = encode_command(op.Put(key, value), read_ms=0, clock=0)
+        asked = asyncio.create_task(submit_and_wait(self.up[name], "", command))
         while not (await asyncio.wait({asked}, timeout=0.05))[0] or not self._have_it_all(name):
             self.fires(name, Timer.HEARTBEAT)
         await asked

@@ -21,7 +21,7 @@ class Log:
         """Apply a request."""
         before, (self.state, _) = self.state, machine.apply(self.state, op.Request(operation, now_ms))
         self.every += self.changes.add(before, self.state)
-        self.watchers.look()
+        self.watchers.notify()
 
     def watch(self, text: str, revision: int = 0, *, prefix: bool = False) -> Watcher:
         """Somebody begins to watch."""

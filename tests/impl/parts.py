@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from impl.node import Node, Service
-from impl.services.store.protocol import EMPTY, codec_of, storing
+from impl.services.store.protocol import EMPTY, build_codec, with_store_log
 from impl.services.store.replicated import Replicated
 from impl.simulation.cluster import Parts
 from impl.storage.archive import Archive
@@ -13,8 +13,8 @@ from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_store import StoreServer
 
 NAMES = {Server(number): f"n{number}" for number in (1, 2, 3)}
-PROTOCOL = storing(StoreServer)(nodes=3)
-CODEC = codec_of(NAMES)
+PROTOCOL = with_store_log(StoreServer)(nodes=3)
+CODEC = build_codec(NAMES)
 
 
 def store_parts(me: Any, protocol: Any = PROTOCOL, max_log: int = 10) -> Parts:

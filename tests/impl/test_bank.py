@@ -14,11 +14,11 @@ from checker.lang.values import number_of
 from checker.traces.nodes import Explained, validate
 from impl.codec import Codec
 from impl.node import Input, Node
-from impl.services.bank.ledger import Ledger, Transfer, transfer_of
+from impl.services.bank.ledger import Ledger, Transfer, parse_transfer
 from impl.services.bank.service import PREFIX, BankService
 from impl.simulation.cluster import Cluster, Parts
 from impl.simulation.faults import NONE, Crash
-from impl.simulation.schedules import Notes
+from impl.simulation.schedules import MemoryJournal
 from impl.storage.archive import Archive
 from specs.transactions import three_phase_commit_site as three_phase
 from specs.transactions import two_phase_commit_site as two_phase
@@ -75,7 +75,7 @@ class Customer:
 
 def cluster(seed: int = 0, by: Commitment = TWO) -> Cluster:
     """Three banks, none of which has any money."""
-    made = Cluster(by.bank, [*NAMES], by.delays, NONE, Random(seed), Notes())
+    made = Cluster(by.bank, [*NAMES], by.delays, NONE, Random(seed), MemoryJournal())
     made.start([])
     return made
 
@@ -85,8 +85,8 @@ def transfer(
 ) -> Customer:
     """Ask a bank for a transfer."""
     customer = Customer()
-    name = Transfer(payer, payee, amount).named(f"{number:x}")
-    banks.hosts[RM(at)].hear(Input(name, Request(by.command(name, at)), customer))
+    name = Transfer(payer, payee, amount).transaction_name(f"{number:x}")
+    banks.hosts[RM(at)].enqueue(Input(name, Request(by.command(name, at)), customer))
     return customer
 
 
@@ -104,11 +104,11 @@ def test_money_moves_if_there_is_enough() -> None:
     """A bank that cannot pay votes no, and nothing happens anywhere."""
     banks = cluster()
     paid_in = transfer(banks, 1, "cash@n1", "ann@n1", 100)
-    banks.clockwork.run(1)
+    banks.scheduler.run(1)
     too_much = transfer(banks, 2, "ann@n1", "bob@n2", 101, at=3)
-    banks.clockwork.run(2)
+    banks.scheduler.run(2)
     enough = transfer(banks, 3, "ann@n1", "bob@n2", 60, at=2)
-    banks.clockwork.run(3)
+    banks.scheduler.run(3)
     assert [paid_in.told, too_much.told, enough.told] == [[Outcome.COMMIT], [Outcome.ABORT], [Outcome.COMMIT]]
     assert balances(banks) == {"cash@n1": -100, "ann@n1": 40, "bob@n2": 60}
 
@@ -118,12 +118,12 @@ def test_money_is_not_promised_twice() -> None:
     for seed in range(20):
         banks = cluster(seed)
         transfer(banks, 1, "cash@n1", "ann@n1", 100)
-        banks.clockwork.run(1)
+        banks.scheduler.run(1)
         both = [
             transfer(banks, 2, "ann@n1", "bob@n2", 60, at=2),
             transfer(banks, 3, "ann@n1", "eve@n3", 60, at=3),
         ]
-        banks.clockwork.run(3)
+        banks.scheduler.run(3)
         assert [one.told[0] for one in both].count(Outcome.COMMIT) <= 1
         assert balances(banks)["ann@n1"] in {40, 100}
 
@@ -134,18 +134,18 @@ def test_of_transfers_with_one_number_one_is_done_at_most(by: Commitment) -> Non
     banks = cluster(by=by)
     for amount, outcome in ((5, Outcome.COMMIT), (6, Outcome.ABORT), (5, Outcome.COMMIT)):
         asked = transfer(banks, 1, "cash@n1", "ann@n2", amount, by=by)
-        banks.clockwork.run(banks.clockwork.now + 2)
+        banks.scheduler.run(banks.scheduler.now + 2)
         assert asked.told == [outcome]
     done = set()
     for number in range(2, 30):
         both = [transfer(banks, number, "cash@n1", "ann@n2", at, at, by) for at in (1, 2)]
-        banks.clockwork.run(banks.clockwork.now + 2)
+        banks.scheduler.run(banks.scheduler.now + 2)
         done.add(sum(one.told == [Outcome.COMMIT] for one in both))
     assert done <= {0, 1}
     transfer(banks, 100, "ann@n2", "bob@n1", 10**6, by=by)
-    banks.clockwork.run(banks.clockwork.now + 2)
+    banks.scheduler.run(banks.scheduler.now + 2)
     again = transfer(banks, 100, "cash@n2", "bob@n1", 1, by=by)
-    banks.clockwork.run(banks.clockwork.now + 2)
+    banks.scheduler.run(banks.scheduler.now + 2)
     assert again.told == [Outcome.COMMIT]
 
 
@@ -153,16 +153,16 @@ def crashed(by: Commitment, node: int, moment: int, *, written: bool, lasts: flo
     """Banks in which a transfer has begun, and one of them has crashed a while later."""
     banks = cluster(by=by)
     transfer(banks, 1, "cash@n2", "ann@n2", 100, at=2, by=by)
-    banks.clockwork.run(1)
+    banks.scheduler.run(1)
     crash = partial(banks.hosts[RM(node)].crash, written=written, lasts=lasts)
-    banks.clockwork.after(moment * 0.0004, crash)
+    banks.scheduler.after(moment * 0.0004, crash)
     transfer(banks, 2, "ann@n2", "bob@n3", 60, at=1, by=by)
     return banks
 
 
 def logs(banks: Cluster) -> list[Any]:
     """The last record of the second transfer at each bank that is up."""
-    name = Transfer("ann@n2", "bob@n3", 60).named("2")
+    name = Transfer("ann@n2", "bob@n3", 60).transaction_name("2")
     states = [host.parts.node.states.get(name) for host in banks.hosts.values() if host.up]
     return [state and state.log for state in states]
 
@@ -176,7 +176,7 @@ def test_a_crash_at_any_moment_splits_no_transfer(by: Commitment, node: int, wri
     ends = set()
     for moment in range(80):
         banks = crashed(by, node, moment, written=written, lasts=0.3)
-        banks.clockwork.run(4)
+        banks.scheduler.run(4)
         after, outcomes = balances(banks), {*logs(banks)}
         ends.add((after["ann@n2"], after.get("bob@n3", 0)))
         assert outcomes in (
@@ -196,23 +196,23 @@ def test_three_phases_do_not_wait_for_a_coordinator_that_is_gone(by: Commitment,
     waits = set()
     for moment in range(80):
         banks = crashed(by, 1, moment, written=True, lasts=100)
-        banks.clockwork.run(8)
+        banks.scheduler.run(8)
         waits.add(any(log is not None and not isinstance(log, Outcome) for log in logs(banks)))
     assert waits == {False, blocks}
 
 
 def test_a_crash_of_the_schedule_is_one_of_these() -> None:
     """The simulation crashes nodes by the same method."""
-    banks = Cluster(TWO.bank, [*NAMES], TWO.delays, NONE, Random(0), Notes())
+    banks = Cluster(TWO.bank, [*NAMES], TWO.delays, NONE, Random(0), MemoryJournal())
     banks.start([Crash(0.1, 1, 0.1, written=True)])
-    banks.clockwork.run(0.15)
+    banks.scheduler.run(0.15)
     assert [host.up for host in banks.hosts.values()] == [True, False, True]
 
 
 def test_names_of_transactions_say_what_they_are() -> None:
     """And what is no such name is none."""
     transfer_ = Transfer("ann@n1", "bob@n2", 5)
-    assert transfer_of(transfer_.named("1f")) == transfer_
+    assert parse_transfer(transfer_.transaction_name("1f")) == transfer_
     for wrong in [
         "",
         "1f:ann@n1:bob@n2:0",
@@ -221,13 +221,13 @@ def test_names_of_transactions_say_what_they_are() -> None:
         "1f:ann:bob@n2:5",
         "1f:ann@n1:bob@n2:5\n",
     ]:
-        assert transfer_of(wrong) is None
+        assert parse_transfer(wrong) is None
 
 
 def test_the_simulation_is_not_asked_what_it_cannot_know() -> None:
     """An instance that a stranger names is aborted, as nobody knows what it is about."""
     banks = cluster()
-    banks.hosts[RM(1)].hear(Input("nonsense", Request("nonsense"), customer := Customer()))
-    banks.clockwork.run(1)
+    banks.hosts[RM(1)].enqueue(Input("nonsense", Request("nonsense"), customer := Customer()))
+    banks.scheduler.run(1)
     assert customer.told == [Outcome.ABORT]
     assert balances(banks) == {}

@@ -14,24 +14,24 @@ from attrs import evolve
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from checker.cli.client_histories import violation_seen
+from checker.cli.client_histories import find_violation
 from checker.lang import Request
 from checker.traces.nodes import Explained, Unexplained, validate
 from impl.cluster.creation import make
 from impl.cluster.settings import Timing
 from impl.node import Input
-from impl.services.assembly import Place
+from impl.services.assembly import NodeConfig
 from impl.services.bank.client import BankClient
 from impl.services.bank.forgetting import Forgetting
 from impl.services.bank.http import FORGOTTEN
 from impl.services.bank.ledger import Transfer, number_of
-from impl.services.bank.numbers import DATED, date_of, new_number, seconds_of
+from impl.services.bank.numbers import UUID7, date_of, new_number, seconds_of
 from impl.services.bank.simulated import Customer
 from impl.services.registry import assemble
 from impl.simulation.cluster import Cluster, Parts
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import Run, play, schedule
-from impl.simulation.services import Served
+from impl.simulation.services import ServiceSubject
 from specs.transactions.transaction_commit import RM, Outcome
 from specs.transactions.two_phase_commit_site import Local, Record
 from tests.impl.test_bank import THREE, TWO, Commitment, balances, cluster
@@ -64,9 +64,9 @@ def make_forgetful(parts: Parts) -> None:
 def transfer(banks: Cluster, milliseconds: int, by: Commitment, amount: int = 1, at: int = 1) -> Learner:
     """Pay something in, and wait for the outcome."""
     customer = Learner()
-    name = Transfer("cash@n1", "ann@n2", amount).named(dated(milliseconds))
-    banks.hosts[RM(at)].hear(Input(name, Request(by.command(name, at)), customer))
-    banks.clockwork.run(banks.clockwork.now + 1)
+    name = Transfer("cash@n1", "ann@n2", amount).transaction_name(dated(milliseconds))
+    banks.hosts[RM(at)].enqueue(Input(name, Request(by.command(name, at)), customer))
+    banks.scheduler.run(banks.scheduler.now + 1)
     return customer
 
 
@@ -105,11 +105,11 @@ def test_an_old_transfer_is_not_taken_for_a_new_one(by: Commitment) -> None:
         assert transfer(banks, 19, by, at=at).told == [Outcome.COMMIT]
     for host in banks.hosts.values():
         host.crash(written=True, lasts=0.1)
-    banks.clockwork.run(banks.clockwork.now + 1)
+    banks.scheduler.run(banks.scheduler.now + 1)
     for at in (1, 2, 3):
         service: Any = banks.hosts[RM(at)].parts.service
-        assert service.is_forgotten(Transfer("cash@n1", "ann@n2", 1).named(dated(0)))
-        assert not service.is_forgotten(Transfer("cash@n1", "ann@n2", 1).named(dated(19)))
+        assert service.is_forgotten(Transfer("cash@n1", "ann@n2", 1).transaction_name(dated(0)))
+        assert not service.is_forgotten(Transfer("cash@n1", "ann@n2", 1).transaction_name(dated(19)))
         assert transfer(banks, 0, by, at=at).told == [None]
     assert balances(banks) == {"cash@n1": -20, "ann@n2": 20}
 
@@ -122,7 +122,7 @@ def test_nothing_is_forgotten_while_a_bank_may_still_ask(by: Commitment) -> None
     for milliseconds in range(20):
         assert transfer(banks, milliseconds, by).told == [Outcome.ABORT]
     assert min(known(banks)[:2]) >= 20
-    banks.clockwork.run(1001)
+    banks.scheduler.run(1001)
     make_forgetful(banks.hosts[RM(3)].parts)
     for milliseconds in range(20, 40):
         assert transfer(banks, milliseconds, by).told == [Outcome.COMMIT]
@@ -132,11 +132,11 @@ def test_nothing_is_forgotten_while_a_bank_may_still_ask(by: Commitment) -> None
 def test_numbers_without_a_date_are_kept_for_ever() -> None:
     """As released versions promise."""
     banks = forgetful(cluster())
-    name = Transfer("cash@n1", "ann@n2", 7).named("1f")
+    name = Transfer("cash@n1", "ann@n2", 7).transaction_name("1f")
     for _ in range(2):
         customer = Learner()
-        banks.hosts[RM(1)].hear(Input(name, Request(name), customer))
-        banks.clockwork.run(banks.clockwork.now + 1)
+        banks.hosts[RM(1)].enqueue(Input(name, Request(name), customer))
+        banks.scheduler.run(banks.scheduler.now + 1)
         assert customer.told == [Outcome.COMMIT]
         for milliseconds in range(20):
             transfer(banks, milliseconds, TWO)
@@ -165,7 +165,7 @@ class Dated(Customer):
         return name, service.command(name)
 
 
-class Forgetful(Served):
+class Forgetful(ServiceSubject):
     """Banks that keep few transfers, also after a crash."""
 
     def parts(self, me: Any) -> Parts:
@@ -184,7 +184,7 @@ def wrong(subject: Forgetful, faults: Faults, seed: int) -> tuple[object, Run]:
     run = play(subject, schedule(subject, seed, faults, 4))
     found = validate(subject.protocol, run.notes.logs)
     unexplained = found if isinstance(found, Unexplained) else None
-    return run.failed or unexplained or violation_seen(run.history, subject.model), run
+    return run.failed or unexplained or find_violation(run.history, subject.model), run
 
 
 @pytest.mark.slow
@@ -216,23 +216,23 @@ def test_a_bank_that_takes_old_transfers_for_new_ones_is_caught(monkeypatch: pyt
 
 def test_a_bank_acknowledges_only_what_it_does_not_wait_for() -> None:
     """And begins nothing as old from then on, unless the end is aborted."""
-    name = Transfer("cash@n1", "ann@n2", 1).named
+    name = Transfer("cash@n1", "ann@n2", 1).transaction_name
     bank = Forgetting()
-    bank.begins(name(dated(5)))
-    bank.decides(name(dated(3)), commit=True)
+    bank.record_start(name(dated(5)))
+    bank.record_decision(name(dated(3)), commit=True)
     assert not bank.may_end(f"end:{dated(5)}")
     end = f"end:{dated(4)}"
     assert bank.may_end(end)
-    bank.begins(end)
+    bank.record_start(end)
     assert bank.refuses(name(dated(4)))
     assert not bank.refuses(name(dated(3)))  # it is known
     assert not bank.refuses(name(dated(6)))
     assert not bank.refuses(name("1f"))
-    bank.decides(end, commit=False)
+    bank.record_decision(end, commit=False)
     assert not bank.refuses(name(dated(4)))
     later = f"end:{dated(4, 1)}"
-    bank.decides(later, commit=True)
-    assert bank.forgets() == {name(dated(3)), end}
+    bank.record_decision(later, commit=True)
+    assert bank.collect() == {name(dated(3)), end}
     assert name(dated(3)) in bank
     assert name(dated(5)) not in bank
     assert later not in bank
@@ -242,14 +242,16 @@ def test_new_numbers_have_dates_in_their_order() -> None:
     """And leave room for long names."""
     short = Transfer("cash@n1", "ann@n2", 1)
     numbers = [new_number(short) for _ in range(100)]
-    assert all(map(DATED.fullmatch, numbers))
+    assert all(map(UUID7.fullmatch, numbers))
     assert [number[:12] for number in numbers] == sorted(number[:12] for number in numbers)
     assert abs(seconds_of(numbers[0]) - seconds_of(dated(0))) < 50 * 365 * 24 * 3600
     name = "a" * 40 + "@" + "b" * 40
     assert len(new_number(Transfer(name, name, 10**17))) == 16
     for other in ("1f", "0" * 32, "f" * 32, dated(0)[:-1], "end:" + dated(0)):
-        assert date_of(short.named(other)) is None
-    assert number_of(short.named(dated(5))) == date_of(short.named(dated(5))) == dated(5)
+        assert date_of(short.transaction_name(other)) is None
+    assert (
+        number_of(short.transaction_name(dated(5))) == date_of(short.transaction_name(dated(5))) == dated(5)
+    )
 
 
 def asked(parts: Any, method: str, number: str) -> httpx.Response:
@@ -268,9 +270,9 @@ def asked(parts: Any, method: str, number: str) -> httpx.Response:
 
 def test_a_question_about_an_old_transfer_gets_a_clear_answer() -> None:
     """And so does a number of a time to come, which would be kept longer than all others."""
-    parts = assemble("two-phase-bank", Place("n1", ("n1", "n2"), {}, Timing(), "secret"))
+    parts = assemble("two-phase-bank", NodeConfig("n1", ("n1", "n2"), {}, Timing(), "secret"))
     service: Any = parts.service
-    known = Transfer("cash@n1", "ann@n2", 1).named(dated(3))
+    known = Transfer("cash@n1", "ann@n2", 1).transaction_name(dated(3))
     parts.node.states = {
         f"end:{dated(5)}": Local(Outcome.COMMIT, frozenset()),
         known: Local(Outcome.COMMIT, frozenset()),

@@ -8,10 +8,10 @@ import threading
 import pytest
 
 from checker.lang import Receive, Request, frozen
-from impl.calls import ask
+from impl.calls import submit_and_wait
 from impl.node import Input
 from impl.services.store.simulated import SimulatedStore
-from impl.services.store.timing import MOST_GATHERED
+from impl.services.store.timing import MAX_BATCH
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
 from impl.storage.disk import SQLiteDisk
@@ -31,7 +31,7 @@ def test_all_followers_get_each_entry_without_a_timer(tmp_path):
         await hosts.until(
             lambda: hosts.state("n1").match_index[TWO] == hosts.state("n1").match_index[THREE] == 1
         )
-        await ask(hosts.up["n1"], "", WRITE)
+        await submit_and_wait(hosts.up["n1"], "", WRITE)
         await hosts.until(lambda: all(len(hosts.state(name).log) == 2 for name in NODES))
         await hosts.stop(*NODES)
 
@@ -56,8 +56,8 @@ def test_a_follower_acknowledges_nothing_while_its_write_hangs(tmp_path, monkeyp
         leader, committed = hosts.up["n1"], hosts.state("n1").commit_index
         put = asyncio.create_task(hosts.put("n1", "late"))
         await hosts.until(hangs.is_set)
-        turns = leader.figures.turns
-        await hosts.until(lambda: leader.figures.turns > turns + 1)
+        turns = leader.metrics.turns
+        await hosts.until(lambda: leader.metrics.turns > turns + 1)
         meanwhile = hosts.state("n1").commit_index
         resumes.set()
         await put
@@ -83,8 +83,8 @@ def in_a_round():
 
 
 def test_requests_that_cannot_be_sent_yet_are_not_written_yet():
-    assert waits(in_a_round(), *[Request(WRITE)] * (MOST_GATHERED - 1))
-    assert not waits(in_a_round(), *[Request(WRITE)] * MOST_GATHERED)
+    assert waits(in_a_round(), *[Request(WRITE)] * (MAX_BATCH - 1))
+    assert not waits(in_a_round(), *[Request(WRITE)] * MAX_BATCH)
     assert not waits(leading(10), Request(WRITE))
     assert not waits(in_a_round())
 
@@ -113,12 +113,12 @@ def test_a_leader_without_followers_writes_with_its_next_heartbeat(tmp_path):
         leader, before = hosts.up["n1"], len(hosts.state("n1").log)
         turns = []
         for count in (1, 2, 3):
-            leader.ask(Input("", Request(WRITE), Client()))
+            leader.submit(Input("", Request(WRITE), Client()))
             await hosts.until(lambda count=count: len(hosts.state("n1").log) == before + count)
-            turns.append(leader.figures.turns)
+            turns.append(leader.metrics.turns)
         assert turns == [turns[0]] * 3
         hosts.fires("n1", Timer.HEARTBEAT)
-        await hosts.until(lambda: leader.figures.turns > turns[0] and leader.figures.write_began is None)
+        await hosts.until(lambda: leader.metrics.turns > turns[0] and leader.metrics.write_began is None)
         await hosts.stop("n1")
         await hosts.start("n1")
         assert len(hosts.state("n1").log) == before + 3

@@ -13,26 +13,26 @@ import pytest
 from checker.lang import Map, Receive, Send, Start, evolve
 from checker.lang.errors import CallError
 from impl.cluster import local, membership
-from impl.cluster.membership import Standing
+from impl.cluster.membership import MembershipView
 from impl.cluster.settings import Timing
 from impl.codec import Malformed
 from impl.host import Host
 from impl.network import frames
 from impl.node import Input
-from impl.services.assembly import Place
+from impl.services.assembly import NodeConfig
 from impl.services.registry import assemble
 from impl.services.store import operations as op
-from impl.services.store.lagging_nodes import PORTION_ENTRIES
-from impl.services.store.leadership import TAKES_OVER
+from impl.services.store.lagging_nodes import BATCH_ENTRIES
+from impl.services.store.leadership import CATCHING_UP
 from impl.services.store.members import Joined, members
-from impl.services.store.packed_states import unpack_state
-from impl.services.store.pieces import pieces
-from impl.services.store.protocol import EMPTY, NOTHING_TO_DO, REQUESTS, WHOLE, apply, command_of
+from impl.services.store.protocol import EMPTY, FULL_STATE, NO_OP, REQUESTS, apply, encode_command
 from impl.services.store.snapshot import CompactedLog
-from impl.services.store.timing import NEARLY
+from impl.services.store.snapshot_records import split_snapshot
+from impl.services.store.state_encoding import unpack_state
+from impl.services.store.timing import MAX_LAG
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
-from impl.storage.journal import SPARING_LEARNERS, VERSION, Silence
+from impl.storage.journal import SPARING_LEARNERS, VERSION, NullJournal
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Node, Role
 from specs.consensus.raft_snapshots import InstallSnapshot
@@ -44,20 +44,20 @@ from tests.impl.test_links import pair, secured, until  # noqa: F401 - a fixture
 
 ONE, TWO, THREE, NEW = map(Node, range(1, 5))
 LEARNS = members(NAMES, [NEW], 4, [Joined(NEW, "n4", "127.0.0.1:1", "127.0.0.1:2")])
-NOTHING = Entry(1, NOTHING_TO_DO)
+NOTHING = Entry(1, NO_OP)
 
 
 def node(label, journal=VERSION):
-    parts = assemble("store", Place(label, NODES, dict.fromkeys(NODES, ""), Timing(), "", journal))
+    parts = assemble("store", NodeConfig(label, NODES, dict.fromkeys(NODES, ""), Timing(), "", journal))
     parts.node.handle(parts.service.start(parts.node, {}))
     return parts
 
 
 def snapshot(keys, length=10):
     """As another node sends it."""
-    puts = (Entry(1, command_of(op.Put(str(key), bytes(length)), 0, 0)) for key in keys)
+    puts = (Entry(1, encode_command(op.Put(str(key), bytes(length)), 0, 0)) for key in keys)
     made = EMPTY.after((Entry(1, LEARNS), *puts))
-    state = WHOLE.from_data(REQUESTS.pack(made.state, type(made.state))).state
+    state = FULL_STATE.from_data(REQUESTS.pack(made.state, type(made.state))).state
     return evolve(made, state=state)
 
 
@@ -103,7 +103,7 @@ def test_a_snapshot_replaces_another():
 
 
 def test_values_that_a_follower_has_are_not_written_again():
-    assert len(pieces(snapshot(range(103)), snapshot(range(100)))) == 1 + 3
+    assert len(split_snapshot(snapshot(range(103)), snapshot(range(100)))) == 1 + 3
 
 
 def test_a_node_answers_only_after_it_has_written_the_snapshot(tmp_path):
@@ -118,12 +118,12 @@ def test_a_node_answers_only_after_it_has_written_the_snapshot(tmp_path):
         parts = node("n4.4")
         host = Host(
             *(parts.node, parts.service, Archive(PROTOCOL, NEW, CODEC), Disk(tmp_path), {}, parts.names),
-            *(lambda to, instance, message: happened.append(message), Silence(tmp_path)),
+            *(lambda to, instance, message: happened.append(message), NullJournal(tmp_path)),
         )
         runs = asyncio.create_task(host.run())
-        await until(lambda: host.figures.turns and host.figures.write_began is None)
+        await until(lambda: host.metrics.turns and host.metrics.write_began is None)
         happened.clear()
-        host.ask(Input("", installs(made)))
+        host.submit(Input("", installs(made)))
         await until(lambda: len(parts.service.applied))
         runs.cancel()
         await asyncio.gather(runs, return_exceptions=True)
@@ -156,7 +156,7 @@ def test_a_state_of_another_form_is_malformed(plain):
 def test_other_tasks_run_between_the_pieces_of_a_long_message():
     async def pour():
         line, seen = frames.FrameWriter(Wire()), set()
-        line.takes_pieces = True
+        line.supports_chunks = True
         line.write("long", LONG)
         while line._stream_task:
             await asyncio.sleep(0)
@@ -164,7 +164,7 @@ def test_other_tasks_run_between_the_pieces_of_a_long_message():
         return seen
 
     assert asyncio.run(pour()) == {
-        (min(len(LONG), frames.PART * (piece + 1)), len(LONG)) for piece in range(17)
+        (min(len(LONG), frames.CHUNK_BYTES * (piece + 1)), len(LONG)) for piece in range(17)
     }
 
 
@@ -200,7 +200,7 @@ def test_a_connection_that_ends_at_once_repeats_no_message(secured, monkeypatch)
             await until(lambda: one.links._incoming["n2"] is not first)
             call.cancel()
             await until(lambda: one.links._incoming.get("n2") in {None, first})
-            assert one.links._frame_writers["n2"].repeats(("", long))
+            assert one.links._frame_writers["n2"].is_duplicate(("", long))
 
     asyncio.run(talk())
 
@@ -232,8 +232,8 @@ def leader(length, has, *, covered=0, journal=VERSION, uncommitted=0):
 @pytest.mark.parametrize(
     ("peer", "journal", "uncommitted", "entries"),
     [
-        (NEW, VERSION, 0, PORTION_ENTRIES),
-        (NEW, VERSION, 7, PORTION_ENTRIES + 14),
+        (NEW, VERSION, 0, BATCH_ENTRIES),
+        (NEW, VERSION, 7, BATCH_ENTRIES + 14),
         (TWO, VERSION, 0, 999),
         (NEW, SPARING_LEARNERS - 1, 0, 999),
     ],
@@ -246,10 +246,10 @@ def test_a_learner_gets_a_long_log_in_portions(peer, journal, uncommitted, entri
 @pytest.mark.parametrize(("most", "round_trip"), [(1, 1), (50, 1), (3000, 1), (100, 8), (40, 16)])
 def test_a_learner_catches_up_with_clients(most, round_trip):
     """Each round has up to `most` new entries, and answers come some rounds later."""
-    chance, parts = Random(most), leader(3 * NEARLY, {NEW: 1})
+    chance, parts = Random(most), leader(3 * MAX_LAG, {NEW: 1})
     protocol, server = parts.node.protocol, parts.node.states[""]
     answers = deque([0] * (round_trip - 1))
-    while server.commit_index - server.match_index[NEW] > NEARLY:
+    while server.commit_index - server.match_index[NEW] > MAX_LAG:
         server = evolve(server, log=server.log + (NOTHING,) * chance.randint(1, most))
         answers.append(server.match_index[NEW] + len(protocol.append_to(server, NEW).message.entries))
         server = evolve(protocol.matched(server, NEW, answers.popleft()), commit_index=len(server.log))
@@ -271,10 +271,10 @@ def test_a_snapshot_in_a_message_keeps_no_entries_in_memory():
 
 
 @pytest.mark.parametrize(
-    ("label", "lacks", "kept"), [("n4.4", NEARLY + 1, 0), ("n4.4", NEARLY, 3), ("n2", NEARLY + 1, 3)]
+    ("label", "lacks", "kept"), [("n4.4", MAX_LAG + 1, 0), ("n4.4", MAX_LAG, 3), ("n2", MAX_LAG + 1, 3)]
 )
 def test_a_learner_that_is_far_behind_writes_only_the_result_of_entries(label, lacks, kept):
-    parts, put = node(label), Entry(1, command_of(op.Put("k", b"v"), 0, 0))
+    parts, put = node(label), Entry(1, encode_command(op.Put("k", b"v"), 0, 0))
     batch = written_together(
         parts, Receive(ONE, AppendEntries(1, 0, 0, (Entry(1, LEARNS), put, put), 3 + lacks))
     )
@@ -296,14 +296,14 @@ def test_a_learner_that_is_far_behind_writes_only_the_result_of_entries(label, l
     ],
 )
 def test_each_stage_has_its_words(member, told):
-    standing = Standing({"n4.4": {"has": 0, "lacks": 12_000, **member}}, [], 99_000_000)
+    standing = MembershipView({"n4.4": {"has": 0, "lacks": 12_000, **member}}, [], 99_000_000)
     assert standing.progress("n4.4") == told
 
 
 def test_a_new_node_says_that_it_takes_over_and_when_it_votes():
     """Its snapshot may be older than the entry that names it."""
     lines = []
-    place = Place(
+    place = NodeConfig(
         "n4.4", NODES, dict.fromkeys(NODES, ""), Timing(), "", log=lambda event, **_: lines.append(event)
     )
     parts = assemble("store", place)
@@ -315,7 +315,7 @@ def test_a_new_node_says_that_it_takes_over_and_when_it_votes():
         return parts.roster.learns(NEW), parts.service.vitals(host).trouble
 
     votes = members(LEARNS.all, (), 4, LEARNS.joined)
-    assert after(Start()) == after(Receive(ONE, AppendEntries(1, 9, 1, (), 9))) == (True, TAKES_OVER)
+    assert after(Start()) == after(Receive(ONE, AppendEntries(1, 9, 1, (), 9))) == (True, CATCHING_UP)
     assert after(installs(EMPTY.after((NOTHING,)))) == (True, "")
     assert after(Receive(ONE, AppendEntries(1, 1, 1, (Entry(1, LEARNS),), 2))) == (True, "")
     assert after(Receive(ONE, AppendEntries(1, 2, 1, (Entry(1, votes),), 2))) == (False, "")
@@ -325,6 +325,6 @@ def test_a_new_node_says_that_it_takes_over_and_when_it_votes():
 def test_the_command_says_that_a_new_node_has_ended(tmp_path, monkeypatch):
     pids = iter([1, None])
     monkeypatch.setattr(local, "running", lambda folder, name: next(pids))
-    standing = Standing({"n4.4": {"has": 0, "lacks": 9}}, [], 0)
+    standing = MembershipView({"n4.4": {"has": 0, "lacks": 9}}, [], 0)
     with pytest.raises(CallError, match="`n4` exited before it had caught up"):
         membership._catch_up(SimpleNamespace(folder=tmp_path, standing=lambda: standing), "n4", "n4.4", print)

@@ -14,17 +14,17 @@ import pytest
 from checker.lang import Map
 from impl.cluster.settings import Timing
 from impl.host import Host
-from impl.services.assembly import Place
+from impl.services.assembly import NodeConfig
 from impl.services.registry import assemble
 from impl.services.replicas import causal
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
-from impl.storage.journal import Silence
+from impl.storage.journal import NullJournal
 from specs.consistency.causal_replica import Progress
 from specs.consistency.histories import Replica
 
 URL = "http://n1"
-PLACE = Place("n1", ("n1", "n2"), {"n1": URL}, Timing(), "token")
+PLACE = NodeConfig("n1", ("n1", "n2"), {"n1": URL}, Timing(), "token")
 ME, OTHER = Replica(1), Replica(2)
 
 
@@ -42,7 +42,7 @@ async def replica(folder: Path) -> AsyncIterator[tuple[Host, httpx.AsyncClient]]
         parts.delays,
         parts.names,
         lambda *sent: None,
-        Silence(folder),
+        NullJournal(folder),
     )
     runs = asyncio.create_task(host.run())
     transport = httpx.ASGITransport(parts.application(host))
@@ -77,7 +77,7 @@ def test_what_a_replica_keeps_for_one_that_is_down_is_limited(
         async with replica(tmp_path) as (host, client):
             assert (await client.get("/v1/kv/a")).status_code == 200
             assert (await put(client, "a"))[0] == 413
-            host.hear("n2", "", Progress(Map({ME: 5, OTHER: 0})), 0)
+            host.deliver("n2", "", Progress(Map({ME: 5, OTHER: 0})), 0)
             assert (await client.get("/v1/kv/a")).status_code == 200
             assert (await put(client, "a"))[0] == 200
 
@@ -92,7 +92,7 @@ def test_what_is_in_the_store_is_limited(tmp_path: Path, monkeypatch: pytest.Mon
         async with replica(tmp_path) as (host, client):
 
             async def arrives(writes: int) -> None:
-                host.hear("n2", "", Progress(Map({ME: writes, OTHER: 0})), 0)
+                host.deliver("n2", "", Progress(Map({ME: writes, OTHER: 0})), 0)
                 await client.get("/v1/kv/a")  # answered after that
 
             for number in range(5):

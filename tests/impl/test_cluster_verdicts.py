@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from checker.cli import journals
 from checker.cli.app import group
 from impl.services.store import operations as op
-from impl.services.store.histories import answered, called
+from impl.services.store.histories import completion_event, invocation_event
 from impl.torture import run
 
 
@@ -50,10 +50,13 @@ def test_simulate(arguments: str, code: int, start: str) -> None:
 def test_torture(
     outcome: dict[str, Any], code: int, line: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def torture(folder: Path, *_: Any, **__: Any) -> run.Ordeal:
+    def torture(folder: Path, *_: Any, **__: Any) -> run.TortureResult:
         folder.mkdir()
-        history = [called(0, 0, op.Put("a", b"1")), answered(0, 1, op.Put("a", b"1"), op.Written(1))]
-        return run.Ordeal(("wipes n1",), history, (), ("n1",), **outcome)
+        history = [
+            invocation_event(0, 0, op.Put("a", b"1")),
+            completion_event(0, 1, op.Put("a", b"1"), op.Written(1)),
+        ]
+        return run.TortureResult(("wipes n1",), history, (), ("n1",), **outcome)
 
     monkeypatch.setattr(run, "torture", torture)
     monkeypatch.setattr(journals, "explain", lambda *_: ("", 0))

@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from checker.lang import Map
-from impl.codec import BYTES, MOST_HOOKS, Codec, Malformed
+from impl.codec import BYTES, MAX_HOOKS, Codec, Malformed
 from impl.services.store import machine
 from impl.services.store import operations as op
 from impl.services.store.protocol import EMPTY, REQUESTS
@@ -88,9 +88,9 @@ def test_a_pair_has_its_two_parts(data: Any) -> None:
 def test_a_type_that_is_made_anew_never_gets_the_hooks_of_another() -> None:
     """Hooks are found by the identity of a type, and Python gives the identity of a freed object to the next one."""
     codec = Codec({})
-    for _ in range(MOST_HOOKS):
+    for _ in range(MAX_HOOKS):
         assert (codec.value([1], tuple[int, ...]), codec.value(["a"], frozenset[str])) == ((1,), {"a"})
-    assert len(codec._hooks) <= MOST_HOOKS
+    assert len(codec._hooks) <= MAX_HOOKS
 
 
 @pytest.mark.slow

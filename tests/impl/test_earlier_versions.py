@@ -8,9 +8,9 @@ import pytest
 
 from checker.lang import Map, Send, SetTimer, evolve
 from impl.services.store import operations as op
-from impl.services.store.earlier_versions import readable
+from impl.services.store.compatibility import downgrade_message
 from impl.services.store.members import members
-from impl.services.store.protocol import EMPTY, NOTHING_TO_DO, command_of, storing
+from impl.services.store.protocol import EMPTY, NO_OP, encode_command, with_store_log
 from impl.services.store.snapshot import CompactedLog
 from specs.consensus.raft_server import AppendEntries, Entry, Node, Role, Timer
 from specs.consensus.raft_snapshots import InstallSnapshot
@@ -18,9 +18,9 @@ from specs.consensus.raft_store import HintingServer
 from tests.impl.parts import PROTOCOL
 
 ONE, TWO, THREE = map(Node, range(1, 4))
-RELEASED = storing(HintingServer, HintingServer)(nodes=3)
-FIRST: Any = Entry(1, NOTHING_TO_DO)  # type: ignore[arg-type]  # bytes in a running server
-TRANSACTION: Any = Entry(1, command_of(op.Transact((), (op.Write("a", b"", 1000),)), 0, 0))  # type: ignore[arg-type]
+RELEASED = with_store_log(HintingServer, HintingServer)(nodes=3)
+FIRST: Any = Entry(1, NO_OP)  # type: ignore[arg-type]  # bytes in a running server
+TRANSACTION: Any = Entry(1, encode_command(op.Transact((), (op.Write("a", b"", 1000),)), 0, 0))  # type: ignore[arg-type]
 CHANGE: Any = Entry(1, members([ONE, THREE], [], 3, []))  # type: ignore[arg-type]
 
 
@@ -35,7 +35,7 @@ def test_a_node_that_cannot_read_the_log_still_hears_its_leader(new: Any, covere
     sent = PROTOCOL.append_to(leader, TWO).message
     assert isinstance(sent, InstallSnapshot if covered else AppendEntries)
     before = evolve(RELEASED.boot(TWO), current_term=1, log=CompactedLog(EMPTY).__add__((FIRST,)))
-    after, effects = RELEASED.receive(TWO, before, ONE, readable(sent))
+    after, effects = RELEASED.receive(TWO, before, ONE, downgrade_message(sent))
     assert after.log == before.log
     assert SetTimer(Timer.ELECTION) in effects
     (answer,) = (effect.message for effect in effects if isinstance(effect, Send))
@@ -46,5 +46,5 @@ def test_a_node_that_cannot_read_the_log_still_hears_its_leader(new: Any, covere
 
 def test_it_gets_the_entries_before_the_first_that_it_cannot_read() -> None:
     whole = AppendEntries(1, 0, 0, (FIRST, FIRST), 4)
-    assert readable(whole) is whole
-    assert readable(evolve(whole, entries=(FIRST, FIRST, TRANSACTION, FIRST))) == whole
+    assert downgrade_message(whole) is whole
+    assert downgrade_message(evolve(whole, entries=(FIRST, FIRST, TRANSACTION, FIRST))) == whole

@@ -12,10 +12,10 @@ import pytest
 from checker import check
 from checker.cli.journals import explain
 from checker.lang import Receive, Request, Timeout
-from impl.calls import ask
+from impl.calls import submit_and_wait
 from impl.node import Batch, Input
 from impl.services.store.early_entries import early_steps
-from impl.services.store.protocol import storing
+from impl.services.store.protocol import with_store_log
 from impl.simulation.cluster import Parts
 from impl.storage.journal import FILE, Journal
 from specs.consensus.raft_pre_vote import PreVoteReply
@@ -87,7 +87,7 @@ def test_a_new_snapshot_is_written_first() -> None:
 
 def test_whoever_votes_alone_writes_what_it_commits() -> None:
     """Those that learn from it would take an entry for committed that a crash may take away."""
-    parts = store_parts(ONE, storing(StoreServer)(nodes=1))
+    parts = store_parts(ONE, with_store_log(StoreServer)(nodes=1))
     due(parts, *[input_.event for input_ in parts.service.start(parts.node, {})])
     due(parts, Timeout(Timer.ELECTION))
     batch = written_together(parts, Request(WRITE))
@@ -115,7 +115,7 @@ def test_a_journal_explains_what_a_leader_has_sent_and_lost(tmp_path: Path) -> N
                 write(changes)
 
         disk.write = write_slowly
-        asked = asyncio.create_task(ask(hosts.up["n1"], "", WRITE))
+        asked = asyncio.create_task(submit_and_wait(hosts.up["n1"], "", WRITE))
         try:
             await hosts.until(lambda: len(hosts.state("n2").log) > before)
         finally:
@@ -154,7 +154,7 @@ def test_clients_are_answered_during_the_next_write() -> None:
 
 def test_whoever_votes_alone_answers_after_its_write() -> None:
     """A crash during the write may take the request back."""
-    parts, client = store_parts(ONE, storing(StoreServer)(nodes=1)), Client()
+    parts, client = store_parts(ONE, with_store_log(StoreServer)(nodes=1)), Client()
     due(parts, *[input_.event for input_ in parts.service.start(parts.node, {})])
     due(parts, Timeout(Timer.ELECTION))
     batch = parts.node.handle([Input("", Request(WRITE), client)])

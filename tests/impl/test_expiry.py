@@ -10,11 +10,11 @@ from attrs import evolve
 from hypothesis import given
 from hypothesis import strategies as st
 
-from checker.cli.client_histories import violation_seen
-from checker.cli.simulate_cluster import judge
+from checker.cli.client_histories import find_violation
+from checker.cli.simulate_cluster import load_checked_subject
 from impl.services.store import machine
 from impl.services.store import operations as op
-from impl.services.store.lease_timer import AHEAD, wait_ms
+from impl.services.store.lease_timer import LOOKAHEAD_TICKS, wait_ms
 from impl.services.store.leases import TICK_MS
 from impl.services.store.simulated import SimulatedStore
 from impl.simulation.cluster import Cluster
@@ -103,7 +103,7 @@ def test_the_log_hears_of_the_time_when_a_lease_is_over() -> None:
     state = after((1030, leased("a", 170)), clock=7)
     assert [wait_ms(state, 7, read_ms) for read_ms in (1030, 1100, 1230, 5000)] == [200, 130, 0, 0]
     assert wait_ms(state, 8, 0) == 0
-    assert wait_ms(after((0, leased("a", 10**9))), 0, 0) == (AHEAD + 1) * TICK_MS
+    assert wait_ms(after((0, leased("a", 10**9))), 0, 0) == (LOOKAHEAD_TICKS + 1) * TICK_MS
 
 
 class Silent:
@@ -124,16 +124,16 @@ def test_a_key_expires_though_nobody_writes() -> None:
     history: list[Any] = []
     done = subject.begin(cluster, [(0, leased("k", 400, b"v"))], history)
     states = [lambda host=host: host.parts.service.applied.state for host in cluster.hosts.values()]  # type: ignore[misc]
-    cluster.clockwork.run(60, lambda: done() and all("k" in state().entries for state in states))
+    cluster.scheduler.run(60, lambda: done() and all("k" in state().entries for state in states))
     assert all("k" in state().entries for state in states)
-    cluster.clockwork.run(60, lambda: all("k" not in state().entries for state in states))
+    cluster.scheduler.run(60, lambda: all("k" not in state().entries for state in states))
     assert all("k" not in state().entries for state in states)
 
 
 @pytest.mark.slow
 def test_clients_see_an_expired_key_that_is_read(monkeypatch: pytest.MonkeyPatch) -> None:
     """Reads of one key still find what transactions and conditions do not."""
-    right, old = machine.without_expired, dict[str, op.Entry]()
+    right, old = machine.expire_keys, dict[str, op.Entry]()
 
     def without_expired(state: machine.State, before_ms: int) -> machine.State:
         after = right(state, before_ms)
@@ -143,9 +143,9 @@ def test_clients_see_an_expired_key_that_is_read(monkeypatch: pytest.MonkeyPatch
     def get(state: machine.State, asked: op.Get) -> machine.Outcome:
         return state, state.entries[asked.key] or old.get(asked.key) or op.Missing()
 
-    monkeypatch.setattr(machine, "without_expired", without_expired)
-    monkeypatch.setitem(machine.PERFORMS, op.Get, get)
-    subject, _ = judge("store")
+    monkeypatch.setattr(machine, "expire_keys", without_expired)
+    monkeypatch.setitem(machine.HANDLERS, op.Get, get)
+    subject, _ = load_checked_subject("store")
     for seed in range(40):
         old.clear()
         chance = Random(seed)
@@ -154,6 +154,6 @@ def test_clients_see_an_expired_key_that_is_read(monkeypatch: pytest.MonkeyPatch
             (place % 3, chance.choice([leased("x", 20, b"%d" % place), *reads])) for place in range(30)
         )
         run = play(subject, evolve(schedule(subject, seed, Faults(), 4), work=work))
-        if "store" in (violation_seen(run.history) or ""):
+        if "store" in (find_violation(run.history) or ""):
             return
     pytest.fail("nobody has noticed")

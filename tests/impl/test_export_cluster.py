@@ -20,7 +20,7 @@ from impl.cluster.creation import make
 from impl.services.store.client import StoreClient
 from impl.services.store.export_client import fetch
 from impl.services.store.export_file import read
-from impl.services.store.export_lines import head_of, lines
+from impl.services.store.export_lines import build_header, lines
 from impl.services.store.machine import State
 from impl.services.store.operations import Entry
 
@@ -119,7 +119,7 @@ def test_other_services_are_refused_with_what_to_do(service: str, tmp_path: Path
     make(tmp_path / "old", NODES, service)
     code, told = run("cluster", "export", "--cluster", str(tmp_path / "old"), str(tmp_path / "file"))
     assert (code, "copy the whole folder of the cluster" in " ".join(told.split())) == (2, True)
-    (tmp_path / "file").write_bytes(b"".join(lines(State(), head_of(State(), {}))))
+    (tmp_path / "file").write_bytes(b"".join(lines(State(), build_header(State(), {}))))
     begin = ("cluster", "init", "--from", str(tmp_path / "file"), "--service", service)
     code, told = run(*begin, "--cluster", str(tmp_path / "new"))
     assert (code, "cannot begin with an export" in told, (tmp_path / "new").exists()) == (2, True, False)
@@ -130,7 +130,7 @@ class Broken:
 
     def __init__(self, times: int) -> None:
         self.times = times
-        self.whole = b"".join(lines(State(), head_of(State(), {"cluster": "that"})))
+        self.whole = b"".join(lines(State(), build_header(State(), {"cluster": "that"})))
 
     def persist(self, *_: Any, **__: Any) -> httpx.Response:
         """An answer."""

@@ -21,8 +21,8 @@ from checker.lang.errors import CallError
 from impl.services.store import machine
 from impl.services.store import operations as op
 from impl.services.store.export_file import check_new, copy, export_to, read
-from impl.services.store.export_lines import ITEMS, head_of, last_line, lines
-from impl.services.store.pieces import TABLES
+from impl.services.store.export_lines import ITEMS, build_header, last_line, lines
+from impl.services.store.snapshot_records import TABLES
 
 
 def after(*operations: op.Operation, sessions: int = 0) -> machine.State:
@@ -57,7 +57,7 @@ STATE = after(
 
 def exported(state: machine.State = STATE) -> bytes:
     """A file."""
-    return b"".join(lines(state, head_of(state, {"cluster": "that"})))
+    return b"".join(lines(state, build_header(state, {"cluster": "that"})))
 
 
 def test_a_file_has_the_whole_state(tmp_path: Path) -> None:
@@ -82,8 +82,8 @@ def test_each_table_has_a_word_of_its_own() -> None:
     """Which is no field of its items, since both stand in one line."""
     assert {items.table for items in ITEMS.values()} == {*TABLES}
     for word, items in ITEMS.items():
-        if has(items.value_kind):
-            assert word not in {field.name for field in fields(items.value_kind)}
+        if has(items.value_type):
+            assert word not in {field.name for field in fields(items.value_type)}
 
 
 def test_what_was_not_used_is_not_written() -> None:
@@ -213,7 +213,7 @@ def test_a_file_is_written_whole_or_not_at_all(tmp_path: Path) -> None:
             write_half(file, error)
     assert (file.read_bytes(), [*tmp_path.iterdir()]) == (b"old", [file])
     with export_to(file) as out:
-        assert copy(lines(STATE, head_of(STATE, {})), out)
+        assert copy(lines(STATE, build_header(STATE, {})), out)
     assert stat.S_IMODE(file.stat().st_mode) == 0o600
     assert (read(str(file)).state, [*tmp_path.iterdir()]) == (STATE, [file])
 

@@ -13,8 +13,8 @@ from starlette.applications import Starlette
 
 from impl.services.store import machine
 from impl.services.store import operations as op
-from impl.services.store.export_lines import AT_ONCE
-from impl.services.store.export_route import ExportRoute, gently
+from impl.services.store.export_lines import CHUNK_BYTES
+from impl.services.store.export_route import ExportRoute, stream_export
 from impl.tables import Table
 
 ENTRIES = Table([(f"key {number}", op.Entry(b"x" * 500, number)) for number in range(1, 1001)])
@@ -34,8 +34,8 @@ def test_others_have_their_turn_after_each_piece() -> None:
                 await asyncio.sleep(0)
 
         busy, seen = asyncio.create_task(others()), list[int]()
-        async for piece in gently(LARGE, {}):
-            assert len(piece) < AT_ONCE + 1000
+        async for piece in stream_export(LARGE, {}):
+            assert len(piece) < CHUNK_BYTES + 1000
             seen.append(turns)
         busy.cancel()
         assert len(seen) > 10

@@ -11,22 +11,22 @@ from typing import Any
 import pytest
 
 from checker.lang import Receive, Send, Start, Timeout, evolve
-from impl.calls import ask
+from impl.calls import submit_and_wait
 from impl.cluster.creation import make
 from impl.node import Batch, Input, Step
 from impl.services.store import first_snapshot, machine
 from impl.services.store import operations as op
 from impl.services.store.first_snapshot import (
     LAP,
-    LATEST,
-    STEP,
-    begin,
-    begun,
+    MAX_TIME_US,
+    MIN_GAP,
+    initial_server,
     next_revision,
     records,
-    renewed,
+    seed_nodes,
+    skip_revisions,
 )
-from impl.services.store.protocol import command_of
+from impl.services.store.protocol import encode_command
 from impl.services.store.snapshot import Applied, CompactedLog
 from impl.storage.archive import Archive
 from specs.consensus.raft_server import Node as Server
@@ -82,7 +82,9 @@ def test_the_beginning_is_a_state_that_raft_reaches() -> None:
         archive = Archive(node.protocol, me, parts.codec)
         reached = archive.changes(Batch([Step("", Start(), None, booted, node.states[""], ())]))
         assert reached == records(parts, state)
-        assert node.protocol.recover(me, node.states[""]) == node.protocol.recover(me, begun(parts, state))
+        assert node.protocol.recover(me, node.states[""]) == node.protocol.recover(
+            me, initial_server(parts, state)
+        )
 
 
 def test_revisions_go_on_beyond_all_that_there_can_have_been(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -90,13 +92,13 @@ def test_revisions_go_on_beyond_all_that_there_can_have_been(monkeypatch: pytest
     now = 1_800_000_000_000_000
     state = old_state()
     monkeypatch.setattr("time.time_ns", lambda: now * 1000)
-    first = renewed(state)
-    assert first.revision >= state.revision + STEP
+    first = skip_revisions(state)
+    assert first.revision >= state.revision + MIN_GAP
     assert evolve(first, revision=state.revision) == state  # all else is as it was
     now += 3_600_000_000
     in_an_hour = 3600 * 100_000  # more writes than a store can do
-    assert renewed(state).revision > first.revision + in_an_hour
-    assert next_revision(first.revision + in_an_hour, now) >= first.revision + in_an_hour + STEP
+    assert skip_revisions(state).revision > first.revision + in_an_hour
+    assert next_revision(first.revision + in_an_hour, now) >= first.revision + in_an_hour + MIN_GAP
 
 
 def test_two_clusters_with_the_same_state_have_no_revision_in_common() -> None:
@@ -107,7 +109,7 @@ def test_two_clusters_with_the_same_state_have_no_revision_in_common() -> None:
     begins = sorted(
         next_revision(revision, now + minutes * minute) for minutes in range(1, 30 * 24 * 60)
     )  # a month
-    assert begins[0] >= revision + STEP
+    assert begins[0] >= revision + MIN_GAP
     assert all(later - earlier >= minute for earlier, later in pairwise(begins))
 
 
@@ -117,15 +119,15 @@ def test_numbers_stay_exact_in_all_languages(now_us: int) -> None:
     revision = 0
     for _ in range(1000):
         later = next_revision(revision, now_us)
-        assert later >= revision + STEP
+        assert later >= revision + MIN_GAP
         revision = later
-    assert revision <= LATEST + 1000 * LAP < SMALL
+    assert revision <= MAX_TIME_US + 1000 * LAP < SMALL
 
 
 async def asked(hosts: Hosts, leader: str, operation: op.Operation, session: int = 0, serial: int = 0) -> Any:
     """The answer of a store to an operation."""
-    command = command_of(operation, read_ms=0, clock=0, session=session, serial=serial)
-    answer = asyncio.create_task(ask(hosts.up[leader], "", command))
+    command = encode_command(operation, read_ms=0, clock=0, session=session, serial=serial)
+    answer = asyncio.create_task(submit_and_wait(hosts.up[leader], "", command))
     while not (await asyncio.wait({answer}, timeout=0.02))[0]:
         hosts.fires(leader, Timer.HEARTBEAT)
     return await answer
@@ -133,7 +135,7 @@ async def asked(hosts: Hosts, leader: str, operation: op.Operation, session: int
 
 def begun_in(folder: Path, state: machine.State) -> Path:
     """A new cluster with a state."""
-    make(folder, NODES, "store", begin=lambda cluster: begin(folder, cluster, state))
+    make(folder, NODES, "store", begin=lambda cluster: seed_nodes(folder, cluster, state))
     return folder
 
 
@@ -141,7 +143,7 @@ def test_old_clients_go_on(tmp_path: Path) -> None:
     """With their sessions, the revisions that they know, and their locks."""
 
     async def run() -> None:
-        state = renewed(old_state())
+        state = skip_revisions(old_state())
         hosts = Hosts(begun_in(tmp_path / "new", state))
         await hosts.start(*NODES)
         await hosts.elect("n2")
@@ -154,7 +156,7 @@ def test_old_clients_go_on(tmp_path: Path) -> None:
         assert isinstance(await asked(hosts, "n2", op.Acquire("lock", "bob", 1000)), op.Held)
         assert await asked(hosts, "n2", op.Release("lock", lock.token)) == op.Released(released=True)
         granted = await asked(hosts, "n2", op.Acquire("lock", "bob", 1000))
-        assert granted.token > lock.token + STEP
+        assert granted.token > lock.token + MIN_GAP
         await hosts.stop(*NODES)
 
     asyncio.run(run())

@@ -11,10 +11,10 @@ import pytest
 
 from impl.codec import Malformed
 from impl.network import frames
-from impl.network.frames import HEADER, MAX_UNSENT, PART, FrameReader, FrameWriter, Holds, header
+from impl.network.frames import CHUNK_BYTES, HEADER, MAX_UNSENT, FrameReader, FrameType, FrameWriter, header
 
 LONG = Random(0).randbytes(MAX_UNSENT) + b"the end"
-PIECES = MAX_UNSENT // PART + 1
+PIECES = MAX_UNSENT // CHUNK_BYTES + 1
 
 
 class Wire:
@@ -45,20 +45,20 @@ async def written(*between: bytes) -> list[bytes]:
     """The frames of a long message, and of short ones that are written while it is sent."""
     wire = Wire()
     writer = FrameWriter(wire)  # type: ignore[arg-type]  # it is all that is needed
-    writer.takes_pieces = True
+    writer.supports_chunks = True
     assert writer.write("long", LONG[:9], LONG[9:])
     for message in between:
         await asyncio.sleep(0)
         assert not writer.is_full()
         assert writer.write(None, message)
     while writer._stream_task:
-        assert writer.repeats("long")
+        assert writer.is_duplicate("long")
         assert not writer.write("another", LONG)
         await asyncio.sleep(0)
     return wire.sent
 
 
-async def read(sent: Sequence[bytes]) -> tuple[list[tuple[Holds, bytes]], int]:
+async def read(sent: Sequence[bytes]) -> tuple[list[tuple[FrameType, bytes]], int]:
     """What a node reads, and how many signs of life it gets."""
     stream, signs = asyncio.StreamReader(), 0
 
@@ -81,7 +81,7 @@ def test_short_messages_pass_between_the_pieces_of_a_long_one() -> None:
 
     async def talk() -> None:
         sent = await written(b"vote", b"heartbeat")
-        assert max(map(len, sent)) == PART + HEADER
+        assert max(map(len, sent)) == CHUNK_BYTES + HEADER
         found, signs = await read(sent)
         assert [data for _, data in found] == [b"vote", b"heartbeat", LONG]
         assert signs == PIECES
@@ -91,12 +91,12 @@ def test_short_messages_pass_between_the_pieces_of_a_long_one() -> None:
 
 def piece(data: bytes) -> bytes:
     """One piece."""
-    return header(len(data), Holds.PIECE) + data
+    return header(len(data), FrameType.PIECE) + data
 
 
 def end(length: int = 0) -> bytes:
     """The end of a message, with a checksum that fits nothing else than nothing."""
-    return header(2 * HEADER, Holds.END) + length.to_bytes(HEADER, "big") + bytes(HEADER)
+    return header(2 * HEADER, FrameType.END) + length.to_bytes(HEADER, "big") + bytes(HEADER)
 
 
 DAMAGES: dict[str, Callable[[list[bytes]], list[bytes]]] = {
@@ -107,9 +107,9 @@ DAMAGES: dict[str, Callable[[list[bytes]], list[bytes]]] = {
     "the end comes first": lambda sent: [sent[-1]],
     "the end belongs to nothing": lambda sent: [end()],
     "an empty piece": lambda sent: [piece(b"")],
-    "a piece that is too long": lambda sent: [piece(bytes(PART + 1))],
-    "an end that is too long": lambda sent: [header(PART, Holds.END)],
-    "an endless introduction": lambda sent: [header(1 << 29, Holds.INTRODUCTION)],
+    "a piece that is too long": lambda sent: [piece(bytes(CHUNK_BYTES + 1))],
+    "an end that is too long": lambda sent: [header(CHUNK_BYTES, FrameType.END)],
+    "an endless introduction": lambda sent: [header(1 << 29, FrameType.INTRODUCTION)],
     "an endless message": lambda sent: [header(1 << 29)],
 }
 
@@ -127,10 +127,10 @@ def test_what_does_not_fit_together_is_no_message(name: str) -> None:
 
 def test_pieces_come_to_an_end(monkeypatch: pytest.MonkeyPatch) -> None:
     """A message in pieces is no longer than one in a single frame."""
-    monkeypatch.setattr(frames, "MAX_FRAME", 3 * PART)
-    asyncio.run(read([piece(bytes(PART))] * 3))
+    monkeypatch.setattr(frames, "MAX_FRAME", 3 * CHUNK_BYTES)
+    asyncio.run(read([piece(bytes(CHUNK_BYTES))] * 3))
     with pytest.raises(Malformed, match="a message of more than"):
-        asyncio.run(read([piece(bytes(PART))] * 4))
+        asyncio.run(read([piece(bytes(CHUNK_BYTES))] * 4))
 
 
 @pytest.mark.slow
@@ -158,7 +158,9 @@ def test_whatever_comes_is_read_or_refused() -> None:
             found, _ = await read(sent)
         except Malformed:
             return
-        assert all(data == LONG for holds, data in found if holds is Holds.MESSAGE and len(data) > PART)
+        assert all(
+            data == LONG for holds, data in found if holds is FrameType.MESSAGE and len(data) > CHUNK_BYTES
+        )
 
     async def talk_often() -> None:
         for seed in range(100):

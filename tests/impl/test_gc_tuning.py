@@ -44,7 +44,7 @@ def test_only_a_slow_collection_freezes_its_survivors(pauses, monkeypatch, pause
 @pytest.mark.slow
 @pytest.mark.parametrize("while_open", [SLOW, QUICK], ids=["frozen while open", "frozen afterwards"])
 def test_few_ended_connections_stay_frozen(pauses, monkeypatch, while_open):
-    monkeypatch.setattr(gc_tuning, "MOST_STRANDED", 3)
+    monkeypatch.setattr(gc_tuning, "MAX_LEAKED", 3)
     ended, most = WeakSet(), 0
     for _ in range(10):
         connection, began = Cycle(), pauses.collections
@@ -53,29 +53,29 @@ def test_few_ended_connections_stay_frozen(pauses, monkeypatch, while_open):
         gc.collect(0)
         monkeypatch.setattr(gc_tuning, "PAUSE_S", SLOW)
         del connection
-        pauses.connection_ends(began)
+        pauses.connection_closed(began)
         gc.collect(0)
         most = max(most, len(ended))
     assert 3 <= most <= 4
 
 
 def test_short_connections_thaw_nothing(pauses, monkeypatch):
-    monkeypatch.setattr(gc_tuning, "MOST_STRANDED", 3)
+    monkeypatch.setattr(gc_tuning, "MAX_LEAKED", 3)
     monkeypatch.setattr(gc_tuning, "PAUSE_S", SLOW)
     monkeypatch.setattr(gc, "unfreeze", lambda thaw=gc.unfreeze: thawed.append(thaw()))
     thawed = []
     for _ in range(10):
         gc.collect(0)
-        pauses.connection_ends(pauses.collections)
+        pauses.connection_closed(pauses.collections)
     assert not thawed
 
 
 @pytest.mark.slow
 def test_a_connection_that_a_snapshot_has_frozen_is_counted(pauses, monkeypatch):
-    monkeypatch.setattr(gc_tuning, "MOST_STRANDED", 0)
+    monkeypatch.setattr(gc_tuning, "MAX_LEAKED", 0)
     monkeypatch.setattr(gc_tuning, "SHORT_PAUSES", pauses)
     ended, began = WeakSet(), pauses.collections
-    with gc_tuning.lasting_values():
+    with gc_tuning.long_lived_objects():
         ended.add(Cycle())
-    pauses.connection_ends(began)
+    pauses.connection_closed(began)
     assert not ended

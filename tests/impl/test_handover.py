@@ -18,14 +18,14 @@ def test_a_leader_without_room_for_a_request_hands_over(
 ) -> None:
     """It waits until there is room, and the stop goes on in good order."""
     monkeypatch.setattr(host, "MAX_WAITING", 1)
-    monkeypatch.setattr(server, "HANDS_OVER_S", 60)
+    monkeypatch.setattr(server, "TRANSFER_TIMEOUT_S", 60)
 
     async def hand_over() -> list[str]:
         cluster = Hosts(tmp_path)
         await cluster.start(*NODES, journal=False)
         await cluster.elect("n1")
-        cluster.up["n1"].hear("n2", "", AppendReply(0, False, 0), 0)
-        await server.hand_over(cluster.up["n1"])
+        cluster.up["n1"].deliver("n2", "", AppendReply(0, False, 0), 0)
+        await server.transfer_leadership(cluster.up["n1"])
         await cluster.until(lambda: any(cluster.state(name).role is Role.LEADER for name in NODES))
         leaders = [name for name in NODES if cluster.state(name).role is Role.LEADER]
         await cluster.stop(*NODES)
@@ -42,7 +42,7 @@ def test_a_leader_that_only_hands_over_still_serves_those_who_watch(tmp_path: Pa
         await cluster.start(*NODES, journal=False)
         await cluster.elect("n1")
         watchers, found = cluster.up["n1"].service.watchers, []  # type: ignore[attr-defined]  # it is that of the store
-        for end in (server.hand_over, server.leave):
+        for end in (server.transfer_leadership, server.prepare_shutdown):
             await end(cluster.up["n1"])
             found.append(watchers.ended)
         await cluster.stop(*NODES)

@@ -13,7 +13,7 @@ import pytest
 
 from impl.http.application import application
 from impl.http.health import LEADS, LIVE, READY
-from impl.monitoring.metrics import Figures, Vitals
+from impl.monitoring.metrics import NodeMetrics, Vitals
 from impl.services.registry import SERVICES
 from impl.services.store import leadership
 from specs.consensus.raft_server import Timer
@@ -79,14 +79,14 @@ def test_each_change_of_leader_has_one_line() -> None:
         (server("follower", 2), 2),
         (server("follower", 3, hears=True), 2),
     ]:
-        seen.see(state, heard)
+        seen.observe(state, heard)
     assert lines == ["follows n2 1", "leads 2", "leads no more 2", "follows n2 3"]
     assert seen.changes == 3
 
 
 def checked(path: str, vitals: Vitals, write_began: float | None = None, **memories: Any) -> httpx.Response:
     """What whoever has no token hears of a node's health."""
-    host: Any = SimpleNamespace(figures=Figures(write_began=write_began, memories=lambda: memories))
+    host: Any = SimpleNamespace(figures=NodeMetrics(write_began=write_began, memories=lambda: memories))
     transport = httpx.ASGITransport(application("", "", [], host, dict, "secret", lambda: vitals))
 
     async def ask() -> httpx.Response:

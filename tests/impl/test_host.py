@@ -14,7 +14,7 @@ from impl.network.addresses import Address
 from impl.network.links import Links
 from impl.network.tls import Security
 from impl.storage.disk import SQLiteDisk
-from impl.storage.journal import Silence
+from impl.storage.journal import NullJournal
 from specs.consensus.raft_server import AppendEntries, Entry
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_snapshots import Message
@@ -29,7 +29,7 @@ def host_of(number: int, disk: SQLiteDisk, folder: Path) -> Host:
     """A node of the store that sends nothing."""
     parts = store_parts(Server(number))
     return Host(
-        parts.node, parts.service, parts.archive, disk, {}, NAMES, lambda *sent: None, Silence(folder)
+        parts.node, parts.service, parts.archive, disk, {}, NAMES, lambda *sent: None, NullJournal(folder)
     )
 
 

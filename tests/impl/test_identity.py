@@ -7,7 +7,7 @@ from itertools import permutations
 import pytest
 from attrs import evolve
 
-from impl.cluster.identity import CODEC, Forgotten, Identities, Identity, Introduction
+from impl.cluster.identity import CODEC, DataLost, Identities, Identity, Introduction
 from impl.codec import Malformed
 from impl.network.frames import MAX_INTRODUCTION
 
@@ -38,9 +38,9 @@ class Machine:
         told = Introduction.read(other.identities.introduction({*NODES, other.name}).packed())
         try:
             news = self.identities.news(told)
-        except Forgotten as error:
-            if error.name == self.name and not self.identities.has_lost_memory():
-                self.disk |= self.identities.lose(told)
+        except DataLost as error:
+            if error.name == self.name and not self.identities.has_lost_data():
+                self.disk |= self.identities.record_data_loss(told)
             raise
         self.disk |= self.identities.learn(news)
 
@@ -68,13 +68,13 @@ def test_who_has_lost_its_memory_is_refused_by_all_that_knew_it(
     wiped = Machine("n2", "new")
     for other in (one, three):
         other.restart()
-        with pytest.raises(Forgotten, match=LOST):
+        with pytest.raises(DataLost, match=LOST):
             other.hears(wiped)
         assert other.status() == {"refused": {"n2": LOST.removeprefix("n2 ")}}
-    with pytest.raises(Forgotten, match=LOST):
+    with pytest.raises(DataLost, match=LOST):
         wiped.hears(one)
     wiped.restart()
-    assert wiped.identities.has_lost_memory()
+    assert wiped.identities.has_lost_data()
     assert wiped.status() == {"role": "refused", "refused": {"n2": LOST.removeprefix("n2 ")}}
 
 
@@ -84,9 +84,9 @@ def test_the_folder_can_be_put_back(cluster: tuple[Machine, Machine, Machine]) -
     meet(one, two, three)
     wiped = Machine("n2", "new")
     for other in (one, three, one):
-        with pytest.raises(Forgotten):
+        with pytest.raises(DataLost):
             other.hears(wiped)
-        with pytest.raises(Forgotten):
+        with pytest.raises(DataLost):
             wiped.hears(other)
     meet(one, two, three)
     assert [machine.status() for machine in cluster] == [{}] * 3
@@ -98,7 +98,7 @@ def test_nodes_tell_whom_they_have_met(cluster: tuple[Machine, Machine, Machine]
     meet(one, two)
     assert one.status() == {"unguarded": {"n3": "has not been seen yet"}}
     three.hears(one)  # and two is down
-    with pytest.raises(Forgotten, match=LOST):
+    with pytest.raises(DataLost, match=LOST):
         three.hears(Machine("n2", "new"))
 
 
@@ -127,7 +127,7 @@ def test_two_memories_that_took_part_are_both_refused(cluster: tuple[Machine, Ma
     assert str(three.identities.refusal("n2")) == LOST
     one.hears(three)
     for memory in (two, wiped):
-        with pytest.raises(Forgotten, match=LOST):
+        with pytest.raises(DataLost, match=LOST):
             one.hears(memory)
 
 
@@ -137,13 +137,13 @@ def test_a_new_node_takes_the_place_of_one_that_is_refused(
     """It has another name, and nobody minds what the old one was."""
     one, two, three = cluster
     meet(one, two, three)
-    with pytest.raises(Forgotten, match=LOST):
+    with pytest.raises(DataLost, match=LOST):
         one.hears(Machine("n2", "new"))
     new = Machine("n2.4", "d")
     meet(one, new, three)
     assert (one.identities.born("n2.4"), three.identities.born("n2.4")) == ("d", "d")
     assert one.identities.status(("n1", "n2.4", "n3")) == {}
-    with pytest.raises(Forgotten, match=r"n2\.4 has lost its data: quorate cluster replace n2$"):
+    with pytest.raises(DataLost, match=r"n2\.4 has lost its data: quorate cluster replace n2$"):
         three.hears(Machine("n2.4", "e"))
     refused = {"n2": "has lost its data: quorate cluster replace n2"}
     assert three.identities.status(("n1", "n2.4", "n3")) == {"refused": refused}
@@ -186,5 +186,5 @@ def test_an_introduction_grows_no_faster_than_the_number_of_former_nodes(cluster
     assert sizes[-1] * 200 < MAX_INTRODUCTION
     late = Machine("n4.104", "late")
     late.hears(one)
-    with pytest.raises(Forgotten):
+    with pytest.raises(DataLost):
         late.hears(Machine("n3.4", "another"))

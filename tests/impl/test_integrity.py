@@ -135,14 +135,14 @@ def test_a_node_that_lacks_what_it_wrote_does_not_run(
 def test_after_a_power_cut_a_log_that_is_gone_is_noticed(disk: SQLiteDisk, tmp_path: Path) -> None:
     """Though the count may be as old as the first write after the last time that the log was put into the database."""
     write_count, oldest, seen = disk._write_count, b"", set()
-    synchronise = write_count.synchronise
+    synchronise = write_count.sync
 
     def notes() -> None:
         nonlocal oldest
         synchronise()
         oldest = write_count.path.read_bytes()
 
-    write_count.synchronise = notes  # type: ignore[method-assign]
+    write_count.sync = notes  # type: ignore[method-assign]
     for number in range(20):
         write(disk, number)
         folder = killed(disk, tmp_path / f"cut {number}")
@@ -164,7 +164,7 @@ def test_a_node_killed_as_its_log_goes_into_the_database_needs_that_log(
     """Some pages of the database are new by then, and some old: any of them, after a power cut."""
     disk.write({f"old {number}": b"x" * 1000 for number in range(20)})
     write(disk, *range(5))
-    disks.empty_log(disk._db)
+    disks.checkpoint(disk._db)
     write(disk, 5, 6)
     folder = killed(disk, tmp_path / "killed")
     before = pages(folder)

@@ -12,11 +12,11 @@ from typing import Any
 import pytest
 
 from checker.cli.journals import explain, write_shiviz
+from checker.files.journal import JournalEntry, Stepped
 from checker.lang import CancelTimer, Send, SetTimer, Start, evolve
 from checker.lang.errors import CallError
-from checker.lang.journal import Noted, Stepped
 from checker.traces.nodes import Explained, validate
-from impl.services.store.digests import AT_ONCE
+from impl.services.store.digests import SMALL_STATE_BYTES
 from impl.storage import journal_reader
 from impl.storage.journal import FILE
 from specs.consensus.raft_server import Node as Server
@@ -34,9 +34,9 @@ def test_a_large_snapshot_is_not_written_down_whole(tmp_path: Path) -> None:
         hosts = Hosts(tmp_path, max_log=1)
         await hosts.start("n1", "n2")
         await hosts.elect("n1")
-        for number in range(2 * AT_ONCE // size):
+        for number in range(2 * SMALL_STATE_BYTES // size):
             await hosts.put("n1", f"k{number}", bytes(size))
-        assert hosts.state("n1").log.snapshot.state.size > AT_ONCE
+        assert hosts.state("n1").log.snapshot.state.size > SMALL_STATE_BYTES
         await hosts.start("n3")
         for _ in range(3):
             hosts.fires("n1", Timer.HEARTBEAT)
@@ -158,7 +158,7 @@ def test_a_journal_that_is_full_ends_and_the_node_goes_on(tmp_path: Path) -> Non
         assert (code, "the journal of n1 lacks line" in text) == (0, True), text
     old = tmp_path / "n1" / f"{FILE}.1"
     assert old.stat().st_size > most // 2
-    assert journal_reader.heading(old).node == "n1"
+    assert journal_reader.read_heading(old).node == "n1"
 
 
 @pytest.mark.parametrize("free", [0, 10])
@@ -229,7 +229,7 @@ def campaign(folder: Path) -> list[str]:
         hosts = Hosts(folder)
         await hosts.start("n1")
         hosts.fires("n1", Timer.ELECTION)
-        await hosts.until(lambda: hosts.up["n1"].figures.turns == 2)
+        await hosts.until(lambda: hosts.up["n1"].metrics.turns == 2)
         await hosts.stop("n1")
 
     asyncio.run(live())
@@ -266,7 +266,7 @@ def test_nonsense_in_a_journal_is_understood_or_pointed_at(tmp_path: Path) -> No
         )
         journal.write_text("\n".join([*lines[:place], json.dumps(wrong), *lines[place + 1 :], ""]))
         try:
-            journal_reader.heading(journal)
+            journal_reader.read_heading(journal)
             validate(
                 parts.node.protocol, {parts.node.me: journal_reader.read(journal, script)}, script.digest
             )
@@ -289,7 +289,7 @@ def test_instances_begin_with_their_start_and_only_then(tmp_path: Path) -> None:
     log = journal_reader.read(tmp_path / "n1" / FILE, script)
     starts = [place for place, noted in enumerate(log) if getattr(noted, "event", None) == Start()]
 
-    def judged(altered: list[Noted]) -> Any:
+    def judged(altered: list[JournalEntry]) -> Any:
         return validate(parts.node.protocol, {me: altered}, script.digest)
 
     assert isinstance(judged(log), Explained)

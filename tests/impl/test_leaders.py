@@ -11,13 +11,13 @@ from attrs import evolve
 
 from checker.cli.journals import explain
 from checker.lang import Request
-from impl.calls import Refused, ask
+from impl.calls import Refused, submit_and_wait
 from impl.cluster import local, settings
 from impl.cluster.creation import make
 from impl.cluster.status import leader
 from impl.node import Input
 from impl.services.store import operations as op
-from impl.services.store.protocol import command_of
+from impl.services.store.protocol import encode_command
 from impl.storage.journal import FILE
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import Role, Timer
@@ -34,7 +34,7 @@ def test_a_read_sees_the_last_write_and_writes_nothing(tmp_path: Path) -> None:
         await hosts.elect("n1")
         await hosts.put("n1", "k", b"new")
         before = {name: host._disk._writes for name, host in hosts.up.items()}  # type: ignore[attr-defined]
-        states = await asyncio.gather(*[ask(hosts.up["n1"], "", Read()) for _ in range(20)])
+        states = await asyncio.gather(*[submit_and_wait(hosts.up["n1"], "", Read()) for _ in range(20)])
         assert {state.entries["k"].value for state in states} == {b"new"}
         assert before == {name: host._disk._writes for name, host in hosts.up.items()}  # type: ignore[attr-defined]
         await hosts.stop(*NODES)
@@ -51,7 +51,7 @@ def test_a_leader_that_nobody_confirms_answers_no_read(tmp_path: Path) -> None:
         await hosts.elect("n1")
         await hosts.put("n1", "k", b"old")
         cut_off, said = hosts.up.pop("n1"), Said()
-        cut_off.ask(Input("", Request(Read()), said))
+        cut_off.submit(Input("", Request(Read()), said))
         while (leads := leader_of(hosts, "n2", "n3")) is None:
             for name in ("n2", "n3"):
                 hosts.fires(name, Timer.ELECTION)
@@ -95,11 +95,11 @@ def test_a_node_that_comes_back_does_not_depose_the_leader(tmp_path: Path) -> No
         await hosts.elect("n1")
         await hosts.put("n1", "k")
         cut_off = hosts.up.pop("n3")
-        turns = cut_off.figures.turns
+        turns = cut_off.metrics.turns
         hosts.up = {"n3": cut_off}
         for number in range(3):
             hosts.fires("n3", Timer.ELECTION)
-            await hosts.until(lambda number=number: cut_off.figures.turns > turns + number)  # type: ignore[misc]
+            await hosts.until(lambda number=number: cut_off.metrics.turns > turns + number)  # type: ignore[misc]
         assert hosts.state("n3").current_term == 1
 
     asyncio.run(live())
@@ -115,7 +115,9 @@ def test_a_leader_hands_over(tmp_path: Path) -> None:
         await hosts.elect("n1")
         await hosts.put("n1", "k")
         hosts.fires("n1", Transfer.TRANSFER)
-        asked: Any = asyncio.create_task(ask(hosts.up["n1"], "", command_of(op.Put("k", b""), 0, 0)))
+        asked: Any = asyncio.create_task(
+            submit_and_wait(hosts.up["n1"], "", encode_command(op.Put("k", b""), 0, 0))
+        )
         await hosts.until(lambda: leader_of(hosts, "n2", "n3") is not None)
         assert isinstance((await asyncio.gather(asked, return_exceptions=True))[0], Refused)
         await hosts.stop(*NODES)

@@ -43,7 +43,7 @@ def secured(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Security]:
         certificates.save(made.certificate, made.key, folder / authority)
         for name in names:
             certificates.save(*certificates.certify(made, name, ["127.0.0.1", *names]), folder / name)
-            found[name] = certificates.security(folder / f"{authority}.pem", folder / name)
+            found[name] = certificates.load_security(folder / f"{authority}.pem", folder / name)
     stranger = found["stranger"].client
     assert stranger is not None
     stranger.check_hostname, stranger.verify_mode = False, ssl.CERT_NONE  # it does not mind whom it talks to
@@ -83,15 +83,15 @@ class Listener:
         """Whether another message may come."""
         return self.free.is_set()
 
-    async def room(self) -> None:
+    async def wait_for_room(self) -> None:
         """Wait until another message may come."""
         await self.free.wait()
 
-    def hear(self, sender: str, instance: str, message: Any, length: int) -> None:
+    def deliver(self, sender: str, instance: str, message: Any, length: int) -> None:
         """Keep a message."""
         self.heard.append((sender, instance, message))
 
-    def wait(self) -> None:
+    def note_peer_alive(self) -> None:
         """Count the signs of life."""
         self.signs += 1
 
@@ -186,7 +186,7 @@ def test_a_node_of_an_earlier_version_gets_nothing_once_it_is_forgotten(
     async def talk() -> None:
         async with pair(secured) as (one, two, _):
             await until(lambda: one.links.released)
-            two.links.follow({})
+            two.links.set_peers({})
             await until(lambda: not one.links.released)
             assert not one.links.connected()
 
@@ -242,7 +242,9 @@ def test_a_node_that_has_lost_its_disk_is_not_heard(secured: dict[str, Security]
             await until(lambda: two.halted or (one.links.connected() and two.links.connected()))
             two.links.send("n1", "", VOTE)
             await until(lambda: one.heard or why in one.warnings())
-            await until(lambda: two.halted or one.links.memories() == two.links.memories() == {})
+            await until(
+                lambda: two.halted or one.links.identity_status() == two.links.identity_status() == {}
+            )
         finally:
             await one.links.close()
             await two.links.close()
@@ -253,8 +255,8 @@ def test_a_node_that_has_lost_its_disk_is_not_heard(secured: dict[str, Security]
     assert (one.heard, two.halted) == ([("n2", "", VOTE)], False)
     one, two = asyncio.run(talk({}))
     assert (one.heard, two.halted) == ([], True)
-    assert one.links.memories()["refused"] == {"n2": why.removeprefix("n2 ")}
-    assert two.links.memories()["role"] == "refused"
+    assert one.links.identity_status()["refused"] == {"n2": why.removeprefix("n2 ")}
+    assert two.links.identity_status()["role"] == "refused"
     one, two = asyncio.run(talk(known))
     assert (one.heard, two.halted) == ([("n2", "", VOTE)], False)
 

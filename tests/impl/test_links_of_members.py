@@ -33,7 +33,9 @@ def test_a_node_that_joins_is_heard_and_one_that_leaves_is_told() -> None:
         await later.links.open(places[1])
         try:
             roster.tell(
-                lambda there: first.links.follow({name: places[1] for name, place in there.items() if place})
+                lambda there: first.links.set_peers(
+                    {name: places[1] for name, place in there.items() if place}
+                )
             )
             await until(lambda: "n5.5" in first.links.connected() and "n1" in later.links.connected())
             first.links.send("n5.5", "", VOTE)

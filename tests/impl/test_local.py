@@ -56,6 +56,6 @@ def test_a_removed_node_is_no_misspelt_one(tmp_path: Path) -> None:
         began_with=[*NODES],
     )
     with pytest.raises(CallError, match="quorate cluster add n2"):
-        local.chosen(left, ["n2"])
+        local.select_nodes(left, ["n2"])
     with pytest.raises(CallError, match=r"n4` in this cluster\nDid you mean"):
-        local.chosen(left, ["n4"])
+        local.select_nodes(left, ["n4"])

@@ -15,10 +15,10 @@ from impl.host import Host
 from impl.node import Batch, Changes, Input
 from impl.services.store import operations as op
 from impl.services.store.protocol import REQUESTS
-from impl.simulation.protocols import Nobody
+from impl.simulation.protocols import NullCaller
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
-from impl.storage.journal import Silence
+from impl.storage.journal import NullJournal
 from specs.consensus.raft_pre_vote import PreVote, PreVoteReply
 from specs.consensus.raft_server import AppendEntries, Node, RequestVote, Timer, VoteReply
 from tests.impl.parts import CODEC, NAMES, PROTOCOL, store_parts
@@ -46,7 +46,7 @@ class Leader:
         parts = store_parts(ME)
         delays = {Timer.HEARTBEAT: (0.01, 0.01)}
         archive, disk = SlowArchive(PROTOCOL, ME, CODEC), SlowDisk(folder)
-        silence = Silence(folder)
+        silence = NullJournal(folder)
         self.host = Host(
             parts.node,
             parts.service,
@@ -63,9 +63,9 @@ class Leader:
     def send(self, to: str, instance: str, message: Any) -> None:
         """The others vote for this node, and hear that it leads."""
         if isinstance(message, PreVote):
-            self.host.hear(to, instance, PreVoteReply(message.term, granted=True), 0)
+            self.host.deliver(to, instance, PreVoteReply(message.term, granted=True), 0)
         elif isinstance(message, RequestVote):
-            self.host.hear(to, instance, VoteReply(message.term, granted=True), 0)
+            self.host.deliver(to, instance, VoteReply(message.term, granted=True), 0)
         elif isinstance(message, AppendEntries):
             self.leads.set()
             self.heard.set()
@@ -90,7 +90,7 @@ def test_a_leader_is_heard_while_it_writes(slow: str, tmp_path: Path) -> None:
         running = asyncio.create_task(leader.host.run())
         leader.host.ask(Input("", Timeout(Timer.ELECTION)))  # only once: a second timeout would depose it
         await leader.leads.wait()
-        leader.host.ask(Input("", Request(WRITE), Nobody()))
+        leader.host.ask(Input("", Request(WRITE), NullCaller()))
         while len(heard) < 3:
             await asyncio.sleep(0.01)
         running.cancel()

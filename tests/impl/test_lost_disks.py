@@ -12,17 +12,17 @@ import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from checker.cli.client_histories import violation_seen
-from checker.cli.simulate_cluster import judge
+from checker.cli.client_histories import find_violation
+from checker.cli.simulate_cluster import load_checked_subject
 from impl.cluster import local, settings
 from impl.cluster.creation import make
 from impl.cluster.identity import Introduction
 from impl.cluster.settings import Timing
-from impl.services.assembly import Place
+from impl.services.assembly import NodeConfig
 from impl.services.registry import SERVICES, assemble
 from impl.services.store.client import StoreClient
 from impl.simulation.faults import Faults
-from impl.simulation.lost_disks import Memory
+from impl.simulation.lost_disks import SimulatedGuard
 from impl.simulation.schedules import play, schedule
 
 NODES = ("n1", "n2", "n3")
@@ -32,7 +32,7 @@ LOST = Faults(lost_disks=1)
 @pytest.mark.slow
 def test_nothing_is_lost_with_a_disk() -> None:
     """The others do not hear the node, and the clients go on or wait."""
-    subject, wrong = judge("store")
+    subject, wrong = load_checked_subject("store")
     for seed in range(1000, 1008):
         assert wrong(play(subject, schedule(subject, seed, LOST, 4))) is None, f"seed {seed}"
 
@@ -40,24 +40,24 @@ def test_nothing_is_lost_with_a_disk() -> None:
 @pytest.mark.slow
 def test_a_write_is_lost_if_nobody_minds(monkeypatch: pytest.MonkeyPatch) -> None:
     """And with the same faults nothing is lost, if the others mind."""
-    subject, wrong = judge("store")
-    admits = Memory.admits
+    subject, wrong = load_checked_subject("store")
+    admits = SimulatedGuard.admits
 
-    def hears_all(self: Memory, introduction: Introduction) -> bool:
+    def hears_all(self: SimulatedGuard, introduction: Introduction) -> bool:
         admits(self, introduction)
         return True
 
     with monkeypatch.context() as patch:
-        patch.setattr(Memory, "admits", hears_all)
+        patch.setattr(SimulatedGuard, "admits", hears_all)
         runs = ((seed, play(subject, schedule(subject, seed, LOST, 4))) for seed in range(500))
-        loses = next(seed for seed, run in runs if violation_seen(run.history))
+        loses = next(seed for seed, run in runs if find_violation(run.history))
     assert wrong(play(subject, schedule(subject, loses, LOST, 4))) is None
 
 
 def test_only_nodes_that_promise_nothing_may_forget() -> None:
     """They are not asked who they are."""
-    places = {service: Place("n1", NODES, {}, Timing(), "") for service in SERVICES}
-    forget = [service for service, place in places.items() if assemble(service, place).forgets]
+    places = {service: NodeConfig("n1", NODES, {}, Timing(), "") for service in SERVICES}
+    forget = [service for service, place in places.items() if assemble(service, place).tolerates_disk_loss]
     assert forget == ["failure-detector"]
 
 

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from impl.services.store import machine
 from impl.services.store import operations as op
 from impl.services.store.http import listed
-from impl.services.store.protocol import apply, command_of
+from impl.services.store.protocol import apply, encode_command
 
 
 def answers(*requests: op.Operation | op.Request) -> list[op.Answer]:
@@ -56,7 +56,7 @@ def test_a_store_has_only_so_much_room(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_locks_that_are_over_are_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
     """Now and then, by whatever request comes, and their room is free again."""
-    monkeypatch.setattr(machine, "FORGETS_MS", 30)
+    monkeypatch.setattr(machine, "LOCK_SWEEP_MS", 30)
     state = machine.State()
     for number in range(10):
         state, _ = machine.apply(state, op.Request(op.Acquire(f"l{number}", "me", 15), 10 * number))
@@ -67,7 +67,7 @@ def test_locks_that_are_over_are_forgotten(monkeypatch: pytest.MonkeyPatch) -> N
 
 def test_locks_and_sessions_take_room(monkeypatch: pytest.MonkeyPatch) -> None:
     """Or whoever takes millions of them fills the memory of all nodes.  Who holds a lock keeps it, and gives it back."""
-    monkeypatch.setattr(machine, "MAX_SIZE", 2 * machine.HELD + 2)
+    monkeypatch.setattr(machine, "MAX_SIZE", 2 * machine.RECORD_BYTES + 2)
     full = op.Full(machine.MAX_SIZE)
     assert answers(
         op.Acquire("a", "me", 9), op.Acquire("b", "me", 9), op.Acquire("c", "me", 9), op.Open(), op.Put("k", b""),
@@ -148,8 +148,8 @@ def test_a_number_stands_for_one_request() -> None:
     state, found = machine.State(), []
     for clock, (amount, serial) in enumerate([(5, 1), (6, 1), (5, 1), (6, 2)]):
         if not clock:
-            state, _ = apply(state, command_of(op.Open(), 0, 0))
-        state, answer = apply(state, command_of(op.Add("c", amount), 7, clock, 1, serial))
+            state, _ = apply(state, encode_command(op.Open(), 0, 0))
+        state, answer = apply(state, encode_command(op.Add("c", amount), 7, clock, 1, serial))
         found.append(answer)
     assert found == [op.Count(5), op.Mistaken(), op.Count(5), op.Count(11)]
 
@@ -161,7 +161,7 @@ def test_sessions_are_forgotten_from_the_oldest_on() -> None:
         state, _ = machine.apply(state, op.Request(op.Open(), 0))
     assert len(state.sessions) == machine.MAX_SESSIONS // 2 + 1
     assert min(state.sessions) == machine.MAX_SESSIONS // 2 + 1
-    assert state.size == machine.HELD * len(state.sessions)
+    assert state.size == machine.RECORD_BYTES * len(state.sessions)
 
 
 @given(st.lists(st.integers(-3, 3)))

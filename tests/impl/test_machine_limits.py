@@ -58,7 +58,7 @@ def test_what_keeps_a_node_from_starting_is_no_fault_of_ours(
         code, text = run("cluster", "init", cluster=folder)
         assert (code, says in text) == (2, True), text
     assert run("cluster", "init", cluster=folder)[0] == 0
-    monkeypatch.setattr(local, "write_whole", fails(number))
+    monkeypatch.setattr(local, "write_atomically", fails(number))
     code, text = run("cluster", "start", "n2", cluster=folder)
     assert (code, "`n2` does not start" in text, says in text) == (2, True, True), text
 
@@ -163,9 +163,13 @@ def test_clusters_get_ports_that_nobody_else_gets(tmp_path: Path, monkeypatch: p
         found = [*pool.map(ports_of, [tmp_path / f"{number}" for number in range(12)])]
     taken = [port for some in found for port in some]
     assert len({*taken}) == len(taken) == 48
-    lent_from = int(ports.LENT.read_text().split()[0]) if ports.LENT.exists() else ports.LENT_FROM
-    assert max(taken) < max(lent_from, ports.MOST)
-    monkeypatch.setattr(ports, "room", lambda: range(min(taken), max(taken) + 1))
+    lent_from = (
+        int(ports.EPHEMERAL_RANGE_FILE.read_text().split()[0])
+        if ports.EPHEMERAL_RANGE_FILE.exists()
+        else ports.EPHEMERAL_START
+    )
+    assert max(taken) < max(lent_from, ports.PORT_LIMIT)
+    monkeypatch.setattr(ports, "port_range", lambda: range(min(taken), max(taken) + 1))
     monkeypatch.setattr(ports, "is_free", lambda port: port in found[0])
     with pytest.raises(ports.CallError, match="no 4 free ports"):
         ports_of(tmp_path / "more")
@@ -187,5 +191,5 @@ def test_ports_lie_below_those_that_the_system_lends(
 ) -> None:
     """Where it leaves some."""
     (tmp_path / "range").write_text(lent.replace(" ", "\t"))
-    monkeypatch.setattr(ports, "LENT", tmp_path / "range")
-    assert (ports.room().start, ports.room().stop) == expected
+    monkeypatch.setattr(ports, "EPHEMERAL_RANGE_FILE", tmp_path / "range")
+    assert (ports.port_range().start, ports.port_range().stop) == expected

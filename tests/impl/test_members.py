@@ -9,12 +9,12 @@ import pytest
 from checker.lang import Map, Receive, Request, Send, Timeout, evolve
 from impl.codec import Malformed
 from impl.node import Batch, Input, Step
-from impl.services.store.members import Joined, Members, first, members
-from impl.services.store.protocol import EMPTY, NOTHING_TO_DO, codec_of
+from impl.services.store.members import Joined, Members, initial_members, members
+from impl.services.store.protocol import EMPTY, NO_OP, build_codec
 from impl.services.store.replicated import Replicated
 from impl.services.store.roster import Roster
 from impl.services.store.snapshot import CompactedLog
-from impl.simulation.protocols import Nobody
+from impl.simulation.protocols import NullCaller
 from impl.storage.archive import Archive
 from specs.consensus.raft_pre_vote import PreVoteReply
 from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Node, Role, Timer
@@ -24,7 +24,7 @@ from tests.impl.parts import CODEC, NAMES, PROTOCOL, store_parts
 ONE, TWO, THREE, FOUR = map(Node, range(1, 5))
 NEW = Joined(FOUR, "n4", "h:1", "h:2")
 MORE = members([ONE, TWO, THREE], [FOUR], 4, [NEW])
-WRITE = Entry(1, NOTHING_TO_DO)  # type: ignore[arg-type]  # bytes in a running server
+WRITE = Entry(1, NO_OP)  # type: ignore[arg-type]  # bytes in a running server
 
 
 def entry(configuration: Members, term: int = 1) -> Any:
@@ -103,7 +103,7 @@ def test_a_store_that_never_changed_writes_what_released_versions_read() -> None
     snapshot = log_of(WRITE).compacted(1)
     told = CODEC.plain(InstallSnapshot(1, snapshot), InstallSnapshot)  # type: ignore[arg-type]
     assert {*told["snapshot"]} == {"length", "last", "state"}
-    assert told["snapshot"]["last"] == {"term": 1, "command": NOTHING_TO_DO}
+    assert told["snapshot"]["last"] == {"term": 1, "command": NO_OP}
     assert CODEC.plain(TWO, Node) == "n2"
 
 
@@ -112,11 +112,11 @@ def test_configurations_come_back_from_messages_and_disks() -> None:
     sent = CODEC.pack(InstallSnapshot(1, log), InstallSnapshot)  # type: ignore[arg-type]
     assert CODEC.unpack(sent, InstallSnapshot).snapshot.configuration == MORE
     archive, state = Archive(PROTOCOL, ONE, CODEC), PROTOCOL.boot(ONE)
-    state = evolve(state, log=log.__add__((entry(first(3)),)), voted_for=FOUR, covered=2)
+    state = evolve(state, log=log.__add__((entry(initial_members(3)),)), voted_for=FOUR, covered=2)
     changes = archive.changes(Batch([Step("", None, None, state, state, ())]))  # type: ignore[arg-type]
     records = {key: value for key, value in changes.items() if value is not None}
-    found = Archive(PROTOCOL, ONE, codec_of(NAMES)).states(records)[""]
-    assert (found.log.snapshot.configuration, found.log.configuration) == (MORE, first(3))
+    found = Archive(PROTOCOL, ONE, build_codec(NAMES)).states(records)[""]
+    assert (found.log.snapshot.configuration, found.log.configuration) == (MORE, initial_members(3))
     assert found.voted_for == FOUR
 
 
@@ -178,7 +178,7 @@ def test_each_step_knows_to_whom_it_sends() -> None:
     assert FOUR in sent
     assert {*sent} <= {*roster.names}
     service.after_write(batch)
-    assert roster.members is first(3)
+    assert roster.members is initial_members(3)
 
 
 def test_nobody_is_dismissed_before_the_removal_is_written() -> None:
@@ -190,7 +190,7 @@ def test_nobody_is_dismissed_before_the_removal_is_written() -> None:
     )
     parts.node.handle([*service.start(parts.node, {}), Input("", Timeout(Timer.ELECTION))])
     assert parts.node.states[""].role is Role.LEADER
-    batch = parts.node.handle([Input("", Request(members([ONE], [], 4, [])), Nobody())])
+    batch = parts.node.handle([Input("", Request(members([ONE], [], 4, [])), NullCaller())])
     parts.node.handle(service.before_write(batch), batch=batch)
     assert parts.node.states[""].commit_index == 4
     assert not roster.is_former("n4.4")

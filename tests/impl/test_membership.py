@@ -13,7 +13,7 @@ from attrs import evolve
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from checker.cli.client_histories import violation_seen
+from checker.cli.client_histories import find_violation
 from checker.cli.journals import explain
 from checker.lang.errors import CallError
 from impl.cluster import local, settings
@@ -57,7 +57,7 @@ def cluster_in(folder: Path, nodes: int = 3, *, journal: bool = True) -> Iterato
 def members(folder: Path) -> dict[str, bool]:
     """The members by their labels, and whether each votes."""
     with Operator(folder) as operator:
-        return {label: member["votes"] for label, member in operator.standing().members.items()}
+        return {label: member["votes"] for label, member in operator.fetch_membership().members.items()}
 
 
 @pytest.mark.full
@@ -100,7 +100,7 @@ def test_nodes_come_and_go_while_clients_write(tmp_path: Path) -> None:
         with StoreClient(folder) as store:
             assert store.put("after", b"").is_success
         run(folder, "stop")
-        assert violation_seen(clients.history) is None
+        assert find_violation(clients.history) is None
         text, code = explain(sorted(folder.glob(f"*/{FILE}")), None)
         assert code == 0, text
 
@@ -151,8 +151,8 @@ def test_an_interrupted_change_goes_on(tmp_path: Path) -> None:
     with cluster_in(tmp_path / "cluster") as folder:
         place = {"name": "n4", "peers": "127.0.0.1:19991", "clients": "127.0.0.1:19992", "replaces": None}
         with Operator(folder) as operator:
-            first = operator.changed("POST", "/v1/members", json=place)
-            assert first == operator.changed("POST", "/v1/members", json=place) == {"member": "n4.4"}
+            first = operator.request("POST", "/v1/members", json=place)
+            assert first == operator.request("POST", "/v1/members", json=place) == {"member": "n4.4"}
         assert members(folder)["n4.4"] is False
         run(folder, "add n4")
         assert members(folder)["n4.4"] is True
@@ -172,7 +172,7 @@ def test_a_new_node_takes_over_a_snapshot_and_a_long_log(tmp_path: Path) -> None
         for number in range(2 * MAX_LOG + 500):
             if number == MAX_LOG + 100:
                 with Operator(folder) as operator:
-                    operator.changed("POST", "/v1/members", json=place)
+                    operator.request("POST", "/v1/members", json=place)
             values[f"short {number % 50}"] = b"%d" % number
             store.put(f"short {number % 50}", b"%d" % number)
         run(folder, "add n4")
@@ -217,12 +217,12 @@ def test_a_client_does_not_follow_another_cluster_in_its_folder(tmp_path: Path) 
     """That cluster may have given the number of the client's session to another client."""
     make(tmp_path / "cluster", ["n1"], "store")
     with StoreClient(tmp_path / "cluster") as client:
-        assert not client.follow_folder()
+        assert not client.reload()
         (tmp_path / "cluster").rename(tmp_path / "old")
-        client.follow_folder()
+        client.reload()
         make(tmp_path / "cluster", ["other"], "store")
         (tmp_path / "cluster" / "token").write_bytes((tmp_path / "old" / "token").read_bytes())
-        client.follow_folder()
+        client.reload()
         assert [*client.urls] == ["n1"]
 
 

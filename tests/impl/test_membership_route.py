@@ -14,13 +14,13 @@ from starlette.exceptions import HTTPException
 
 from checker.lang import Request
 from impl.calls import Refused
-from impl.http.application import mistaken, refused
+from impl.http.application import handle_http_error, handle_refusal
 from impl.node import Input
 from impl.services.store import membership_route
 from impl.services.store.members import Joined, members
 from impl.services.store.membership_route import Membership
 from impl.services.store.server import StoreNode
-from impl.simulation.protocols import Nobody
+from impl.simulation.protocols import NullCaller
 from specs.consensus.raft_server import Node
 from tests.impl.hosts import NODES, Hosts
 
@@ -34,7 +34,7 @@ REMOVED = members([ONE, TWO], [], 3, [])
 async def asked(leader: Any, method: str, path: str, body: Any) -> httpx.Response:
     """The answer of a leader to a request about its members."""
     routes = Membership(StoreNode(leader, leader.service, leader.service._roster)).routes
-    handlers: Any = {Refused: refused, HTTPException: mistaken}
+    handlers: Any = {Refused: handle_refusal, HTTPException: handle_http_error}
     transport = httpx.ASGITransport(Starlette(routes=routes, exception_handlers=handlers))
     async with httpx.AsyncClient(transport=transport, base_url="http://node") as client:
         return await client.request(method, f"/v1/members{path}", content=json.dumps(body))
@@ -50,7 +50,7 @@ def test_a_change_that_is_not_committed_is_not_done(
     change: Any, method: str, path: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Otherwise a node would start under a number that another leader gives to another node, or stop as a member."""
-    monkeypatch.setattr(membership_route, "ANSWERS_S", 0.05)
+    monkeypatch.setattr(membership_route, "RESPONSE_TIMEOUT_S", 0.05)
 
     async def run() -> httpx.Response:
         hosts = Hosts(tmp_path)
@@ -59,7 +59,7 @@ def test_a_change_that_is_not_committed_is_not_done(
         await hosts.put("n1", "key")
         await hosts.stop("n2", "n3")
         leader: Any = hosts.up["n1"]
-        leader.ask(Input("", Request(change), Nobody()))
+        leader.ask(Input("", Request(change), NullCaller()))
         roster = leader.service._roster
         await hosts.until(lambda: roster.members == change)
         answer = await asked(leader, method, path, JOIN)

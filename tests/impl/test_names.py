@@ -19,13 +19,13 @@ from checker.lang.errors import CallError
 from impl.cluster import settings as clusters
 from impl.cluster.creation import make
 from impl.http.application import application
-from impl.http.server import server_at
+from impl.http.server import create_server
 from impl.network.messages import INSTANCE
 from impl.services.replicas.register_names import instance_of, name_of
 from impl.services.store import http, machine
 from impl.services.store import operations as op
 from impl.services.store.client import StoreClient
-from impl.services.store.protocol import command_of, request_of
+from impl.services.store.protocol import decode_command, encode_command
 
 ODD = [
     "a\n", "a", "\na", "a\nb", "\n", "a\r\n", "a\x00", "\x00", "a/b", "a//b", "/a", "a/", "/", "//", ".", "..", "./a", "a/../b",
@@ -41,7 +41,7 @@ class Memory:
 
     async def ask(self, operation: op.Operation, session: int, serial: int) -> op.Answer:
         """Do it at once."""
-        request = request_of(command_of(operation, 0, 0, session, serial))
+        request = decode_command(encode_command(operation, 0, 0, session, serial))
         self.state, answer = machine.apply(self.state, request)
         return answer
 
@@ -69,7 +69,7 @@ def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StoreClient]:
 
 async def listening(address: Any, app: Any) -> Any:
     """A server at an address."""
-    return server_at(address, app, None)
+    return create_server(address, app, None)
 
 
 async def serve(server: Any, over: Event) -> None:

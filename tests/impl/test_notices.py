@@ -5,7 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from impl.cluster.upkeep import Notices
+from impl.cluster.maintenance import HealthLogger
 from impl.monitoring.metrics import STARTS, Vitals
 
 
@@ -27,9 +27,9 @@ class Told:
 def test_trouble_that_lasts_is_told_once() -> None:
     """An election is over before the third look, and no trouble."""
     told = Told()
-    notices = Notices(told)
+    notices = HealthLogger(told)
     for trouble in (STARTS, STARTS, "", "", "a", "a", "", *"aaaa", *"bbb", "a", "", ""):
-        notices.look(Vitals(trouble), None)
+        notices.update(Vitals(trouble), None)
     assert [(event, *details.values()) for event, details in told.lines] == [
         ("ready",),
         ("not ready", "a"),
@@ -41,22 +41,22 @@ def test_trouble_that_lasts_is_told_once() -> None:
 def test_each_share_of_the_size_is_told_once() -> None:
     """Also if the size goes up and down around it; and again after much was deleted."""
     told = Told()
-    notices = Notices(told)
+    notices = HealthLogger(told)
     for size in (10, 49, 50, 49, 51, 60, 76, 74, 76, 96, 97, 100, 20, 55):
-        notices.look(Vitals(size=size, limit=100), None)
+        notices.update(Vitals(size=size, limit=100), None)
     assert [details["percent"] for _, details in told.lines[1:]] == [50, 76, 96, 55]
 
 
 def test_a_certificate_that_expires_is_told_at_each_of_some_days() -> None:
     """And a new one ends that."""
     told, now = Told(), datetime.now(UTC)
-    notices = Notices(told)
-    notices.look(Vitals(), now + timedelta(days=31))
+    notices = HealthLogger(told)
+    notices.update(Vitals(), now + timedelta(days=31))
     assert told.events() == ["ready"]
     for _ in range(3):
-        notices.look(Vitals(), now + timedelta(days=6))
+        notices.update(Vitals(), now + timedelta(days=6))
     assert told.events() == ["certificate expires soon"]
-    notices.look(Vitals(), now - timedelta(days=1))
+    notices.update(Vitals(), now - timedelta(days=1))
     assert told.events() == ["certificate has expired"]
-    notices.look(Vitals(), now + timedelta(days=300))
+    notices.update(Vitals(), now + timedelta(days=300))
     assert told.events() == []

@@ -84,7 +84,7 @@ def until_ready(folder: Path, name: str, status: int) -> httpx.Response:
     """Ask for the health of a node, without a token, until it is as expected."""
     url = f"https://{settings.read(folder).nodes[name].clients}/readyz"
     while True:
-        answer = httpx.get(url, verify=files.trusting(folder))
+        answer = httpx.get(url, verify=files.client_tls_context(folder))
         if answer.status_code == status:
             return answer
         time.sleep(0.02)

@@ -13,8 +13,8 @@ from impl.cluster.creation import make
 from impl.cluster.files import LISTENS
 from impl.cluster.lineage import BORN
 from impl.cluster.ports import LOCAL, is_free
-from impl.cluster.process import live
-from impl.storage.atomic_files import write_whole
+from impl.cluster.process import serve
+from impl.storage.atomic_files import write_atomically
 from impl.storage.disk import DiskError
 
 
@@ -29,8 +29,8 @@ def test_a_port_is_free_until_somebody_listens() -> None:
 
 def test_a_small_file_is_for_its_owner_and_replaces_the_old_one(tmp_path: Path) -> None:
     file = tmp_path / "born"
-    write_whole(file, "first")
-    write_whole(file, "second")
+    write_atomically(file, "first")
+    write_atomically(file, "second")
     assert file.read_text() == "second"
     assert file.stat().st_mode & 0o777 == 0o600
     assert [*tmp_path.iterdir()] == [file]
@@ -45,17 +45,17 @@ def test_a_node_remembers_whose_data_it_has(tmp_path: Path, monkeypatch: pytest.
         while not (folder / "n1" / LISTENS).exists():
             await asyncio.sleep(0.01)
 
-    monkeypatch.setattr(process, "told_to_stop", until_it_listens)
-    asyncio.run(live(folder, settings.read(folder), "n1", lambda *_, **__: None))
+    monkeypatch.setattr(process, "wait_for_stop_signal", until_it_listens)
+    asyncio.run(serve(folder, settings.read(folder), "n1", lambda *_, **__: None))
     assert (folder / "n1" / BORN).read_text() == "causal-store\nn1"
     lineage.check_data(folder / "n1", settings.read(folder))
-    write_whole(folder / "n1" / BORN, "store\nn1")
+    write_atomically(folder / "n1" / BORN, "store\nn1")
     with pytest.raises(DiskError, match=r"has the data of a `store`, and .* says `causal-store`"):
         lineage.check_data(folder / "n1", settings.read(folder))
-    write_whole(folder / "n1" / BORN, "causal-store\nn1\nn2")
+    write_atomically(folder / "n1" / BORN, "causal-store\nn1\nn2")
     with pytest.raises(DiskError, match=r"has the data of a cluster of n1, n2, and .* has n1\."):
         lineage.check_data(folder / "n1", settings.read(folder))
-    write_whole(folder / "n1" / BORN, "causal-store\nn1")
+    write_atomically(folder / "n1" / BORN, "causal-store\nn1")
     for file in (folder / "n1").glob("node.db*"):
         file.unlink()
     with pytest.raises(DiskError, match="acknowledged writes are lost"):

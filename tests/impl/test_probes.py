@@ -12,10 +12,10 @@ from checker.cli.journals import explain
 from checker.lang import Map, Receive, Request, Start, Timeout, evolve
 from impl.cluster.settings import Timing
 from impl.node import Input
-from impl.services.assembly import Place
+from impl.services.assembly import NodeConfig
 from impl.services.registry import assemble
-from impl.services.store.lagging_nodes import BEHIND
-from impl.services.store.protocol import EMPTY, NOTHING_TO_DO
+from impl.services.store.lagging_nodes import PROBE_LAG
+from impl.services.store.protocol import EMPTY, NO_OP
 from impl.services.store.snapshot import CompactedLog
 from impl.storage import journal
 from specs.consensus.raft_pre_vote import PreVoteReply
@@ -29,7 +29,7 @@ LENGTH = 100
 
 def leader(first: int, backers: set[Node]) -> Any:
     """It has committed its log, and `TWO` lacks the entries from an index on."""
-    log = CompactedLog(EMPTY) + (Entry(1, NOTHING_TO_DO),) * LENGTH
+    log = CompactedLog(EMPTY) + (Entry(1, NO_OP),) * LENGTH
     server = evolve(PROTOCOL.boot(ONE), current_term=1, voted_for=ONE, role=Role.LEADER, log=log)
     next_index = Map({ONE: 1, TWO: first, THREE: LENGTH + 1})
     return evolve(server, commit_index=LENGTH, next_index=next_index, backers=frozenset(backers))
@@ -37,7 +37,12 @@ def leader(first: int, backers: set[Node]) -> Any:
 
 @pytest.mark.parametrize(
     ("first", "backers", "entries"),
-    [(1, {THREE}, 1), (LENGTH - BEHIND, set(), 1), (LENGTH - BEHIND + 1, set(), BEHIND), (1, {TWO}, LENGTH)],
+    [
+        (1, {THREE}, 1),
+        (LENGTH - PROBE_LAG, set(), 1),
+        (LENGTH - PROBE_LAG + 1, set(), PROBE_LAG),
+        (1, {TWO}, LENGTH),
+    ],
 )
 def test_only_a_silent_follower_that_lags_behind_is_probed(
     first: int, backers: set[Node], entries: int
@@ -55,11 +60,11 @@ def test_a_follower_that_answers_a_probe_gets_the_rest() -> None:
 
 def written(folder: Path, version: int, monkeypatch: pytest.MonkeyPatch) -> Path:
     """The journal of a leader that commits entries while one follower is silent."""
-    parts = assemble("store", Place("n1", NAMES, dict.fromkeys(NAMES, ""), Timing(), "", version))
+    parts = assemble("store", NodeConfig("n1", NAMES, dict.fromkeys(NAMES, ""), Timing(), "", version))
     events = [
         *(Start(), Timeout(Timer.ELECTION)),
         *(Receive(THREE, PreVoteReply(1, True)), Receive(THREE, VoteReply(1, True))),
-        *[Request(NOTHING_TO_DO)] * LENGTH,
+        *[Request(NO_OP)] * LENGTH,
         *(Receive(THREE, AppendReply(1, True, LENGTH)), Timeout(Timer.HEARTBEAT)),
     ]
     with monkeypatch.context() as then:

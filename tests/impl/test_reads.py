@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from impl.calls import Pending, Refused
-from impl.monitoring.metrics import Figures
+from impl.monitoring.metrics import NodeMetrics
 from impl.services.store import reads
 
 
@@ -17,7 +17,7 @@ def test_reads_that_come_during_a_round_share_the_next() -> None:
     async def ask() -> None:
         given: list[Any] = []
         said: list[Any] = []
-        node: Any = SimpleNamespace(ask=given.append, figures=Figures())
+        node: Any = SimpleNamespace(ask=given.append, figures=NodeMetrics())
         waiting = reads.Reads(node)
 
         def reader(name: str) -> Any:
@@ -48,17 +48,17 @@ def test_reads_that_come_during_a_round_share_the_next() -> None:
 
 
 def test_a_read_times_out_and_a_late_answer_is_not_given_to_the_next(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(reads, "PATIENCE_S", 0.01)
+    monkeypatch.setattr(reads, "REQUEST_TIMEOUT_S", 0.01)
 
     async def ask() -> None:
         rounds: list[Any] = []
-        node: Any = SimpleNamespace(ask=rounds.append, figures=Figures())
+        node: Any = SimpleNamespace(ask=rounds.append, figures=NodeMetrics())
         waiting, first, second = reads.Reads(node), Pending(lambda: None), Pending(lambda: None)
         waiting.add(first)
         with pytest.raises(Refused) as refusal:
             await first.future
         assert (refusal.value.done, len(waiting)) == (None, 0)
-        monkeypatch.setattr(reads, "PATIENCE_S", 60)
+        monkeypatch.setattr(reads, "REQUEST_TIMEOUT_S", 60)
         waiting.add(second)
         while len(rounds) < 2:
             await asyncio.sleep(0)

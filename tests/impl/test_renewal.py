@@ -27,7 +27,7 @@ class Renewed(Listener):
         peers = {each: node.peers for each, node in settings.read(folder).nodes.items()}
         self.here = peers[name]
         self.served = self.opened = 0
-        secure = certificates.security(folder / AUTHORITY, folder / name / "node")
+        secure = certificates.load_security(folder / AUTHORITY, folder / name / "node")
         self.secure = secure
         super().__init__(name, peers, secure)
         self.renewal = Renewal(
@@ -49,7 +49,7 @@ class Renewed(Listener):
     async def look(self) -> None:
         """Look until all that has changed is seen."""
         for _ in range(3):
-            await self.renewal.look()
+            await self.renewal.poll()
 
     def events(self, event: str) -> list[str]:
         """The lines of the log about something."""
@@ -89,7 +89,7 @@ def test_a_new_certificate_is_taken_over_once_it_is_whole(tmp_path: Path) -> Non
             assert (one.secure.server, one.served) == (first, 0)
             shutil.copytree(other, mine, dirs_exist_ok=True)
             certificates.save(
-                *certificates.certify(certificates.authority_of(folder), "n1", ["localhost"]), mine / "node"
+                *certificates.certify(certificates.load_authority(folder), "n1", ["localhost"]), mine / "node"
             )
             await one.look()
             assert len(one.events("takes over certificates")) == one.served == one.opened == 1
@@ -107,18 +107,18 @@ def test_an_authority_is_replaced_while_nodes_talk(tmp_path: Path) -> None:
         async with talking(folder) as (one, two):
             identity = certificates.identity(folder / AUTHORITY)
             with pytest.raises(CallError, match="no old authority"):
-                authorities.end(folder, NODES)
-            authorities.begin(folder)
+                authorities.drop_old_authority(folder, NODES)
+            authorities.add_authority(folder)
             with pytest.raises(CallError, match="2 authorities already"):
-                authorities.begin(folder)
+                authorities.add_authority(folder)
             with pytest.raises(CallError, match="certificate of n1, n2"):
-                authorities.end(folder, NODES)
+                authorities.drop_old_authority(folder, NODES)
             await one.look()
             for name in NODES:
                 certificates.renew(folder, name)
             await one.look()
             assert (one.served, one.opened) == (2, 1)
-            authorities.end(folder, NODES)
+            authorities.drop_old_authority(folder, NODES)
             await one.look()
             assert one.opened == 2
             await until(lambda: one.events("connection dropped") and not two.links.connected())

@@ -9,7 +9,7 @@ import pytest
 from checker.lang import Receive, Request, Timeout, evolve
 from impl.node import Input
 from impl.services.store import operations as op
-from impl.services.store.protocol import EMPTY, REQUESTS, storing
+from impl.services.store.protocol import EMPTY, REQUESTS, with_store_log
 from impl.services.store.replicated import Replicated
 from impl.services.store.roster import Roster
 from impl.simulation.cluster import Parts
@@ -200,7 +200,7 @@ def test_what_is_not_committed_is_counted() -> None:
 
 def test_a_timer_that_is_not_set_is_not_asked_for_without_end() -> None:
     """Whoever votes alone commits a long log as it is elected, and sets no timer for compaction then."""
-    protocol = storing(StoreServer)(nodes=1)
+    protocol = with_store_log(StoreServer)(nodes=1)
     parts = store_parts(ONE, protocol, max_log=2)
     server = protocol.boot(ONE)
     parts.node.states[""] = evolve(server, log=server.log.__add__((Entry(1, WRITE),) * 5), current_term=1)
@@ -235,7 +235,7 @@ def test_every_client_hears_what_became_of_its_request() -> None:
 @pytest.mark.parametrize("entries", [1, 9, 30, 200])
 def test_a_server_that_votes_alone_comes_to_rest_after_its_start(entries: int) -> None:
     """Its election commits its whole log at once, which may be too long, and no timer lets it compact the log yet."""
-    protocol = storing(StoreServer)(nodes=1)
+    protocol = with_store_log(StoreServer)(nodes=1)
     parts = store_parts(ONE, protocol)
     booted = protocol.boot(ONE)
     parts.node.states[""] = evolve(booted, current_term=1, log=booted.log + (Entry(1, WRITE),) * entries)

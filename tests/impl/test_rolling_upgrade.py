@@ -14,11 +14,11 @@ from pathlib import Path
 import psutil
 import pytest
 
-from checker.cli.client_histories import violation_seen
+from checker.cli.client_histories import find_violation
 from impl.cluster import local, settings
 from impl.cluster.client import Unanswered
 from impl.cluster.creation import make
-from impl.cluster.membership import Unchanged, add
+from impl.cluster.membership import ChangeRejected, add
 from impl.cluster.status import leader
 from impl.services.store.client import StoreClient
 from impl.torture.clients import Clients
@@ -103,7 +103,7 @@ def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path, 
         finally:
             clients.stop()
         assert cluster.knows("n2") is is_first
-    assert violation_seen(clients.history) is None
+    assert find_violation(clients.history) is None
 
 
 def wait_for_answers(clients: Clients) -> None:
@@ -168,6 +168,6 @@ def test_members_do_not_change_while_a_node_runs_the_released_version(tmp_path: 
                 if other := leader(cluster.folder):
                     cluster.stop(other)
                     cluster.start(other, released=other == "n3")
-            with pytest.raises(Unchanged, match="n3 runs an earlier version"):
+            with pytest.raises(ChangeRejected, match="n3 runs an earlier version"):
                 add(cluster.folder, "n4", None, say=lambda text: None)
         assert [*settings.read(cluster.folder).nodes] == [*NODES]

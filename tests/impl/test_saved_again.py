@@ -74,7 +74,7 @@ def test_any_bytes_are_a_journal_or_refused(
     file.write_bytes(content)
     try:
         is_journal(str(file))
-        journal_reader.heading(file)
+        journal_reader.read_heading(file)
         journal_reader.read(file, parts_of("n1").script())
     except CallError:
         return

@@ -28,9 +28,9 @@ from impl.cluster.creation import make
 from impl.cluster.files import AUTHORITY
 from impl.http import application as web
 from impl.http import connection
-from impl.http.application import WELCOME
-from impl.http.server import server_at
-from impl.monitoring.metrics import Figures, Vitals
+from impl.http.application import ON_AUTHENTICATED
+from impl.http.server import create_server
+from impl.monitoring.metrics import NodeMetrics, Vitals
 from impl.network.addresses import Address
 
 POST = b"POST / HTTP/1.1\r\nHost: x\r\n"
@@ -38,7 +38,7 @@ POST = b"POST / HTTP/1.1\r\nHost: x\r\n"
 
 async def application(scope: Any, receive: Callable[[], Awaitable[Any]], send: Any) -> None:
     """Knows everybody.  Reads a body, and says how long it is; one in chunks is refused unread."""
-    scope["state"][WELCOME]()
+    scope["state"][ON_AUTHENTICATED]()
     length, more = 0, (b"transfer-encoding", b"chunked") not in scope["headers"]
     while more:
         message = await receive()
@@ -52,9 +52,9 @@ async def application(scope: Any, receive: Callable[[], Awaitable[Any]], send: A
 @asynccontextmanager
 async def running(stem: Path | None = None) -> AsyncIterator[Callable[..., Awaitable[Any]]]:
     """A server, and a function that connects to it."""
-    server = server_at(Address("127.0.0.1", 0), application, stem)
+    server = create_server(Address("127.0.0.1", 0), application, stem)
     server.open()
-    port = server.door.getsockname()[1]
+    port = server.listener.getsockname()[1]
     writers = []
 
     async def connect(host: str = "127.0.0.1") -> Any:
@@ -153,9 +153,9 @@ def test_an_idle_connection_is_closed_after_its_answer(monkeypatch: pytest.Monke
 
 async def answered_once() -> tuple[Any, asyncio.StreamWriter]:
     """A server, and the connection of a client that has had one answer."""
-    server = server_at(Address("127.0.0.1", 0), application, None)
+    server = create_server(Address("127.0.0.1", 0), application, None)
     server.open()
-    reader, writer = await asyncio.open_connection("127.0.0.1", server.door.getsockname()[1])
+    reader, writer = await asyncio.open_connection("127.0.0.1", server.listener.getsockname()[1])
     writer.write(POST + b"Content-Length: 1\r\n\r\na")
     await reader.readuntil(b"1\n")
     return server, writer
@@ -261,13 +261,13 @@ def test_strangers_keep_nobody_out(secure: bool, tmp_path: Path, monkeypatch: py
 def test_health_checks_work_when_the_server_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
     """They show no token, and come from anywhere: each has a connection of its own, which ends with the answer."""
     monkeypatch.setattr("impl.http.server.MAX_STRANGERS", 3)
-    host: Any = SimpleNamespace(figures=Figures())
+    host: Any = SimpleNamespace(figures=NodeMetrics())
     app = web.application("", "", [], host, dict, "secret", Vitals)
 
     async def check() -> None:
-        server = server_at(Address("127.0.0.1", 0), app, None)
+        server = create_server(Address("127.0.0.1", 0), app, None)
         server.open()
-        port = server.door.getsockname()[1]
+        port = server.listener.getsockname()[1]
         crowd = [await asyncio.open_connection("127.0.0.1", port) for _ in range(10)]
         for _ in range(5):
             reader, writer = await asyncio.open_connection("127.0.0.1", port)
@@ -308,14 +308,14 @@ def test_a_server_that_leaves_finishes_what_it_has_begun() -> None:
         await application(scope, receive, send)
 
     async def leave() -> list[bytes]:
-        server = server_at(Address("127.0.0.1", 0), slow, None)
+        server = create_server(Address("127.0.0.1", 0), slow, None)
         server.open()
-        port = server.door.getsockname()[1]
+        port = server.listener.getsockname()[1]
         busy, idle = [await asyncio.open_connection("127.0.0.1", port) for _ in range(2)]
         busy[1].write(POST + b"Content-Length: 0\r\n\r\n")
         await begun.wait()
-        leaving = asyncio.create_task(server.leave())
-        while server.door.fileno() != -1:
+        leaving = asyncio.create_task(server.drain())
+        while server.listener.fileno() != -1:
             await asyncio.sleep(0)
         with pytest.raises(ConnectionRefusedError):
             await asyncio.open_connection("127.0.0.1", port)
@@ -368,9 +368,9 @@ def test_a_client_over_tls_gets_its_answer(tmp_path: Path) -> None:
     trusts = ssl.create_default_context(cafile=str(tmp_path / "cluster" / AUTHORITY))
 
     async def ask() -> bytes:
-        server = server_at(Address("127.0.0.1", 0), application, tmp_path / "cluster" / "n1" / "node")
+        server = create_server(Address("127.0.0.1", 0), application, tmp_path / "cluster" / "n1" / "node")
         server.open()
-        port = server.door.getsockname()[1]
+        port = server.listener.getsockname()[1]
         reader, writer = await asyncio.open_connection("127.0.0.1", port, ssl=trusts, server_hostname="n1")
         writer.write(POST + b"Content-Length: 1\r\nConnection: close\r\n\r\nx")
         heard = await asyncio.wait_for(reader.read(), 60)

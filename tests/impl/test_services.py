@@ -13,7 +13,7 @@ from checker.cli.journals import explain
 from impl.cluster import local, settings
 from impl.cluster.client import Unanswered
 from impl.cluster.creation import make
-from impl.cluster.status import survey
+from impl.cluster.status import collect_status
 from impl.services.bank.client import BankClient
 from impl.services.store.client import StoreClient
 from impl.storage.journal import FILE
@@ -87,7 +87,7 @@ def test_a_register_has_another_primary_when_one_is_gone(tmp_path: Path) -> None
             longer = store.put("a", b"x" * ((4 << 10) + 1))  # each heartbeat would carry it
             assert (longer.status_code, "at most 4096 bytes" in longer.json()["error"]) == (413, True)
             first = store.put("a", b"1").json()["epoch"]
-            primary = next(row["node"] for row in survey(folder) if row.get("primary of") == 1)
+            primary = next(row["node"] for row in collect_status(folder) if row.get("primary of") == 1)
             backup = next(name for name in NODES if name != primary)
             with (
                 StoreClient(folder, node=backup) as nearby,
@@ -102,7 +102,7 @@ def test_a_register_has_another_primary_when_one_is_gone(tmp_path: Path) -> None
             assert store.put("b\n", b"1").is_success
             assert store.list().json()["keys"] == {"a": None, "b\n": None}
             assert store.delete("a").is_success
-            primary = next(row["node"] for row in survey(folder) if row.get("primary of"))
+            primary = next(row["node"] for row in collect_status(folder) if row.get("primary of"))
             local.kill(folder, primary)
             assert store.get("a").status_code == 404
             assert store.list().json()["keys"] == {"b\n": None}
@@ -119,7 +119,7 @@ def test_whoever_is_dead_is_suspected_and_nobody_else(tmp_path: Path) -> None:
     cluster = started(folder, "failure-detector")
 
     def suspects() -> list[list[str]]:
-        return [row["suspects"] for row in survey(folder) if "suspects" in row]
+        return [row["suspects"] for row in collect_status(folder) if "suspects" in row]
 
     try:
         until(lambda: suspects() == [[], [], []])

@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 from attrs import evolve
 
-from impl.cluster.settings import NodeSettings, in_text
-from impl.cluster.settings_editor import changed
+from impl.cluster.settings import NodeSettings, from_toml
+from impl.cluster.settings_editor import edit_nodes
 from impl.network.addresses import Address
 
 TEXT = """\
@@ -29,22 +29,22 @@ THIRD = NodeSettings(Address("10.0.0.3", 7100), Address("10.0.0.3", 7200))
 
 
 def test_a_node_comes_and_goes_and_comments_stay() -> None:
-    before = in_text(TEXT)
+    before = from_toml(TEXT)
     more = evolve(before, nodes={**before.nodes, "n3": THIRD}, began_with=["n1", "n2"])
-    text = changed(TEXT, more)
-    assert in_text(text) == more
+    text = edit_nodes(TEXT, more)
+    assert from_toml(text) == more
     assert all(line in text for line in TEXT.splitlines())
     fewer = evolve(more, nodes={"n1": before.nodes["n1"]})
-    assert in_text(changed(text, fewer)) == fewer
-    assert "10.0.0.2" not in changed(text, fewer)
-    assert "# the old machine" in changed(text, fewer)
+    assert from_toml(edit_nodes(text, fewer)) == fewer
+    assert "10.0.0.2" not in edit_nodes(text, fewer)
+    assert "# the old machine" in edit_nodes(text, fewer)
 
 
 def test_a_node_gets_other_addresses() -> None:
-    before = in_text(TEXT)
+    before = from_toml(TEXT)
     moved = evolve(before, nodes={**before.nodes, "n1": THIRD})
-    assert in_text(changed(TEXT, moved)) == moved
-    assert "10.0.0.1" not in changed(TEXT, moved)
+    assert from_toml(edit_nodes(TEXT, moved)) == moved
+    assert "10.0.0.1" not in edit_nodes(TEXT, moved)
 
 
 @pytest.mark.parametrize(
@@ -59,8 +59,8 @@ def test_a_node_gets_other_addresses() -> None:
 )
 def test_settings_in_another_form_are_right_as_well(nodes: str) -> None:
     text = f'service = "store"\n{nodes}\n'
-    before = in_text(text)
+    before = from_toml(text)
     more = evolve(before, nodes={**before.nodes, "n3": THIRD}, began_with=["n1"])
-    assert in_text(changed(text, more)) == more
+    assert from_toml(edit_nodes(text, more)) == more
     fewer = evolve(more, nodes={name: node for name, node in more.nodes.items() if name != "n1"})
-    assert in_text(changed(changed(text, more), fewer)) == fewer
+    assert from_toml(edit_nodes(edit_nodes(text, more), fewer)) == fewer

@@ -7,20 +7,20 @@ from typing import Any
 import pytest
 from attrs import evolve, frozen
 
-from checker.cli.client_histories import violation_seen
-from checker.cli.simulate_cluster import judge
+from checker.cli.client_histories import find_violation
+from checker.cli.simulate_cluster import load_checked_subject
 from checker.lang import Cluster, Model, NodeProtocol
 from checker.lang.hints import type_arguments
 from checker.lang.values import number_of
-from checker.library.finding import Entry, library
+from checker.library.discovery import Entry, library
 from checker.traces.nodes import Explained, Unexplained, validate
 from impl.services.store import operations as op
-from impl.services.store.histories import answered, called, wrong_token
+from impl.services.store.histories import completion_event, find_token_violation, invocation_event
 from impl.services.store.simulated import SimulatedStore
 from impl.services.store.simulated_changes import Change
 from impl.simulation.faults import NONE, Faults
-from impl.simulation.protocols import Bared, as_large, roomy
-from impl.simulation.schedules import play, schedule, smallest
+from impl.simulation.protocols import ProtocolSubject, with_constants_of, with_large_bounds
+from impl.simulation.schedules import play, schedule, shrink
 from impl.simulation.subjects import SUBJECTS
 from specs.consensus.paxos_nodes import PaxosNodes
 from specs.consensus.raft_reads import RaftReadsLed
@@ -73,8 +73,8 @@ def owning(cls: type[Any]) -> type[Any]:
 
 def first_caught(cls: type[Any], right: type[Model[Any]], seeds: int) -> int | None:
     """The first seed of which the right protocol does not explain the logs."""
-    protocol = roomy(owning(cls))
-    subject, judge_ = Bared(protocol), as_large(owning(right), protocol)
+    protocol = with_large_bounds(owning(cls))
+    subject, judge_ = ProtocolSubject(protocol), with_constants_of(owning(right), protocol)
     for seed in range(seeds):
         run = play(subject, schedule(subject, seed, ROUGH, 4))
         if run.failed or isinstance(validate(judge_, run.notes.logs), Unexplained):
@@ -103,7 +103,7 @@ STANDS = {name: CRASHES if name == "three-phase-bank" else Faults() for name in 
 
 def stands(service: str, seeds: range) -> None:
     """What nodes do is explained by their protocol, and what users see is what it promises."""
-    subject, wrong = judge(service)
+    subject, wrong = load_checked_subject(service)
     finished = 0
     for seed in seeds:
         run = play(subject, schedule(subject, seed, STANDS[service], 4))
@@ -122,7 +122,7 @@ def test_a_service_stands_many_schedules(service: str) -> None:
 @pytest.mark.slow
 def test_three_phases_go_wrong_where_the_network_is_divided() -> None:
     """Some decide one thing, some another, and money comes from nowhere."""
-    subject, wrong = judge("three-phase-bank")
+    subject, wrong = load_checked_subject("three-phase-bank")
     runs = (play(subject, schedule(subject, seed, Faults(), 4)) for seed in range(100))
     assert any(wrong(run) for run in runs)
 
@@ -173,9 +173,9 @@ class CommitsAlone(SnapshotServer):
 def test_clients_notice_what_is_not_committed() -> None:
     """A state machine that applies entries too early; the schedule that shows it is made small."""
     store = SimulatedStore(CommitsAlone)
-    fails = lambda what: violation_seen(play(store, what).history) is not None  # noqa: E731
+    fails = lambda what: find_violation(play(store, what).history) is not None  # noqa: E731
     first = next(what for seed in range(100) if fails(what := schedule(store, seed, Faults(), 4)))
-    small, _ = smallest(first, fails, tries=60)
+    small, _ = shrink(first, fails, tries=60)
     assert fails(small)
     assert len(small.work) + len(small.strikes) < len(first.work) + len(first.strikes)
 
@@ -184,7 +184,7 @@ def test_clients_notice_what_is_not_committed() -> None:
 def test_what_is_made_small_says_whether_more_could_be_left_out(tries: int, work: int, least: bool) -> None:
     """Where tries ran out, nobody knows."""
     first = evolve(schedule(SimulatedStore(), 1, NONE, 4), strikes=(), work=(*"abcd",))
-    small, known = smallest(first, lambda what: "c" in what.work, tries)
+    small, known = shrink(first, lambda what: "c" in what.work, tries)
     assert (len(small.work), known) == (work, least)
 
 
@@ -207,8 +207,11 @@ def test_tokens_of_locks_grow(
     history = [
         event
         for process, (operation, answer) in enumerate(zip(asked, granted, strict=True))
-        for event in (called(process, 0, operation), answered(process, 0, operation, answer))
+        for event in (
+            invocation_event(process, 0, operation),
+            completion_event(process, 0, operation, answer),
+        )
     ]
     if not later:
         history[1], history[2] = history[2], history[1]
-    assert wrong_token(history) == wrong
+    assert find_token_violation(history) == wrong

@@ -11,7 +11,7 @@ from attrs import evolve
 
 from impl.cluster import local, settings
 from impl.cluster.creation import make
-from impl.cluster.status import survey
+from impl.cluster.status import collect_status
 from impl.services.store.client import StoreClient
 from impl.torture.proxies import Proxies
 from impl.torture.run import ways_between
@@ -23,7 +23,7 @@ VALUES = 20
 
 def status(folder: Path, name: str) -> dict[str, Any]:
     """What a node says of itself."""
-    return next(row for row in survey(folder) if row["node"] == name)
+    return next(row for row in collect_status(folder) if row["node"] == name)
 
 
 def until(condition: Any) -> None:
@@ -73,4 +73,4 @@ def test_a_snapshot_that_takes_long_deposes_no_leader(tmp_path: Path) -> None:
 
 def _leader(folder: Path) -> str | None:
     """Who leads, if anybody does."""
-    return next((row["node"] for row in survey(folder) if row.get("role") == "leader"), None)
+    return next((row["node"] for row in collect_status(folder) if row.get("role") == "leader"), None)

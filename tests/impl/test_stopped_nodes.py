@@ -12,7 +12,7 @@ import pytest
 
 from checker.lang.errors import CallError
 from impl.cluster.lineage import BORN
-from impl.services.store.stopped_nodes import folders_of_nodes, read, read_best
+from impl.services.store.stopped_nodes import find_node_folders, read, read_best
 from specs.consensus.raft_server import Timer
 from tests.impl.hosts import NODES, Hosts
 from tests.impl.test_upgrades import unpacked
@@ -41,7 +41,7 @@ def left(tmp_path_factory: pytest.TempPathFactory) -> Path:
         await hosts.stop("n2")
         asked = asyncio.create_task(hosts.put("n1", "third", b"3"))
         await hosts.until(lambda: len(hosts.state("n1").log) > hosts.state("n1").commit_index)
-        figures = hosts.up["n1"].figures
+        figures = hosts.up["n1"].metrics
         turns = figures.turns
         hosts.fires("n1", Timer.HEARTBEAT)
         await hosts.until(lambda: figures.turns > turns and figures.write_began is None)
@@ -62,7 +62,7 @@ def keys(*folders: Path) -> list[str]:
 def test_nothing_in_the_folders_changes(left: Path) -> None:
     """Not even when a file was changed."""
     before = contents(left)
-    read_best(folders_of_nodes(left))
+    read_best(find_node_folders(left))
     assert contents(left) == before
 
 
@@ -70,8 +70,8 @@ def test_the_best_log_is_taken(left: Path) -> None:
     """As by an election among the nodes that are there."""
     assert keys(left / "n3") == ["first"]
     assert keys(left / "n3", left / "n2") == ["first", "second"]
-    assert keys(*folders_of_nodes(left)) == ["first", "second", "third"]
-    assert read_best(folders_of_nodes(left)).best.name == "n1"
+    assert keys(*find_node_folders(left)) == ["first", "second", "third"]
+    assert read_best(find_node_folders(left)).best.name == "n1"
 
 
 def test_it_says_what_may_be_missing(left: Path) -> None:
@@ -80,11 +80,11 @@ def test_it_says_what_may_be_missing(left: Path) -> None:
     assert not alone.is_majority()
     assert (
         "1 of 3 nodes is there, which is not a majority: writes after revision 1 may be missing"
-        in alone.doubts()
+        in alone.caveats()
     )
     two = read_best([left / "n3", left / "n2"])
     assert two.is_majority()
-    assert two.doubts() == ["2 of 3 nodes are there, a majority: no write that was acknowledged is missing"]
+    assert two.caveats() == ["2 of 3 nodes are there, a majority: no write that was acknowledged is missing"]
     assert not read_best([left / "n2", left / "n2"]).is_majority()
 
 
@@ -105,7 +105,7 @@ def test_a_node_that_lacks_its_last_writes_counts_for_no_majority(left: Path, tm
     shutil.copytree(left, tmp_path / "cluster")
     for name in ("n2", "n3"):
         (tmp_path / "cluster" / name / "node.db-writes").write_text(f"{10**6:020}")
-    assert not read_best(folders_of_nodes(tmp_path / "cluster")).is_majority()
+    assert not read_best(find_node_folders(tmp_path / "cluster")).is_majority()
 
 
 def test_a_node_that_runs_is_refused(left: Path) -> None:
@@ -114,7 +114,7 @@ def test_a_node_that_runs_is_refused(left: Path) -> None:
     try:
         fcntl.flock(opened, fcntl.LOCK_EX)
         with pytest.raises(CallError, match="is running"):
-            read_best(folders_of_nodes(left))
+            read_best(find_node_folders(left))
     finally:
         os.close(opened)
 
@@ -123,7 +123,7 @@ def test_a_node_that_runs_is_refused(left: Path) -> None:
 def test_a_folder_without_a_node_is_refused(name: str, left: Path, tmp_path: Path) -> None:
     """With what such a folder looks like."""
     with pytest.raises(CallError, match=r"there is no (node|folder)"):
-        folders_of_nodes(tmp_path if name == "." else left / name)
+        find_node_folders(tmp_path if name == "." else left / name)
 
 
 @pytest.mark.parametrize("name", ["store-5-closed", "store-5-killed"])

@@ -14,10 +14,10 @@ from hypothesis import strategies as st
 from checker.lang import Receive, Request, Start, Timeout
 from impl.node import Input, Node
 from impl.services.store import operations as op
-from impl.services.store.pieces import joined, pieces
 from impl.services.store.protocol import EMPTY, REQUESTS, apply
+from impl.services.store.snapshot_records import join_snapshot, split_snapshot
 from impl.storage.archive import Archive
-from impl.storage.disk import SHORT, DiskError, SQLiteDisk, checksum_of
+from impl.storage.disk import MAX_INLINE_BYTES, DiskError, SQLiteDisk, checksum_of
 from specs.consensus.raft_pre_vote import PreVoteReply
 from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Timer, VoteReply
 from specs.consensus.raft_server import Node as Server
@@ -99,14 +99,14 @@ def test_a_snapshot_is_stored_in_pieces(rounds: list[tuple[list[op.Operation], i
         entries = tuple(Entry(1, REQUESTS.pack(op.Request(each, 7), op.Request)) for each in operations)
         others = others.after(entries[1:])
         following = others if what == 0 and len(others) > len(last) else last.after(entries)
-        for place, packed in pieces(following, last).items():
+        for place, packed in split_snapshot(following, last).items():
             if packed is None:
                 stored.pop(place, None)
             else:
                 stored[place] = packed
-        last = joined(apply, stored) if what == 1 else following
+        last = join_snapshot(apply, stored) if what == 1 else following
         assert (len(last), last.last, last.state) == (len(following), following.last, following.state)
-        assert joined(apply, stored).state == following.state
+        assert join_snapshot(apply, stored).state == following.state
 
 
 def test_a_snapshot_costs_what_has_changed() -> None:
@@ -115,8 +115,8 @@ def test_a_snapshot_costs_what_has_changed() -> None:
         Entry(1, REQUESTS.pack(op.Request(op.Put(f"k{n}", b""), 0), op.Request)) for n in range(1000)
     )
     large = EMPTY.after(puts)
-    assert len(pieces(large, EMPTY)) == 1001
-    assert len(pieces(large.after(puts[:3]), large)) == 4
+    assert len(split_snapshot(large, EMPTY)) == 1001
+    assert len(split_snapshot(large.after(puts[:3]), large)) == 4
 
 
 def test_records_are_there_again(tmp_path: Path) -> None:
@@ -140,7 +140,14 @@ def test_the_sum_of_checksums_follows_a_write_of_many_records(tmp_path: Path) ->
 
 def test_a_write_of_one_record_is_counted_like_any_other(tmp_path: Path) -> None:
     """Such a write is a single statement.  The database does not show how it was written."""
-    writes = [{"a": b"1"}, {"b": b""}, {"a": b"2"}, {"b": None}, {"b": bytes(SHORT)}, {"b": bytes(SHORT + 1)}]
+    writes = [
+        {"a": b"1"},
+        {"b": b""},
+        {"a": b"2"},
+        {"b": None},
+        {"b": bytes(MAX_INLINE_BYTES)},
+        {"b": bytes(MAX_INLINE_BYTES + 1)},
+    ]
     found = []
     for name, more in (("one", {}), ("two", {"never there": None})):
         disk = SQLiteDisk(tmp_path / name)
@@ -151,7 +158,7 @@ def test_a_write_of_one_record_is_counted_like_any_other(tmp_path: Path) -> None
             found.append([raw.execute("select writes from node").fetchone(), *raw.iterdump()])
     assert found[0] == found[1]
     assert found[0][0] == (len(writes),)
-    assert SQLiteDisk(tmp_path / "one").load() == {"a": b"2", "b": bytes(SHORT + 1)}
+    assert SQLiteDisk(tmp_path / "one").load() == {"a": b"2", "b": bytes(MAX_INLINE_BYTES + 1)}
 
 
 def test_a_write_of_one_record_to_a_full_disk_is_not_counted(tmp_path: Path) -> None:
@@ -159,8 +166,8 @@ def test_a_write_of_one_record_to_a_full_disk_is_not_counted(tmp_path: Path) -> 
     disk._db.execute("pragma max_page_count = 8")
     with pytest.raises(DiskError, match="full"):  # noqa: PT012 - which write fails depends on SQLite
         for key in map(str, range(100)):
-            disk.write({key: bytes(SHORT)})
-            stored[key] = bytes(SHORT)
+            disk.write({key: bytes(MAX_INLINE_BYTES)})
+            stored[key] = bytes(MAX_INLINE_BYTES)
     assert disk._db.execute("select writes from node").fetchone() == (len(stored),)
     disk.close()
     assert SQLiteDisk(tmp_path).load() == stored
@@ -170,7 +177,12 @@ def test_long_values_share_no_statement(tmp_path: Path) -> None:
     """Each prepared statement keeps its last values in memory, and there is one for each number of rows."""
     disk, statements = SQLiteDisk(tmp_path), []
     disk._db.set_trace_callback(statements.append)
-    changes = {"a": b"", "b": bytes(SHORT + 1), "c": bytes(SHORT), "d": bytes(SHORT + 1)}
+    changes = {
+        "a": b"",
+        "b": bytes(MAX_INLINE_BYTES + 1),
+        "c": bytes(MAX_INLINE_BYTES),
+        "d": bytes(MAX_INLINE_BYTES + 1),
+    }
     disk.write(changes)
     disk.close()
     assert sum(statement.startswith("insert") for statement in statements) == 3

@@ -17,11 +17,11 @@ from checker.cli.app import group
 from impl.cluster import certificates
 from impl.cluster.creation import make
 from impl.cluster.ports import free_ports
-from impl.monitoring.logs import News
+from impl.monitoring.logs import RepeatFilter
 from impl.network import reconnection
 from impl.network.addresses import Address
 from impl.network.reconnection import Reconnection
-from impl.network.tls import Security, ShownCertificate
+from impl.network.tls import CertificateInfo, Security
 from tests.impl.test_links import Listener, until
 
 ROUNDS = 14
@@ -41,7 +41,7 @@ def secured(folder: Path, signer: str, name: str, valid: timedelta, knows: str =
         patch.setattr(certificates, "VALID", valid)
         shown = certificates.certify(certificates.Authority(certificate, key), name, ["127.0.0.1"])
     certificates.save(*shown, folder / f"{signer}-{name}")
-    return certificates.security(folder / f"{knows}.pem", folder / f"{signer}-{name}")
+    return certificates.load_security(folder / f"{knows}.pem", folder / f"{signer}-{name}")
 
 
 LONG, OVER = timedelta(days=9), timedelta(minutes=-30)
@@ -111,24 +111,28 @@ def test_nodes_that_cannot_talk_say_why_once(
             assert len(node.warnings()) <= 3
 
     asyncio.run(talk())
-    longest = reconnection.MENDED_S if case not in {"without TLS", "not running"} else reconnection.RETRY_S[1]
+    longest = (
+        reconnection.MAX_OPERATOR_BACKOFF_S
+        if case not in {"without TLS", "not running"}
+        else reconnection.RETRY_S[1]
+    )
     assert longest / 2 <= max(rests["n1"]) <= longest
 
 
 def test_a_clock_that_is_wrong_is_named() -> None:
     """A certificate cannot be of tomorrow."""
     now = datetime.now(UTC)
-    shown = ShownCertificate("n2", "ours", now + timedelta(days=2), now + timedelta(days=4))
-    assert "The clock is wrong on this machine" in shown.doubt("its", "n2")
+    shown = CertificateInfo("n2", "ours", now + timedelta(days=2), now + timedelta(days=4))
+    assert "The clock is wrong on this machine" in shown.validity_problem("its", "n2")
 
 
 def test_something_new_is_told() -> None:
     """And the same again, if all was well in between."""
-    news = News()
+    news = RepeatFilter()
     asked = [("n1", "down"), ("n1", "down"), ("n2", "down"), ("n1", "expired")]
-    assert [news.is_news(*each) for each in asked] == [True, False, True, True]
-    news.changes("n1")
-    assert [news.is_news(*each) for each in asked[:3]] == [True, False, False]
+    assert [news.is_new(*each) for each in asked] == [True, False, True, True]
+    news.reset("n1")
+    assert [news.is_new(*each) for each in asked[:3]] == [True, False, False]
 
 
 def test_an_expired_certificate_is_made_anew(tmp_path: Path) -> None:

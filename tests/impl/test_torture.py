@@ -16,15 +16,15 @@ import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from checker.cli.client_histories import judged
-from checker.cli.torture import LISTED, listed
+from checker.cli.client_histories import check_client_history
+from checker.cli.torture import LISTED, format_faults
 from checker.history.budget import Meter, RanOut
 from checker.lang.errors import CallError
 from impl.cluster import local
-from impl.cluster.membership import Unchanged
+from impl.cluster.membership import ChangeRejected
 from impl.services.store import operations as op
 from impl.services.store.client import StoreClient
-from impl.services.store.histories import answered, called
+from impl.services.store.histories import completion_event, invocation_event
 from impl.torture import recovery, run
 from impl.torture.clients import Clients
 from impl.torture.nemesis import Nemesis
@@ -104,7 +104,7 @@ def stays_cut_off(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def refuses_a_change(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
-    raise Unchanged("no majority")
+    raise ChangeRejected("no majority")
 
 
 def fails_on_an_empty_disk(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -134,17 +134,17 @@ def test_a_cluster_that_does_not_recover_is_judged_and_does_not_pass(
     folder, struck = tmp_path / "torture", []
 
     def strike(self: Nemesis) -> None:
-        while not run.answers(histories[0]):
+        while not run.count_completed(histories[0]):
             time.sleep(0.05)
         self.done.append("kills n2")
         struck.append(fault(self, monkeypatch))
 
-    def torture(folder: Path, stopped: Any, **given: Any) -> run.Ordeal:
+    def torture(folder: Path, stopped: Any, **given: Any) -> run.TortureResult:
         return whole(folder, lambda: bool(struck), **given)
 
     whole, histories = run.torture, []
     monkeypatch.setattr(run, "torture", torture)
-    monkeypatch.setattr(run, "TELLS_S", 0.0)
+    monkeypatch.setattr(run, "PROGRESS_S", 0.0)
     monkeypatch.setattr(Nemesis, "strike", strike)
     start = Clients.start
     monkeypatch.setattr(Clients, "start", lambda self: (histories.append(self.history), start(self)))
@@ -157,8 +157,8 @@ def test_a_cluster_that_does_not_recover_is_judged_and_does_not_pass(
 
 
 def test_many_strikes_are_counted_by_their_kinds() -> None:
-    assert listed(["kills n1", "cuts off n2"]) == "kills n1, cuts off n2"
-    assert listed(["kills n1", *["cuts off n2"] * LISTED]) == "cuts off a node (30), kills a node (1)"
+    assert format_faults(["kills n1", "cuts off n2"]) == "kills n1, cuts off n2"
+    assert format_faults(["kills n1", *["cuts off n2"] * LISTED]) == "cuts off a node (30), kills a node (1)"
 
 
 def test_a_history_that_is_not_decided_in_time_is_no_violation(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -166,7 +166,10 @@ def test_a_history_that_is_not_decided_in_time_is_no_violation(monkeypatch: pyte
         raise RanOut("the time ran out")
 
     both = op.Transact((), (op.Write("a", b"1"),), ("b",))
-    events = [called(0, 0, both), answered(0, 1, both, op.Committed(1, (None,)))]
-    assert judged(events, "linearizable") == (None, 0)
+    events = [invocation_event(0, 0, both), completion_event(0, 1, both, op.Committed(1, (None,)))]
+    assert check_client_history(events, "linearizable") == (None, 0)
     monkeypatch.setattr(Meter, "look", look)
-    assert judged(events, "linearizable") == ("what clients saw of the store: unknown: the time ran out", 3)
+    assert check_client_history(events, "linearizable") == (
+        "what clients saw of the store: unknown: the time ran out",
+        3,
+    )

@@ -11,15 +11,15 @@ from typing import Any
 import pytest
 from starlette.exceptions import HTTPException
 
-from checker.cli.client_histories import violation_seen
-from checker.cli.simulate_cluster import judge
+from checker.cli.client_histories import find_violation
+from checker.cli.simulate_cluster import load_checked_subject
 from impl.services.store import machine
 from impl.services.store import operations as op
-from impl.services.store.json_values import condition_in_json
-from impl.services.store.protocol import REQUESTS, apply, command_of
+from impl.services.store.json_values import condition_to_json
+from impl.services.store.protocol import REQUESTS, apply, encode_command
 from impl.services.store.roster import Roster
 from impl.services.store.server import StoreNode
-from impl.services.store.transactions import transacted, transaction
+from impl.services.store.transactions import parse_transaction, transaction_response
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
 
@@ -77,10 +77,10 @@ def test_a_full_store_takes_all_or_nothing(monkeypatch: pytest.MonkeyPatch) -> N
 
 def test_a_repeated_transaction_has_its_effect_once() -> None:
     """And gets the same answer, with what it read the first time."""
-    state, _ = apply(machine.State(), command_of(op.Open(), 0, 0))
+    state, _ = apply(machine.State(), encode_command(op.Open(), 0, 0))
     asked = op.Transact((op.Condition("a", 0),), (A,), ("a",))
     for _ in range(2):
-        state, answer = apply(state, command_of(asked, 0, 0, 1, 1))
+        state, answer = apply(state, encode_command(asked, 0, 0, 1, 1))
         assert (answer, state.revision) == (op.Committed(2, (None,)), 2)
 
 
@@ -89,22 +89,22 @@ def test_what_sessions_remember_takes_room(monkeypatch: pytest.MonkeyPatch) -> N
     state = after(op.Open(), op.Put("a", b"x" * 5000))
     size = state.size
     read = op.Transact((), (B,), ("a",))
-    state, _ = apply(state, command_of(read, 0, 0, 1, 1))
+    state, _ = apply(state, encode_command(read, 0, 0, 1, 1))
     with_b = state.size - 5000
     assert with_b > size
     monkeypatch.setattr(machine, "MAX_SIZE", state.size)
-    state, answer = apply(state, command_of(op.Put("b", b"y"), 0, 0, 1, 2))
+    state, answer = apply(state, encode_command(op.Put("b", b"y"), 0, 0, 1, 2))
     assert (type(answer), state.size) == (op.Written, with_b)
     monkeypatch.setattr(machine, "MAX_SIZE", state.size + 4999)
-    refused, answer = apply(state, command_of(read, 0, 0, 1, 3))
+    refused, answer = apply(state, encode_command(read, 0, 0, 1, 3))
     assert (answer, refused.size, refused.revision) == (op.Full(machine.MAX_SIZE), with_b, state.revision)
     monkeypatch.setattr(machine, "MAX_SIZE", 1 << 20)
     monkeypatch.setattr(machine, "MAX_SESSIONS", 2)
-    state, _ = apply(state, command_of(read, 0, 0, 1, 4))
+    state, _ = apply(state, encode_command(read, 0, 0, 1, 4))
     assert state.size == with_b + 5000
     for _ in range(2):  # the first session is forgotten
-        state, _ = apply(state, command_of(op.Open(), 0, 0))
-    assert (len(state.sessions), state.size) == (2, with_b + machine.HELD)
+        state, _ = apply(state, encode_command(op.Open(), 0, 0))
+    assert (len(state.sessions), state.size) == (2, with_b + machine.RECORD_BYTES)
 
 
 def test_a_transaction_reads_only_so_much(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -136,13 +136,13 @@ def test_a_request_says_what_to_do() -> None:
         op.Condition("d", 0),
     )
     body = {
-        "if": [*map(condition_in_json, conditions[:3]), {"key": "d", "exists": False}],
+        "if": [*map(condition_to_json, conditions[:3]), {"key": "d", "exists": False}],
         "put": [{"key": "e", "value": "ä"}, {"key": "f", "base64": "/w==", "lease_ms": 5}],
         "delete": ["g"],
         "get": ["h"],
     }
     writes = op.Write("e", "ä".encode()), op.Write("f", b"\xff", 5), op.Write("g", None)
-    assert transaction(json.loads(json.dumps(body))) == op.Transact(conditions, writes, ("h",))
+    assert parse_transaction(json.loads(json.dumps(body))) == op.Transact(conditions, writes, ("h",))
 
 
 @pytest.mark.parametrize(
@@ -171,7 +171,7 @@ def test_a_request_says_what_to_do() -> None:
 def test_a_request_that_means_nothing_is_refused(body: Any, why: str) -> None:
     """With the place of the mistake."""
     with pytest.raises(HTTPException) as refused:
-        transaction(body)
+        parse_transaction(body)
     assert why in refused.value.detail
 
 
@@ -180,7 +180,7 @@ def test_an_answer_has_the_reason() -> None:
     conditions = op.Condition("a", 3), op.Condition("b", 0), op.Condition("c"), op.Condition("d", value=b"")
     asked = op.Transact(conditions, (), ("d", "e"))
     answer = op.Unmet(((0, 4), (1, 5), (2, 0), (3, 6)), (op.Entry(b"\xff", 6), None))
-    response = transacted(asked, answer)
+    response = transaction_response(asked, answer)
     assert response.status_code == 412
     assert json.loads(bytes(response.body)) == {
         "error": "not done: 'a' has revision 4; 'b' has revision 5, and should not exist; there is no 'c'; and 1 more",
@@ -224,7 +224,7 @@ def test_clients_see_a_wrong_transaction(
     wrong: Callable[[machine.State, op.Transact], machine.Outcome], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """In simulated time, within a few schedules."""
-    monkeypatch.setitem(machine.PERFORMS, op.Transact, wrong)
-    subject, _ = judge("store")
+    monkeypatch.setitem(machine.HANDLERS, op.Transact, wrong)
+    subject, _ = load_checked_subject("store")
     runs = (play(subject, schedule(subject, seed, Faults(), 4)) for seed in range(20))
-    assert any("store" in (violation_seen(run.history) or "") for run in runs)
+    assert any("store" in (find_violation(run.history) or "") for run in runs)

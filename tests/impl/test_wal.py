@@ -120,7 +120,7 @@ def test_damage_is_noticed(disk: SQLiteDisk, tmp_path: Path) -> None:
         content = bytearray(log.read_bytes())
         content[place] ^= 1 << CHANCE.randrange(8)
         damaged.write_bytes(content)
-        assert not wal.begins(damaged) or wal.has_lost_writes(damaged), place
+        assert not wal.has_valid_header(damaged) or wal.has_lost_writes(damaged), place
     assert log.read_bytes().startswith(right)
 
 

@@ -82,7 +82,7 @@ def test_a_line_has_all_changes_of_a_revision() -> None:
 
 def test_the_answer_ends_when_the_node_stops_or_has_lost_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
     """Until then it says now and then that nothing has changed."""
-    monkeypatch.setattr(watch_route, "SILENT_S", 0.001)
+    monkeypatch.setattr(watch_route, "PROGRESS_S", 0.001)
 
     async def watch(ends: str) -> None:
         node = Node()

@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from checker.cli.client_histories import violation_seen
-from checker.cli.simulate_cluster import judge
+from checker.cli.client_histories import find_violation
+from checker.cli.simulate_cluster import load_checked_subject
 from impl.services.store import changes as kept
 from impl.services.store import machine, watching
 from impl.services.store import operations as op
-from impl.services.store.changes import Change, Changes, Missing
-from impl.services.store.histories import watched, wrong_watch
+from impl.services.store.changes import Change, Changes, HistoryCompacted
+from impl.services.store.histories import find_watch_violation, watch_event
 from impl.services.store.watching import Watcher
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
@@ -54,7 +54,7 @@ def random_request(chance: Random) -> op.Operation:
 def test_watchers_get_every_change_once(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Those who read often, and those who do not, whenever they began."""
     monkeypatch.setattr(watching, "MAX_WAITING", 3)
-    monkeypatch.setattr(watching, "AT_ONCE", 2)
+    monkeypatch.setattr(watching, "SCAN_LIMIT", 2)
     monkeypatch.setattr(watching, "MAX_BYTES", 15 + 15 * (seed % 2))
     chance, log = Random(seed), Log()
     readers: list[tuple[Watcher, int, list[Change]]] = []
@@ -82,11 +82,11 @@ def test_old_changes_are_forgotten_by_whole_revisions(monkeypatch: pytest.Monkey
     for _ in range(20):
         log.ask(op.Transact((), tuple(op.Write(f"k{place}", b"") for place in range(3))))
     assert log.changes.since >= 17
-    with pytest.raises(Missing) as missing:
+    with pytest.raises(HistoryCompacted) as missing:
         log.changes.after(log.changes.since - 1)
     assert missing.value.since == log.changes.since
     assert len(log.changes.after(log.changes.since)) == 3 * (20 - log.changes.since)
-    with pytest.raises(Missing):
+    with pytest.raises(HistoryCompacted):
         log.watchers.take(late)
 
 
@@ -106,9 +106,9 @@ def test_a_snapshot_says_nothing_of_how_it_came_about() -> None:
     old, new = log.watch("a"), log.watch("a", 7)
     log.state = machine.State(revision=7)
     log.changes.restart(log.state)
-    log.watchers.look()
+    log.watchers.notify()
     log.ask(op.Put("a", b"2"))
-    with pytest.raises(Missing):
+    with pytest.raises(HistoryCompacted):
         log.watchers.take(old)
     assert log.all_for(new) == [Change(8, "a", b"2")]
 
@@ -118,7 +118,7 @@ def test_a_snapshot_says_nothing_of_how_it_came_about() -> None:
 
 def loses_one(self: Changes, before: machine.State, after: machine.State) -> list[Change]:
     """A node that forgets every tenth revision."""
-    new = [] if after.revision % 10 == 0 else kept.made(before, after)
+    new = [] if after.revision % 10 == 0 else kept.diff_states(before, after)
     self.revision = after.revision
     self._changes += new
     return new
@@ -126,7 +126,7 @@ def loses_one(self: Changes, before: machine.State, after: machine.State) -> lis
 
 def repeats(self: Changes, before: machine.State, after: machine.State) -> list[Change]:
     """A node that keeps some changes twice."""
-    new = kept.made(before, after) * (1 + (after.revision % 10 == 0))
+    new = kept.diff_states(before, after) * (1 + (after.revision % 10 == 0))
     self.revision = after.revision
     self._changes += new
     return new
@@ -137,9 +137,9 @@ def repeats(self: Changes, before: machine.State, after: machine.State) -> list[
 def test_a_wrong_change_is_seen(wrong: Callable[..., Any], monkeypatch: pytest.MonkeyPatch) -> None:
     """In simulated time, by what watchers and writers were told."""
     monkeypatch.setattr(Changes, "add", wrong)
-    subject, _ = judge("store")
+    subject, _ = load_checked_subject("store")
     runs = (play(subject, schedule(subject, seed, Faults(), 4)) for seed in range(20))
-    assert any("told" in (violation_seen(run.history) or "") for run in runs)
+    assert any("told" in (find_violation(run.history) or "") for run in runs)
 
 
 PUT = {"process": 0, "type": "ok", "f": "put", "key": "a", "value": "1", "version": 3}
@@ -148,17 +148,17 @@ PUT = {"process": 0, "type": "ok", "f": "put", "key": "a", "value": "1", "versio
 @pytest.mark.parametrize(
     ("history", "why"),
     [
-        ([PUT, watched("w", 0, 0, 3, [Change(3, "a", b"1")])], None),
-        ([PUT, watched("w", 0, 0, 2, []), watched("w", 0, 2, 3, [Change(3, "a", b"1")])], None),
-        ([PUT, watched("w", 0, 3, 9, [])], None),
-        ([PUT, watched("w", 0, 2, 9, [])], "was not told that a changed with revision 3"),
-        ([PUT, watched("w", 0, 0, 3, [Change(3, "a", b"2")])], "which is wrong"),
-        ([watched("w", 0, 0, 3, []), watched("w", 0, 2, 4, [])], "again"),
-        ([watched("w", 0, 0, 3, [Change(2, "a", b""), Change(1, "a", b"")])], "another order"),
-        ([watched("w", 0, 0, 3, [Change(2, "a", b"")]), watched("v", 0, 0, 3, [])], "v was not told"),
+        ([PUT, watch_event("w", 0, 0, 3, [Change(3, "a", b"1")])], None),
+        ([PUT, watch_event("w", 0, 0, 2, []), watch_event("w", 0, 2, 3, [Change(3, "a", b"1")])], None),
+        ([PUT, watch_event("w", 0, 3, 9, [])], None),
+        ([PUT, watch_event("w", 0, 2, 9, [])], "was not told that a changed with revision 3"),
+        ([PUT, watch_event("w", 0, 0, 3, [Change(3, "a", b"2")])], "which is wrong"),
+        ([watch_event("w", 0, 0, 3, []), watch_event("w", 0, 2, 4, [])], "again"),
+        ([watch_event("w", 0, 0, 3, [Change(2, "a", b""), Change(1, "a", b"")])], "another order"),
+        ([watch_event("w", 0, 0, 3, [Change(2, "a", b"")]), watch_event("v", 0, 0, 3, [])], "v was not told"),
     ],
 )
 def test_what_watchers_may_be_told(history: list[Any], why: str | None) -> None:
     """All changes of the revisions that they have got, and the same as others."""
-    found = wrong_watch(history)
+    found = find_watch_violation(history)
     assert found is None if why is None else why in (found or "")

@@ -15,12 +15,12 @@ from openapi_spec_validator import OpenAPIV31SpecValidator, validate
 
 from impl.cluster.settings import Timing
 from impl.http.requests import MAX_BODY
-from impl.monitoring.metrics import Figures
-from impl.services.assembly import Place
+from impl.monitoring.metrics import NodeMetrics
+from impl.services.assembly import NodeConfig
 from impl.services.registry import SERVICES, assemble
 from impl.services.replicas.failover import MAX_REGISTERS
 
-PLACE = Place("a", ("a", "b", "c"), {}, Timing(), "secret")
+PLACE = NodeConfig("a", ("a", "b", "c"), {}, Timing(), "secret")
 
 
 def asked(service: str, method: str, path: str, host: Any = None, **request: Any) -> httpx.Response:
@@ -113,7 +113,7 @@ def test_there_are_as_many_registers_as_heartbeats_can_carry() -> None:
     host = SimpleNamespace(
         node=SimpleNamespace(states=dict.fromkeys(map(str, range(MAX_REGISTERS)))),
         ask=ask,
-        figures=Figures(),
+        figures=NodeMetrics(),
     )
     refused = asked("failover", "PUT", "/v1/kv/another", host, content=b"1")
     assert (refused.status_code, "100 registers already" in refused.json()["error"]) == (413, True)

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from checker.cli.extras import missing
+from checker.cli.extras import explain_missing_package
 from checker.installation.requirements import REQUIREMENTS, find_group, install_command
 from checker.report.errors import render_error
 
@@ -86,7 +86,7 @@ def test_the_command_uses_an_installer_that_exists(
 def test_a_wrapped_command_can_be_pasted_into_a_shell(monkeypatch: pytest.MonkeyPatch, width: int) -> None:
     monkeypatch.setattr(sys, "executable", "echo")
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: object())
-    error = missing(ModuleNotFoundError(name="starlette.routing"))
+    error = explain_missing_package(ModuleNotFoundError(name="starlette.routing"))
     assert error is not None
     pasted = render_error(error, width=width).partition("command:\n")[2]
     shell = subprocess.run(["sh", "-ec", pasted], capture_output=True, text=True, check=True)

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from checker.installation.processes import module_command, parse_module_command
-from checker.native.remedies import OF_PYTHON
+from checker.native.remedies import ZIG_COMMAND
 from checker.proofs.solvers.recheck import recheck
 from impl.cluster import local, settings
 from impl.cluster.creation import make
@@ -79,7 +79,7 @@ def test_the_second_solver_runs(project: Path) -> None:
 
 
 def test_the_compiler_from_pypi_runs(project: Path) -> None:
-    result = subprocess.run([*OF_PYTHON, "--version"], capture_output=True, text=True)
+    result = subprocess.run([*ZIG_COMMAND, "--version"], capture_output=True, text=True)
     assert "clang" in result.stdout, result.stderr
 
 

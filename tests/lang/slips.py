@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from checker.lang.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.errors import SpecError
 from checker.library.constants import instantiate
-from checker.library.finding import find
+from checker.library.discovery import find
 
 COUNTER = '''
 """A counter that goes up to a limit, and comes down again."""

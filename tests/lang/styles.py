@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.library.finding import find
+from checker.library.discovery import find
 
 HEADER = """
 from enum import Enum

@@ -17,17 +17,17 @@ from checker.changes.diff import ComparisonRequest, compare_versions
 from checker.changes.mutants import mutants_of, mutated
 from checker.changes.versions import two_versions
 from checker.compiler.compile_model import compile_model
-from checker.compiler.interpreter.system import InterpretedSystem
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks, Search
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
 from checker.lint import lint
 from checker.result.difference import Difference
 from checker.result.result import Counts, Evidence
 from checker.surveys.assumptions.relax import assumptions_of
 from impl.codec import Codec, Malformed
+from tests.compiler.interpreter.system import InterpretedSystem
 from tests.lang import styles as sources
 from tests.lang.styles import Style, styles
 from tests.programs.twins import reachable

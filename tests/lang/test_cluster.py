@@ -8,6 +8,7 @@ from typing import Annotated
 import pytest
 
 from checker import check
+from checker.frontend.declarations import declare
 from checker.lang import (
     Between,
     Cluster,
@@ -26,7 +27,6 @@ from checker.lang import (
     frozen,
     sometimes,
 )
-from checker.lang.declarations import declare
 from checker.result.result import Result
 
 

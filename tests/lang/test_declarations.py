@@ -10,6 +10,7 @@ import pytest
 
 from checker.api import check
 from checker.explore.reference.system import ReferenceSystem
+from checker.frontend.declarations import Declaration, declare
 from checker.lang import (
     Bag,
     Between,
@@ -32,7 +33,6 @@ from checker.lang import (
     sometimes,
     subset_of,
 )
-from checker.lang.declarations import Declaration, declare
 from checker.lang.errors import CallError, SpecError
 from checker.lang.model import identify
 from checker.lang.types import IntType, SetType, SortType

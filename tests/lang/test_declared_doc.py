@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from checker.frontend.declarations import declare
 from checker.lang import Model, action, frozen, initial
-from checker.lang.declarations import declare
 
 
 @frozen

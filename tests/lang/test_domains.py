@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from checker import check
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
-from checker.library.finding import find
+from checker.library.discovery import find
 
 SPEC = '''"""A counter that goes to any number above its own."""
 from typing import Annotated

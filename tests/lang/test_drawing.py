@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from checker import check
+from checker.display.drawing import draw_lane_state, draw_value
 from checker.lang import Map, Model, Size, Sort, action, always, evolve, frozen, initial
-from checker.lang.drawing import drawn, lane_drawn
 
 
 class Node(Sort, label="n"):
@@ -84,9 +84,9 @@ def test_a_lane_shows_texts_boxes_and_labels() -> None:
     model = Hinted()
     state = model.start()
     lane = min(state.logs, key=repr)
-    assert lane_drawn(model, lane, state) == ("leader", "False", ("yes", "c1 t1"), "Entry(term=False)")
-    assert drawn(model, Entry(True)) == "yes"
-    assert drawn(model, "Entry(True)") == "Entry(True)"
+    assert draw_lane_state(model, lane, state) == ("leader", "False", ("yes", "c1 t1"), "Entry(term=False)")
+    assert draw_value(model, Entry(True)) == "yes"
+    assert draw_value(model, "Entry(True)") == "Entry(True)"
 
 
 @pytest.mark.parametrize("cls", [Plain, Others, Marked, Counts])
@@ -94,8 +94,8 @@ def test_a_model_without_hints_is_drawn_as_values_are(cls: type[Model[Any]]) -> 
     """So is one that has the names for something else, and it is checked as before."""
     model = cls()
     state = Plain().start()
-    assert lane_drawn(model, min(state.logs, key=repr), state) is None
-    assert drawn(model, Entry(True)) == "Entry(term=True)"
+    assert draw_lane_state(model, min(state.logs, key=repr), state) is None
+    assert draw_value(model, Entry(True)) == "Entry(term=True)"
     assert check(model, deadlock=False).holds
 
 
@@ -108,5 +108,5 @@ class Narrow(Plain):
 
 
 def test_a_label_is_asked_about_values_of_its_type_alone() -> None:
-    assert drawn(Narrow(), Entry(True)) == "new"
-    assert drawn(Narrow(), Node(1)) == "n1"
+    assert draw_value(Narrow(), Entry(True)) == "new"
+    assert draw_value(Narrow(), Node(1)) == "n1"

@@ -6,8 +6,8 @@ from math import inf, log10
 
 import pytest
 
-from checker.lang.declarations import declare
-from checker.lang.magnitude import magnitude
+from checker.frontend.declarations import declare
+from checker.frontend.magnitude import magnitude
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -21,7 +21,7 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
-from checker.library.finding import library
+from checker.library.discovery import library
 
 DIGIT = IntType(0, 9)
 

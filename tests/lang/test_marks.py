@@ -8,7 +8,7 @@ import pytest
 
 from checker import check
 from checker.library.constants import instantiate
-from checker.library.finding import find
+from checker.library.discovery import find
 from tests.lang.slips import COUNTER, counter, declared, mistake
 
 LOW = "def low(self, s: State) -> bool:\n    return s.x <= 2"

@@ -2,10 +2,10 @@
 
 import pytest
 
-from checker.explore.symmetry.naming import Naming, chosen_by_order
+from checker.explore.symmetry.named_members import MemberUseFinder, order_dependent_choices
+from checker.frontend.declarations import Declaration, declare
 from checker.frontend.per_class import once_per_class
 from checker.lang import Model, Size, Sort, action, frozen, initial
-from checker.lang.declarations import Declaration, declare
 
 
 class Node(Sort):
@@ -65,7 +65,7 @@ def test_an_error_is_raised_each_time() -> None:
 
 def test_choices_by_order_are_not_looked_for_at_every_check(monkeypatch: pytest.MonkeyPatch) -> None:
     """The second check asks for no source."""
-    (choice,) = chosen_by_order(declare(Electing()))
+    (choice,) = order_dependent_choices(declare(Electing()))
     assert "`elect`" in choice
-    monkeypatch.setattr(Naming, "of", lambda _: pytest.fail("looked at again"))
-    assert chosen_by_order(declare(Electing(nodes=4))) == (choice,)
+    monkeypatch.setattr(MemberUseFinder, "of", lambda _: pytest.fail("looked at again"))
+    assert order_dependent_choices(declare(Electing(nodes=4))) == (choice,)

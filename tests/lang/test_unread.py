@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from checker.lang.declarations import declare
-from checker.library.finding import library
+from checker.frontend.declarations import declare
+from checker.library.discovery import library
 from tests.lang.slips import COUNTER, cluster, counter, declared
 
 ACTION = "looks like an action, and nothing calls it: is @action missing?"

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
+from checker.frontend.declarations import declare
 from checker.lang import Cluster, Model, Relaxed, action, frozen, initial, variant_of
-from checker.lang.declarations import declare
-from checker.library.finding import Entry
-from checker.library.finding import variant_of as varies
+from checker.library.discovery import Entry
+from checker.library.discovery import variant_of as varies
 from specs.transactions.transaction_commit import TransactionCommit
 
 

@@ -115,7 +115,7 @@ def test_one_file_has_one_module(tmp_path: Path) -> None:
         "class Base: ...\nfrom specs import user\nsame = user.Base is Base\n"
     )
     (tmp_path / "specs" / "user.py").write_text("from specs.base import Base\n")
-    code = "from pathlib import Path; from checker.library.finding import load_file\nassert load_file(Path('specs/base.py')).same"
+    code = "from pathlib import Path; from checker.library.discovery import load_file\nassert load_file(Path('specs/base.py')).same"
     done = python(tmp_path, "-c", code)
     assert done.returncode == 0, done.stderr
 

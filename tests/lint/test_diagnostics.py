@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import Severity, SpecError
-from checker.library.finding import load_file
+from checker.library.discovery import load_file
 from checker.lint import diagnose, lint
 
 SPEC = """from checker.lang import *

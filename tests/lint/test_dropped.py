@@ -9,9 +9,9 @@ import attrs
 import pytest
 
 from checker import check
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.lint import lint
 from tests.compiler.snippets import declaration
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from checker.lang.declarations import declare
-from checker.library.finding import Entry, library
+from checker.frontend.declarations import declare
+from checker.library.discovery import Entry, library
 from checker.lint import lint
 from checker.lint.functions import functions_of
 from checker.lint.walk import findings

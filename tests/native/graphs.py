@@ -16,7 +16,7 @@ from checker.explore.options import CheckOptions
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks
 from checker.explore.symmetry.reduction import reduction_of
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.temporal import taken
 from checker.native.compiled_model import NativeModel, NativeSymmetry, compiled
 from checker.native.engine import NativeSearch
@@ -25,7 +25,7 @@ from checker.native.graph import NativeGraph, native_graph
 from checker.temporal.alphabet import Letters
 from checker.temporal.automaton import Automaton, automaton_of
 from checker.temporal.claims import claims_of, model_fairness
-from checker.temporal.explicit_graph import ListedGraph, listed_graph
+from checker.temporal.explicit_graph import ExplicitGraph, build_explicit_graph
 from checker.temporal.graph import Constraint, Source
 from tests.programs.values import random_value
 
@@ -168,7 +168,7 @@ def _both(
     moved = NativeSymmetry(library, reduction) if reduction else None
     letters = graph.search.letters
     source = Source(ReferenceSystem(letters.declaration), letters, states, moved, lambda: None)
-    listed = listed_graph(source)
+    listed = build_explicit_graph(source)
     python = Drawn(
         states,
         listed.atoms,
@@ -184,7 +184,7 @@ def _both(
     return Compared(native, python, escapes, arrays, words, found)
 
 
-def _same_answer(graph: NativeGraph, listed: ListedGraph, automaton: Automaton, fair: Any) -> None:
+def _same_answer(graph: NativeGraph, listed: ExplicitGraph, automaton: Automaton, fair: Any) -> None:
     """Both searches find a lasso or neither does; that of C is a way through CPython's graph."""
     path = graph.find(automaton, fair)
     assert (path is None) == (listed.find(automaton, fair) is None)

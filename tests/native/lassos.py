@@ -15,7 +15,7 @@ from typing import Any
 from checker.native.cycles.search import exists, find
 from checker.native.cycles.view import GraphView
 from checker.temporal.automaton import Automaton
-from checker.temporal.explicit_graph import ListedGraph
+from checker.temporal.explicit_graph import ExplicitGraph
 from checker.temporal.graph import Constraint, Path, Source
 from checker.temporal.normal_form import (
     FALSE,
@@ -49,14 +49,14 @@ def graph(
     atoms: Sequence[int] | None = None,
     enabled: Sequence[int] | None = None,
     initial: Sequence[int] = (0,),
-) -> ListedGraph:
+) -> ExplicitGraph:
     """A graph in lists; what is not given as enabled is what the steps bear."""
     source = Source(None, None, (), None, nothing)  # type: ignore[arg-type]  # no model made it
     offered = [0 for _ in steps]
     for number, leaving in enumerate(steps):
         for _, marks in leaving:
             offered[number] |= marks
-    return ListedGraph(
+    return ExplicitGraph(
         source,
         list(initial),
         list(atoms or [0] * len(steps)),
@@ -65,7 +65,7 @@ def graph(
     )
 
 
-def view(listed: ListedGraph, *, atom_words: int = 1, mark_words: int = 1) -> GraphView:
+def view(listed: ExplicitGraph, *, atom_words: int = 1, mark_words: int = 1) -> GraphView:
     """The same graph as arrays."""
     states: dict[tuple[int, int], int] = {}
     marks: dict[int, int] = {}
@@ -96,7 +96,7 @@ def _words(bits: int, words: int) -> list[int]:
 
 
 def search(
-    listed: ListedGraph, automaton: Automaton, fair: Sequence[Constraint] = (), *, mark_words: int = 1
+    listed: ExplicitGraph, automaton: Automaton, fair: Sequence[Constraint] = (), *, mark_words: int = 1
 ) -> Path | None:
     """What the search in C finds in a graph of lists; asked only whether there is anything, it says the same."""
     made = view(listed, mark_words=mark_words)
@@ -108,7 +108,7 @@ def search(
 # -- the definition -------------------------------------------------------------------------------
 
 
-def wrong(path: Path, listed: ListedGraph, formula: Normal | None, fair: Sequence[Constraint]) -> str:
+def wrong(path: Path, listed: ExplicitGraph, formula: Normal | None, fair: Sequence[Constraint]) -> str:
     """What is wrong with a path, by the definitions; nothing where it is a fair lasso of the formula."""
     if path.states[0] not in listed.initial:
         return "it does not begin in an initial state"
@@ -128,7 +128,7 @@ def wrong(path: Path, listed: ListedGraph, formula: Normal | None, fair: Sequenc
 class _Lasso:
     """The letters of a path, position by position, and where it goes on."""
 
-    def __init__(self, path: Path, listed: ListedGraph) -> None:
+    def __init__(self, path: Path, listed: ExplicitGraph) -> None:
         places = len(path.states) if path.stops else len(path.states) - 1
         states = path.states[:places]
         self.letters = {
@@ -178,7 +178,7 @@ class _Lasso:
 # -- chance ---------------------------------------------------------------------------------------
 
 
-def random_graph(chance: random.Random, states: int, *, marks: int = 3) -> ListedGraph:
+def random_graph(chance: random.Random, states: int, *, marks: int = 3) -> ExplicitGraph:
     """A graph with random steps; some marks are enabled though no step bears them."""
     steps = []
     likely = [chance.choice((0.1, 0.3, 0.5, 1.0)) for _ in range(marks)]

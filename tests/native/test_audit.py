@@ -14,12 +14,12 @@ from attrs import evolve
 
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Predicate
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import InternalError
 from checker.lang.model import Model
 from checker.native.audit import Audit
 from checker.native.compiled_model import compiled
-from checker.native.host import Host, Questions
+from checker.native.host import Host, Predicates
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 
 
@@ -30,7 +30,7 @@ def audit(
     model = compiled(declare(native))
     system = ReferenceSystem(declare(python))
     asked = [p if lie is None else lie(p) for p in system.predicates(model.always)]
-    questions = Questions(tuple(enumerate(asked)), (), ())
+    questions = Predicates(tuple(enumerate(asked)), (), ())
     return Audit(Host(model.library, model.codec, model.bounds, system, questions), None)
 
 
@@ -56,4 +56,4 @@ def test_a_predicate_on_which_they_differ_is_found() -> None:
         return evolve(predicate, holds=lambda *states: not predicate.holds(*states))
 
     with pytest.raises(InternalError, match="disagree on `no_disagreement`"):
-        audit(TwoPhaseCommit(), TwoPhaseCommit(), lie).look()
+        audit(TwoPhaseCommit(), TwoPhaseCommit(), lie).check_next()

@@ -379,7 +379,7 @@ def test_compiles_without_a_warning(tmp_path: Path) -> None:
     """As standard C, with all warnings."""
     flags = ["-std=c11", "-O2", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC"]
     done = subprocess.run(
-        ["cc", *flags, str(cycles.PARTS / "cycles.c"), "-o", str(tmp_path / "out.so")],
+        ["cc", *flags, str(cycles.SOURCES / "cycles.c"), "-o", str(tmp_path / "out.so")],
         capture_output=True,
         text=True,
     )

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from checker import check
-from checker.native.flags import quickly
+from checker.native.flags import quick_builds
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 
 
@@ -17,7 +17,7 @@ def test_quick_libraries_are_libraries_of_their_own(tmp_path: Path, monkeypatch:
     monkeypatch.setenv("QUORATE_CACHE", str(tmp_path))
     found = []
     for wanted, libraries in ((True, 1), (False, 2), (True, 2)):
-        with quickly(wanted):
+        with quick_builds(wanted):
             found.append(check(TwoPhaseCommit(), engine="native"))
         assert len([*tmp_path.glob("TwoPhaseCommit*.so")]) == libraries
     assert found[0].states == found[1].states == found[2].states

@@ -11,15 +11,15 @@ import pytest
 from attrs import evolve
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.ir.passes.pipeline import optimised
+from checker.compiler.ir.passes.pipeline import optimise
 from checker.explore.budget import Budget, Meter
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import SpecError
 from checker.lang.temporal import taken
-from checker.library.finding import find, library
+from checker.library.discovery import find, library
 from checker.native.cache import RUNTIME
 from checker.native.finished_search import FinishedSearch
-from checker.native.generate import generated
+from checker.native.generate import generate_code
 from checker.native.graph import NativeGraph, native_graph
 from checker.temporal.alphabet import Letters
 from tests.native.emit.harness import WARNINGS
@@ -269,7 +269,7 @@ def test_the_code_has_no_warnings(model: Any, compiler: str, tmp_path: Path) -> 
         pytest.skip(f"no {compiler}")
     choose = members_of_hands if isinstance(model, Ladder) else members
     letters = letters_of(model, choose)
-    text = generated(optimised(compile_model(letters.declaration, letters))).text
+    text = generate_code(optimise(compile_model(letters.declaration, letters))).text
     source = tmp_path / "unit.c"
     source.write_text(text)
     # clang lacks one of gcc's options, and warns where a quantifier compares a member with itself.

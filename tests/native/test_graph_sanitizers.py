@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.ir.passes.pipeline import optimised
+from checker.compiler.ir.passes.pipeline import optimise
 from checker.lang.temporal import taken
 from checker.native.cache import RUNTIME
-from checker.native.generate import generated
+from checker.native.generate import generate_code
 from checker.temporal.alphabet import Letters
 from tests.native.graphs import everything, letters_of
 from tests.native.lettered import Counters, around
@@ -39,7 +39,7 @@ def rungs(model: Any, letters: Letters) -> None:
 def test_has_nothing_to_report(tmp_path: Path, sanitizer: str, model: Any, choose: Any) -> None:
     """No bad access, no undefined behaviour, no leak, no race, and equal arrays for all workers."""
     letters = letters_of(model, choose)
-    text = generated(optimised(compile_model(letters.declaration, letters))).text
+    text = generate_code(optimise(compile_model(letters.declaration, letters))).text
     source, driver = tmp_path / "unit.c", tmp_path / "driver"
     source.write_text(text + (MODELS / "letters_driver.c").read_text())
     flags = ["-std=gnu11", "-O1", "-g", "-w", "-pthread", f"-I{RUNTIME}", "-fno-sanitize-recover=all"]

@@ -14,7 +14,7 @@ from checker.explore.exploration import Exploration
 from checker.explore.options import CheckOptions
 from checker.explore.system import OutOfBudget
 from checker.native.host import Host
-from checker.native.library import Running
+from checker.native.library import SearchHandle
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommitUnilateralAbort
 from tests.explore.found import found
@@ -129,7 +129,7 @@ def test_what_cpython_was_asked_is_counted_before_a_budget_ends_the_search() -> 
 def test_a_budget_that_runs_out_in_cpython_leaves_what_was_found(monkeypatch: pytest.MonkeyPatch) -> None:
     """The level that was expanded is known, and the search ends without the answer."""
 
-    def too_late(host: Host, running: Running) -> None:
+    def too_late(host: Host, running: SearchHandle) -> None:
         raise OutOfBudget("no time is left")
 
     monkeypatch.setattr(Host, "answer", too_late)

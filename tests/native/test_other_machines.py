@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from checker import check
-from checker.library.finding import library
+from checker.library.discovery import library
 from checker.native.cache import RUNTIME
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommit

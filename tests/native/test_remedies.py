@@ -132,7 +132,7 @@ def test_a_quotation_mark_that_is_not_closed_is_the_callers_to_close(
     """It is no fault of ours, and the message names the variable."""
     monkeypatch.setenv(variable, "cc '-O2")
     with pytest.raises(CallError, match=f"the environment variable {variable} is `cc '-O2`") as raised:
-        compiler.needed_compiler().run(tmp_path / "x.c", tmp_path / "x.so", tmp_path)
+        compiler.require_compiler().run(tmp_path / "x.c", tmp_path / "x.so", tmp_path)
     assert raised.value.problem.code == "native/unclosed-quote"
 
 

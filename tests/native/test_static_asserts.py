@@ -16,7 +16,7 @@ import pytest
 
 from checker.lang.errors import CallError
 from checker.native import cache, library
-from checker.native.compiler import needed_compiler
+from checker.native.compiler import require_compiler
 from checker.native.static_asserts import static_asserts
 from tests.native.runtime.harness import MODELS, RUNTIME, compiler
 
@@ -38,7 +38,7 @@ def compiled(structure: type[ctypes.Structure], **colours: int) -> None:
     """Compile the C above with asserts for what Python has."""
     numbers: Any = IntEnum("Colour", colours)
     text = C + static_asserts({"Point": structure}, {"COLOUR_": numbers})
-    cache.library(text, "point", needed_compiler())
+    cache.library(text, "point", require_compiler())
 
 
 def test_what_is_the_same_compiles() -> None:

@@ -17,7 +17,7 @@ from typing import Any
 from hypothesis import strategies as st
 
 from checker.lang.model import Model
-from checker.library.finding import find
+from checker.library.discovery import find
 from tests.programs import kinds
 from tests.programs.chance import Chance
 from tests.programs.kinds import BOOL, COLOR, INT, NODE, Bag, Kind, Record, Seq, Set, Union

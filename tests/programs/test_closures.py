@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.interpreter.system import InterpretedSystem
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
 from checker.lang.temporal import Conjunction, Now
 from checker.temporal.alphabet import Letters
+from tests.compiler.interpreter.system import InterpretedSystem
 from tests.programs.chance import Chance
 from tests.programs.closures import asked_about, closure_source
 from tests.programs.models import load
@@ -40,7 +40,7 @@ def compared(seed: int, folder: Path) -> bool:
     for node in declaration.temporal[0].parameters[0].type.members():
         found = list(predicates(model.asked(node)))
         for predicate, about in zip(found, asked_about(model, node), strict=True):
-            answers = [_attempt(model.meant, state, *about) for state in states]
+            answers = [_attempt(model.argument_filter, state, *about) for state in states]
             assert [_attempt(predicate, state) for state in states] == answers
             assert expected.setdefault(letters.atom(predicate), answers) == answers, (
                 "two atoms are taken for one"

@@ -13,10 +13,10 @@ from random import Random
 from typing import Any
 
 from checker.compiler.interpreter.stuck import Stuck
-from checker.compiler.interpreter.system import InterpretedSystem
 from checker.explore.reference.system import ReferenceSystem
-from checker.lang.declarations import Declaration, Property
+from checker.frontend.declarations import Declaration, Property
 from checker.lang.errors import SpecError
+from tests.compiler.interpreter.system import InterpretedSystem
 from tests.programs.values import random_value
 
 RAISES = "raises"

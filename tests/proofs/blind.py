@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from checker.checking.choice import select
+from checker.checking.selection import select
 from checker.explore.budget import Budget
 from checker.explore.options import CheckOptions
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.model import Model
 from checker.proofs.api import ProofRequest, proof_of
 from checker.proofs.attempt import Method, Plan

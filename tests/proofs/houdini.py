@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from checker.explore.reference.system import ReferenceSystem
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 
 Holds = Callable[[Any], bool]
 

@@ -10,15 +10,15 @@ import pytest
 from checker.api import prove
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir import nodes
+from checker.frontend.declarations import declare
 from checker.lang import Between, Map, Model, Provided, Size, action, always, evolve, frozen, initial
-from checker.lang.declarations import declare
 from checker.lang.errors import InternalError, SpecError
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.proofs.first_order.free_constants import free_constants
 from checker.proofs.first_order.instances import larger_instances
 from checker.proofs.first_order.logic import TRUE
-from checker.proofs.first_order.transition_formulas import ROWS
-from checker.proofs.first_order.uniform import require_uniform
+from checker.proofs.first_order.transition_formulas import HANDLERS
+from checker.proofs.first_order.uniformity import require_uniform
 from checker.report.text import render
 from tests.proofs.first_order.small_truths import BoundaryRaises, Node
 from tests.proofs.first_order.test_careless import Adding, Vote
@@ -246,7 +246,7 @@ def test_larger_instances_satisfy_the_conditions() -> None:
 @pytest.mark.parametrize("guests", [3, 4])
 def test_a_broken_encoding_is_an_internal_error(guests: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Every comparison is encoded as true.  The property is false from five guests on: two more, or one more."""
-    monkeypatch.setitem(ROWS, nodes.Less, lambda *_: TRUE)
+    monkeypatch.setitem(HANDLERS, nodes.Less, lambda *_: TRUE)
     with pytest.raises(
         InternalError, match="`four_fit` is proved for any size, but a search with guests=5 violates it"
     ):
@@ -256,7 +256,7 @@ def test_a_broken_encoding_is_an_internal_error(guests: int, monkeypatch: pytest
 def test_an_encoding_that_overlooks_an_exception_is_an_internal_error(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setitem(ROWS, nodes.Less, lambda *_: TRUE)
+    monkeypatch.setitem(HANDLERS, nodes.Less, lambda *_: TRUE)
     with pytest.raises(InternalError, match="nothing raises, but with nodes=3"):
         prove(BoundaryRaises(), any_size=True)
 

@@ -18,21 +18,21 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.interpreter.machine import Machine
+from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.ir.program import Program
-from checker.compiler.ir.verify import verify
-from checker.lang.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.model import Model
-from checker.proofs.candidates import Candidate, candidates
-from checker.proofs.lemmas.enumeration import enumerated
-from checker.proofs.lemmas.hitting import Table, minimal_clauses
+from checker.proofs.candidates import Candidate, generate_candidates
+from checker.proofs.lemmas.hitting_sets import Table, minimal_clauses
 from checker.proofs.lemmas.instances import reachable_states, small_instance
+from checker.proofs.lemmas.native_sampling import enumerated
 from checker.proofs.lemmas.random_states import random_value
 from checker.proofs.lemmas.scope import scope_of
-from checker.proofs.vocabulary import vocabulary
+from checker.proofs.vocabulary import generate_atoms
 from specs.consensus.paxos import Consensus, Paxos, Voting
 from specs.consensus.raft import Raft
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
+from tests.compiler.ir.verifier import verify
 from tests.proofs.houdini import Holds, States
 from tests.proofs.locks import FencedLease, Peterson, TestAndSet, TestAndSetWithQuestion, TicketLock
 
@@ -57,12 +57,12 @@ def compiled(model: Model[Any]) -> tuple[Declaration, Program]:
 def guessed(model: Model[Any], **options: Any) -> list[Candidate]:
     declaration, program = compiled(model)
     instance = reachable_states(model, limit=400, seconds=30.0)
-    return candidates(program, declaration, instance, seconds=30.0, **options)
+    return generate_candidates(program, declaration, instance, seconds=30.0, **options)
 
 
 def holds(candidate: Candidate, model: Model[Any]) -> Holds:
     """The formula of a candidate as CPython reads it."""
-    known = {**candidate.scope.known, "self": model}
+    known = {**candidate.scope.namespace, "self": model}
     found: Holds = eval(f"lambda {candidate.scope.state.source}: {candidate.text}", known)
     return found
 
@@ -115,10 +115,10 @@ def test_candidates_hold_in_the_states_and_no_part_of_them_does(model: Model[Any
     """Each clause holds in every given state, by the IR, and fails in some without any of its literals."""
     declaration, program = compiled(model)
     instance = reachable_states(model, limit=100)
-    machine = Machine(program)
-    for candidate in candidates(program, declaration, instance, limit=150):
+    machine = Evaluator(program)
+    for candidate in generate_candidates(program, declaration, instance, limit=150):
         state = candidate.scope.state.source
-        body = machine.code(candidate.body)
+        body = machine.compile(candidate.body)
         assert all(body({state: each}) for each in instance.states), candidate.text
         for literals in itertools.combinations(candidate.literals, len(candidate.literals) - 1):
             if literals:
@@ -185,7 +185,7 @@ def test_names_are_new_and_different() -> None:
 def test_two_phase_commit_has_hundreds_and_not_millions() -> None:
     """More participants do not multiply what is guessed."""
     declaration, program = compiled(TwoPhaseCommit(rms=7))
-    found = candidates(program, declaration, small_instance(declaration))
+    found = generate_candidates(program, declaration, small_instance(declaration))
     assert 100 < len(found) < 10_000
 
 
@@ -193,8 +193,8 @@ def test_it_stops_when_told_and_when_its_time_is_over() -> None:
     """A search that is stopped returns what it has."""
     declaration, program = compiled(TwoPhaseCommit())
     instance = reachable_states(declaration.model)
-    assert candidates(program, declaration, instance, stopped=lambda: True) == []
-    assert candidates(program, declaration, instance, seconds=0.0) == []
+    assert generate_candidates(program, declaration, instance, stopped=lambda: True) == []
+    assert generate_candidates(program, declaration, instance, seconds=0.0) == []
 
 
 # -- the two faces --------------------------------------------------------------------------------
@@ -231,7 +231,7 @@ def test_the_source_compiles_to_the_predicate(model: Model[Any], tmp_path: Path)
     """Pasted into the spec, a candidate says in every state what its IR says, and the IR is well made."""
     declaration, program = compiled(model)
     instance = reachable_states(model, limit=40, seconds=30.0)
-    found = candidates(program, declaration, instance, limit=400, seconds=60.0)
+    found = generate_candidates(program, declaration, instance, limit=400, seconds=60.0)
     found = [*found[:20], *Random(1).sample(found[20:], min(60, len(found[20:])))]
     assert found != []
     made = tuple(candidate.predicate for candidate in found)
@@ -240,12 +240,12 @@ def test_the_source_compiles_to_the_predicate(model: Model[Any], tmp_path: Path)
     _, derived = pasted(model, found, tmp_path)
     other = compile_model(declare(derived))
     theirs = {one.name: one for one in other.properties}
-    chance, ours, again = Random(2), Machine(program), Machine(other)
+    chance, ours, again = Random(2), Evaluator(program), Evaluator(other)
     states = [*instance.states[:10], *[random_value(program.state, chance) for _ in range(20)]]
     for one in made:
         two = theirs[one.name]
         assert two.kind == one.kind == "lemma"
-        left, right = ours.code(one.body), again.code(two.body)
+        left, right = ours.compile(one.body), again.compile(two.body)
         given = [(left({one.states[0]: s}), right({two.states[0]: s})) for s in states]
         assert given == [(answer, answer) for answer, _ in given], one.doc
 
@@ -255,7 +255,7 @@ def test_the_source_compiles_to_the_predicate(model: Model[Any], tmp_path: Path)
 def test_the_source_is_as_the_formatter_would_have_it(model: Model[Any], tmp_path: Path) -> None:
     """A user who pastes lemmas has nothing to tidy up."""
     declaration, program = compiled(model)
-    found = candidates(program, declaration, reachable_states(model, limit=300), seconds=30.0)
+    found = generate_candidates(program, declaration, reachable_states(model, limit=300), seconds=30.0)
     found = [*found[:30], *Random(1).sample(found[30:], min(100, len(found[30:])))]
     file, _ = pasted(model, found, tmp_path)
     config = f"--config={Path(__file__).parents[2] / 'pyproject.toml'}"
@@ -277,10 +277,10 @@ def test_candidates_of_a_small_instance_are_for_a_larger_program() -> None:
     declaration, program = compiled(TwoPhaseCommit(rms=5))
     instance = small_instance(declaration)
     assert instance.model == TwoPhaseCommit(rms=3)
-    found = candidates(program, declaration, instance, limit=60)
+    found = generate_candidates(program, declaration, instance, limit=60)
     verify(attrs.evolve(program, properties=tuple(one.predicate for one in found)))
-    machine = Machine(program)
-    bodies = [machine.code(one.body) for one in found]
+    machine = Evaluator(program)
+    bodies = [machine.compile(one.body) for one in found]
     states = reachable_states(declaration.model, limit=200).states
     assert [one.text for one, body in zip(found, bodies, strict=True)
             if not all(body({"s": state}) for state in states)] == []  # fmt: skip
@@ -291,7 +291,7 @@ def test_candidates_of_a_small_instance_are_for_a_larger_program() -> None:
 
 def words(model: Model[Any]) -> set[str]:
     declaration, program = compiled(model)
-    return {atom.source for atom in vocabulary(scope_of(program, declaration))}
+    return {atom.source for atom in generate_atoms(scope_of(program, declaration))}
 
 
 @pytest.mark.slow

@@ -9,11 +9,11 @@ import pytest
 
 from checker.api import prove
 from checker.compiler.compile_model import compile_model
+from checker.frontend.declarations import declare
 from checker.lang import frozen, sometimes
-from checker.lang.declarations import declare
 from checker.lang.errors import CallError, InternalError
-from checker.proofs.evidence import ask_again
-from checker.proofs.session import Conditions, Question
+from checker.proofs.evidence import recheck_conditions
+from checker.proofs.session import Conditions, VerificationCondition
 from checker.proofs.solvers.recheck import recheck
 from checker.proofs.theory import Theory
 from checker.result.result import Result
@@ -93,11 +93,11 @@ def test_a_condition_that_can_be_satisfied_is_a_fault_of_ours(tmp_path: Path) ->
     """The question of a true claim, without the lemma that it rests on."""
     theory = Theory(compile_model(declare(RingWithLemma())))
     claim = theory.preserved("never_6", "falls")
-    whole = theory.question(claim, ["never_6", "x_is_even"])
-    tampered = theory.question(claim, ["never_6"])
+    whole = theory.build_query(claim, ["never_6", "x_is_even"])
+    tampered = theory.build_query(claim, ["never_6"])
 
-    def asked(*questions: Question) -> list[str]:
-        second = ask_again(
+    def asked(*questions: VerificationCondition) -> list[str]:
+        second = recheck_conditions(
             [Conditions(theory.circuit, questions, {})],
             tmp_path,
             "ring",

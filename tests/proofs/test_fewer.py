@@ -8,15 +8,15 @@ from typing import Any
 import pytest
 
 from checker.compiler.compile_model import compile_model
+from checker.frontend.declarations import declare
 from checker.lang import Model
-from checker.lang.declarations import declare
-from checker.proofs.candidates import Candidate, candidates
+from checker.proofs.candidate_formulas import CandidateFormulas
+from checker.proofs.candidates import Candidate, generate_candidates
 from checker.proofs.consecution import Consecution
-from checker.proofs.formulas import Formulas
 from checker.proofs.houdini import useful_lemmas
-from checker.proofs.induction import Inductor
+from checker.proofs.induction import InductionProver
+from checker.proofs.lemmas.formatting import MAX_NAME_LENGTH
 from checker.proofs.lemmas.instances import small_instance
-from checker.proofs.lemmas.writing import LONGEST_NAME
 from checker.proofs.session import Session
 from checker.proofs.theory import Theory
 from checker.result.result import Evidence
@@ -31,7 +31,7 @@ def guessed(model: Model[Any], limit: int = 5000) -> tuple[Theory, list[Candidat
     """The theory of a model without its own lemmas, and its candidates."""
     declaration = declare(model)
     program = compile_model(declaration)
-    found = candidates(program, declaration, small_instance(declaration), limit=limit, seconds=30.0)
+    found = generate_candidates(program, declaration, small_instance(declaration), limit=limit, seconds=30.0)
     return Theory(program, extra=[one.predicate for one in found]), found
 
 
@@ -42,8 +42,8 @@ def goals(model: Model[Any]) -> list[str]:
 def proved(model: Model[Any], lemmas: list[Candidate]) -> bool:
     """Whether the goals are in the largest inductive part, by the prover that asks claim by claim."""
     theory = Theory(compile_model(declare(model)), extra=[one.predicate for one in lemmas])
-    with Inductor(theory, Session()) as inductor:
-        done = inductor.largest(list(theory.invariants))
+    with InductionProver(theory, Session()) as inductor:
+        done = inductor.find_inductive_subset(list(theory.invariants))
     return set(goals(model)) <= set(done.invariant)
 
 
@@ -99,7 +99,7 @@ def test_a_count_that_is_wrong_is_not_proved() -> None:
 def test_formulas_made_together_say_what_each_candidate_says(model: Model[Any]) -> None:
     """In any state, and after any step, whether the atoms raise or not."""
     theory, found = guessed(model, limit=150)
-    formulas, circuit = Formulas(theory, found), theory.circuit
+    formulas, circuit = CandidateFormulas(theory, found), theory.circuit
     states = [theory.state, theory.step(theory.actions[0]).successor]
     differ = [
         -circuit.same(formulas.holds(one.name, state), theory.holds(one.name, state))
@@ -107,7 +107,7 @@ def test_formulas_made_together_say_what_each_candidate_says(model: Model[Any]) 
         for state in states
     ]
     with Session().solver(circuit) as solver:
-        for lit in theory.somewhere:
+        for lit in theory.path_constraints:
             solver.require(lit)
         assert len(differ) > 20
         assert solver.check([circuit.any(differ)]).status == "unsat"
@@ -120,12 +120,12 @@ def test_a_question_is_asked_once() -> None:
     names = frozenset({"a_writer_is_alone", "count_is_number_of_readers"})
     with Consecution(theory, session, found) as steps:
         claim = theory.preserved("a_writer_is_alone", "writer_enters")
-        rests_on = steps.rests_on(claim, names)
+        rests_on = steps.find_core(claim, names)
         assert rests_on == {"count_is_number_of_readers"}
-        assert steps.rests_on(claim, frozenset({"a_writer_is_alone"})) is None
+        assert steps.find_core(claim, frozenset({"a_writer_is_alone"})) is None
         asked = session.queries
-        assert steps.rests_on(claim, names | {"another"}) == rests_on
-        assert steps.rests_on(claim, frozenset()) is None
+        assert steps.find_core(claim, names | {"another"}) == rests_on
+        assert steps.find_core(claim, frozenset()) is None
         assert session.queries == asked
 
 
@@ -145,4 +145,4 @@ def test_every_name_is_made_of_words(model: Model[Any]) -> None:
     _, found = guessed(model, limit=1000)
     names = [one.name for one in found]
     assert [name for name in names if re.fullmatch(r"lemma(_\d+)?", name)] == []
-    assert [name for name in names if len(re.sub(r"_\d+$", "", name)) > LONGEST_NAME] == []
+    assert [name for name in names if len(re.sub(r"_\d+$", "", name)) > MAX_NAME_LENGTH] == []

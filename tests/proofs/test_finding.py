@@ -11,9 +11,9 @@ import pytest
 
 from checker.api import prove
 from checker.compiler.compile_model import compile_model
+from checker.frontend.declarations import declare
 from checker.lang import Model
-from checker.lang.declarations import declare
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.result.result import Evidence, Result
 from specs.transactions import two_phase_commit
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort

@@ -6,12 +6,12 @@ import pytest
 
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.library.constants import instantiate
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.proofs.session import Session
-from checker.proofs.symbolic.choosing import select
 from checker.proofs.symbolic.circuit import Circuit, holds
+from checker.proofs.symbolic.selection import select
 from checker.proofs.symbolic.transition_formulas import SymbolicModel
 from checker.proofs.symbolic.values import Cases, Seq
 from checker.proofs.theory import Theory

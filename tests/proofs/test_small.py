@@ -9,11 +9,11 @@ import pytest
 from checker.api import prove
 from checker.compiler.compile_model import compile_model
 from checker.explore.reference.system import ReferenceSystem
+from checker.frontend.declarations import declare
 from checker.lang import Model
-from checker.lang.declarations import declare
 from checker.lang.errors import CallError, InternalError, SpecError
-from checker.proofs.failures import Failures
-from checker.proofs.induction import Failure, Inductor
+from checker.proofs.counterexamples import CounterexampleBuilder
+from checker.proofs.induction import Failure, InductionProver
 from checker.proofs.session import Session
 from checker.proofs.symbolic.circuit import TRUE
 from checker.proofs.theory import Claim, Theory
@@ -116,10 +116,10 @@ def test_what_cpython_does_not_agree_with_is_a_fault_of_ours() -> None:
     claim = theory.preserved("x_is_even", "goes_round")
     tampered = Claim(claim.conjunct, claim.action, claim.context, TRUE, claim.step)
     with session.solver(theory.circuit) as solver:
-        found = solver.check([*claim.context, theory.here("x_is_even"), theory.here("never_6")])
-    failures = Failures(declaration, theory, session)
+        found = solver.check([*claim.context, theory.hypothesis("x_is_even"), theory.hypothesis("never_6")])
+    failures = CounterexampleBuilder(declaration, theory, session)
     with pytest.raises(InternalError, match="CPython does not"):
-        failures.shown(Failure(tampered, ("never_6", "x_is_even"), found.assignment))
+        failures.build(Failure(tampered, ("never_6", "x_is_even"), found.assignment))
 
 
 def test_a_state_in_which_what_is_assumed_fails_is_a_fault_of_ours() -> None:
@@ -128,13 +128,13 @@ def test_a_state_in_which_what_is_assumed_fails_is_a_fault_of_ours() -> None:
     theory, session = Theory(compile_model(declaration)), Session()
     claim = theory.preserved("never_6", "falls")
     with session.solver(theory.circuit) as solver:
-        found = solver.check([*claim.context, claim.wrong])
-    failures = Failures(declaration, theory, session)
-    failures.shown(Failure(claim, ("never_6",), found.assignment))
+        found = solver.check([*claim.context, claim.violation])
+    failures = CounterexampleBuilder(declaration, theory, session)
+    failures.build(Failure(claim, ("never_6",), found.assignment))
     tampered = theory.holds("x_is_even", theory.state)
     theory._holds["x_is_even", theory.state] = -tampered
     with pytest.raises(InternalError, match="Z3 assumes `x_is_even`"):
-        failures.shown(Failure(claim, ("never_6", "x_is_even"), found.assignment))
+        failures.build(Failure(claim, ("never_6", "x_is_even"), found.assignment))
 
 
 # -- several states in a row ----------------------------------------------------------------------
@@ -204,10 +204,10 @@ def test_bounds_that_could_not_be_asked_about_are_not_taken_for_kept(
     """Where that is not found out, the report says so."""
     declaration = declare(Fenced())
     theory, session = Theory(compile_model(declaration)), Session(timeout_s=seconds)
-    failures = Failures(declaration, theory, session)
+    failures = CounterexampleBuilder(declaration, theory, session)
     theory.circuit.limit = theory.circuit.size + room
-    with Inductor(theory, session) as inductor:
-        said = [failures.bound(each) for each in inductor.bounds_left(["never_6"])]
+    with InductionProver(theory, session) as inductor:
+        said = [failures.describe_bound(each) for each in inductor.find_exceeded_bounds(["never_6"])]
     action = theory.actions[0]
     assert f"`{action}` may exceed the bounds; the solver could not decide this in time" in said
 
@@ -293,5 +293,5 @@ def test_a_proof_that_is_stopped_proves_nothing() -> None:
 def test_conjuncts_are_given_up_together_in_the_end() -> None:
     """Without the lemma's help the property falls too: the largest inductive part is empty of both."""
     theory = Theory(compile_model(declare(Ring())))
-    with Inductor(theory, Session()) as inductor:
-        assert inductor.largest(["never_6"]).invariant == []
+    with InductionProver(theory, Session()) as inductor:
+        assert inductor.find_inductive_subset(["never_6"]).invariant == []

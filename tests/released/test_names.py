@@ -97,7 +97,7 @@ def test_a_folder_that_an_update_has_emptied_is_no_module(
 def test_the_library_was_one_file() -> None:
     """Its functions are where they were."""
     from checker.library import find
-    from checker.library.finding import find as today
+    from checker.library.discovery import find as today
 
     assert find is today
 
@@ -106,7 +106,7 @@ def test_a_function_of_that_file_can_be_what_a_program_imports_first() -> None:
     """Nothing of Quorate is loaded then."""
     code = "from checker.library import find; print(find.__module__)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, cwd=HERE.parents[1])
-    assert (done.stdout, done.stderr) == ("checker.library.finding\n", "")
+    assert (done.stdout, done.stderr) == ("checker.library.discovery\n", "")
 
 
 @pytest.mark.slow

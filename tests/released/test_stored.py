@@ -20,7 +20,7 @@ from impl.cluster.creation import make
 from impl.services.bank.client import BankClient
 from impl.services.store.client import StoreClient
 from impl.services.store.export_file import read
-from impl.services.store.export_lines import head_of, lines
+from impl.services.store.export_lines import build_header, lines
 from impl.services.store.machine import Lock
 from impl.services.store.operations import Entry
 
@@ -151,7 +151,7 @@ def test_an_export() -> None:
     found = read(str(file))
     assert found.state.entries["a"] == Entry(b"", 21)
     assert found.state.locks["lock"] == Lock("ann", 27, 60_050)
-    written = b"".join(lines(found.state, head_of(found.state, {}))).splitlines()
+    written = b"".join(lines(found.state, build_header(found.state, {}))).splitlines()
     assert sorted(written[1:-1]) == sorted(file.read_bytes().splitlines()[1:-1])
 
 

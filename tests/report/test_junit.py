@@ -13,7 +13,7 @@ import pytest
 from attrs import evolve
 
 from checker.api import check, prove
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.report import junit
 from checker.result.result import Result
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort

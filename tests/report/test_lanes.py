@@ -7,10 +7,10 @@ from enum import Enum
 from attrs import evolve
 
 from checker import check
-from checker.checking.judge import labelled
+from checker.checking.verdicts import format_label
 from checker.lang import frozen
 from checker.lang.types import EnumType, RecordType
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.report.lanes import draw
 from checker.report.text import render_brief
 from checker.result.trace import Decisive, Event, Step, Trace
@@ -123,8 +123,8 @@ def test_too_many_lanes_for_the_width_give_no_diagram():
 
 def test_values_in_a_label_look_as_they_do_everywhere_else():
     """Members of an Enum by their names, also inside a message."""
-    assert labelled((State(Node.A), " (lost: to C)")) == "State(A) (lost: to C)"
-    assert labelled("starts") == "starts"
+    assert format_label((State(Node.A), " (lost: to C)")) == "State(A) (lost: to C)"
+    assert format_label("starts") == "starts"
 
 
 def test_a_verdict_stands_where_the_model_fails_to_draw_its_trace(request):

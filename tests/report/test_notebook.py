@@ -13,9 +13,9 @@ from attrs import evolve
 from checker import check, simulate
 from checker.changes.diff import ComparisonRequest, compare_versions
 from checker.changes.versions import Version
+from checker.display.notebook import InNotebook
 from checker.history.judge import judge
 from checker.history.operations import Operation
-from checker.lang.notebook import InNotebook
 from checker.report.notebook import html
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 

@@ -10,11 +10,11 @@ import attrs
 import pytest
 from rich.console import Console
 
-from checker.checking.judge import trace_of
+from checker.checking.verdicts import trace_of
 from checker.explore.budget import out_of_time
 from checker.explore.exploration import Move
+from checker.frontend.declarations import declare
 from checker.lang import Map
-from checker.lang.declarations import declare
 from checker.report import as_json, junit
 from checker.report.obligations import cells_of, obligations_table, progress_view
 from checker.report.text import render

@@ -12,7 +12,7 @@ from attrs import evolve
 
 from checker import check, simulate
 from checker.cli.output import Destination
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.report import as_json, junit
 from checker.report.text import render, render_brief
 from checker.result.result import Result

@@ -9,7 +9,7 @@ from attrs import frozen
 
 from checker import check
 from checker.result.cells import Cell
-from checker.result.library_run import Checked
+from checker.result.library_run import LibraryResult
 from checker.result.result import Evidence, Verdict
 from checker.result.strictness import exit_code
 from checker.surveys.assumptions.audit import audit
@@ -72,8 +72,8 @@ def test_what_is_not_known_is_not_true() -> None:
     """A budget that ran out is no pass."""
     assert not check(RIGHT, max_states=5)
     assert not Verdict(Evidence.SAMPLED)
-    assert not Checked("it", None, "the manifest lacks it")
-    assert Checked("it", None, None)
+    assert not LibraryResult("it", None, "the manifest lacks it")
+    assert LibraryResult("it", None, None)
 
 
 def test_a_sometimes_that_was_reached_holds_in_any_search() -> None:

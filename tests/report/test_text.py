@@ -8,9 +8,9 @@ import attrs
 import pytest
 
 from checker import check
+from checker.display.changes import Change, changes
 from checker.lang import Map
-from checker.lang.changes import Change, changes
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.report.text import Section, render, render_brief, render_sections
 from checker.report.trace import change_lines, path_parts
 from specs.consensus.raft import Raft, RaftFirstVoteLeads

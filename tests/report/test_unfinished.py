@@ -9,13 +9,13 @@ import pytest
 from attrs import evolve
 
 from checker import check
-from checker.checking.judge import judge
 from checker.checking.python_search import search_by_python
 from checker.checking.task import Task
+from checker.checking.verdicts import build_result
 from checker.explore.budget import Budget, Meter
 from checker.explore.exploration import BoundReached
 from checker.explore.options import CheckOptions
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.report import as_json, junit
 from checker.report.text import render, render_brief
 from checker.report.unfinished import outlook
@@ -34,7 +34,7 @@ def cut_off(levels: tuple[int, ...], complete_depth: int) -> Result:
     selected = declaration.properties
     task = Task(declaration, selected, CheckOptions(), Meter(Budget(max_states=30)))
     found = evolve(search_by_python(task).exploration, levels=levels, complete_depth=complete_depth)
-    return judge(declaration, selected, found, spec="it", engine="python", mode="check", deadlock=True)
+    return build_result(declaration, selected, found, spec="it", engine="python", mode="check", deadlock=True)
 
 
 def test_what_was_looked_at_to_some_depth_holds_to_that_depth() -> None:

@@ -11,19 +11,19 @@ import pytest
 
 from checker.api import prove
 from checker.explore.options import CheckOptions
-from checker.lang.declarations import declare
-from checker.library.finding import find
+from checker.frontend.declarations import declare
+from checker.library.discovery import find
 from checker.proofs.any_size import ONE_SIZE, claims_of
-from checker.proofs.api import ProofRequest, attempted_proof
+from checker.proofs.api import ProofRequest, attempt_proof
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.efforts import QUICK
-from checker.proofs.first_order.induction import Inductor
+from checker.proofs.first_order.induction import InductionProver
 from checker.proofs.first_order.logic import Quantified
-from checker.proofs.first_order.tidying import tidied
+from checker.proofs.first_order.simplification import simplify
 from checker.proofs.session import Session
 from checker.proofs.theory import INITIAL
 from checker.result.proof import WELL_DEFINED
-from checker.temporal.refinement.step_property import proving
+from checker.temporal.refinement.step_property import prepare_refinements
 
 pytestmark = pytest.mark.slow
 
@@ -62,14 +62,14 @@ def test_a_proof_for_any_size_gives_what_the_manifest_says(entry: dict[str, Any]
 def prepared(spec: str) -> tuple[Claims, dict[tuple[str, str], frozenset[str]], tuple[str, ...]]:
     """The claims of a spec, what they follow from at one size, and what is inductive there."""
     declaration = declare(find(spec)())
-    refined = proving(declaration, declaration.refinements)
+    refined = prepare_refinements(declaration, declaration.refinements)
     selected = tuple(one for one in (*declaration.properties, *refined.added) if one.kind != "sometimes")
     request = ProofRequest(
         refined.declaration, selected, True, True, spec, ONE_SIZE, CheckOptions(), refined=refined
     )
     claims, _ = claims_of(request)
-    _, attempt = attempted_proof(request, Session())
-    names = tuple(one for one in attempt.invariant if one not in claims.outside)
+    _, attempt = attempt_proof(request, Session())
+    names = tuple(one for one in attempt.invariant if one not in claims.unsupported)
     return claims, attempt.rests_on, names
 
 
@@ -85,7 +85,9 @@ def test_other_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
     claims, guesses, names = prepared(entry["spec"])
     goals = goals_of(claims, names)
     for seed in SEEDS:
-        found = Inductor(claims, Session(seed=seed), guesses=guesses).largest(names, goals)
+        found = InductionProver(claims, Session(seed=seed), guesses=guesses).find_inductive_subset(
+            names, goals
+        )
         assert set(goals) - set(found.invariant) == set(), seed
 
 
@@ -101,11 +103,11 @@ def test_without_any_one_lemma_a_promise_is_not_proved(entry: dict[str, Any]) ->
     """Paxos Commit is left out: the solver needs minutes to refute each weakened invariant."""
     claims, guesses, names = prepared(entry["spec"])
     goals = goals_of(claims, names)
-    found = Inductor(claims, Session(), guesses=guesses).largest(names, goals)
+    found = InductionProver(claims, Session(), guesses=guesses).find_inductive_subset(names, goals)
     superfluous = set()
     for lemma in set(found.invariant) - set(goals):
         rest = [one for one in names if one != lemma]
-        left = Inductor(claims, Session(), (QUICK,), guesses).largest(rest, goals)
+        left = InductionProver(claims, Session(), (QUICK,), guesses).find_inductive_subset(rest, goals)
         if set(goals) <= set(left.invariant):
             superfluous.add(lemma)
     assert superfluous == IMPLIED.get(entry["spec"], set())
@@ -138,7 +140,7 @@ def constants(claims: Claims, name: str, action: str) -> int:
     asked = claims.initially(name) if action == INITIAL else claims.preserved(name, action)
     most = 0
     for claim in asked:
-        found = tidied((claim.wrong,))
+        found = simplify((claim.violation,))
         assert not any(isinstance(one, Quantified) and not one.every for one in found)
         most = max(most, len(frozenset().union(*(one.free for one in found))))
     return most
@@ -147,14 +149,14 @@ def constants(claims: Claims, name: str, action: str) -> int:
 @pytest.mark.parametrize("entry", specs())
 def test_questions_name_nothing_without_use(entry: dict[str, Any]) -> None:
     declaration = declare(find(entry["spec"])())
-    refined = proving(declaration, ())
+    refined = prepare_refinements(declaration, ())
     request = ProofRequest(
         refined.declaration, declaration.properties, True, True, "", ONE_SIZE, CheckOptions(), refined=refined
     )
     claims, _ = claims_of(request)
     found = max(
         constants(claims, name, action)
-        for name in (*claims.here, WELL_DEFINED)
+        for name in (*claims.pre_state, WELL_DEFINED)
         for action in (INITIAL, *claims.actions)
     )
     assert found == CONSTANTS[entry["spec"]]

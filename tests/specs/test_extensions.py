@@ -9,10 +9,10 @@ from mypy import api
 
 from checker import check
 from checker.compiler.compile_model import compile_model
-from checker.compiler.interpreter.system import InterpretedSystem
+from checker.frontend.declarations import declare
 from checker.lang import frozen
-from checker.lang.declarations import declare
 from specs.consensus.raft import Node, Raft
+from tests.compiler.interpreter.system import InterpretedSystem
 from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
 from tests.specs.extensions.compaction import Compacted, RaftCompacts, RaftCompactsTooMuch
 from tests.specs.extensions.reading import RaftWithBoth

@@ -13,8 +13,8 @@ import pytest
 
 from checker import check
 from checker.explore.reference.system import ReferenceSystem
+from checker.frontend.declarations import Declaration, Property, declare
 from checker.lang import Map, Model
-from checker.lang.declarations import Declaration, Property, declare
 from specs.consensus.paxos import (
     Acceptor,
     Consensus,

@@ -9,8 +9,8 @@ import pytest
 
 from checker import check
 from checker.explore.options import Engine
-from checker.lang.declarations import declare
-from checker.library.finding import Entry, library
+from checker.frontend.declarations import declare
+from checker.library.discovery import Entry, library
 from checker.result.result import Result
 from checker.result.trace import Trace
 from tests.tiers import tier_of

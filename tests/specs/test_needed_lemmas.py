@@ -13,9 +13,9 @@ import pytest
 
 from checker.compiler.compile_model import compile_model
 from checker.explore.search import DEADLOCK
-from checker.lang.declarations import declare
-from checker.library.finding import find
-from checker.proofs.induction import Inductor
+from checker.frontend.declarations import declare
+from checker.library.discovery import find
+from checker.proofs.induction import InductionProver
 from checker.proofs.session import Session
 from checker.proofs.theory import Theory
 from checker.result.proof import WELL_DEFINED
@@ -36,9 +36,9 @@ MINUTES = {"failover-servers", "sequential-store", "grow-only-counter"}
 def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
     """Whether a claim has a counterexample where all but one lemma is assumed."""
     claim = theory.no_deadlock() if name == DEADLOCK else theory.preserved(name, action)
-    rest = [theory.here(other) for other in theory.invariants if other != lemma]
+    rest = [theory.hypothesis(other) for other in theory.invariants if other != lemma]
     with Session().solver(theory.circuit) as solver:
-        return solver.check([*rest, *claim.context, claim.wrong]).status == "sat"
+        return solver.check([*rest, *claim.context, claim.violation]).status == "sat"
 
 
 @pytest.mark.slow
@@ -54,10 +54,15 @@ def test_each_lemma_is_needed(entry: dict[str, Any]) -> None:
     """Only the claims whose proofs have used a lemma are asked again without it, those with the fewest premises first."""
     declaration = declare(find(entry["spec"])(**entry["constants"]))
     theory = Theory(compile_model(declaration))
-    names = [*theory.invariants, *theory.of_steps, WELL_DEFINED, *[DEADLOCK] * entry.get("deadlock", True)]
-    with Inductor(theory, Session()) as inductor:
-        assert inductor.largest(names).invariant == names
-        claims = sorted(inductor.rests_on().items(), key=lambda claim: len(claim[1]))
+    names = [
+        *theory.invariants,
+        *theory.step_properties,
+        WELL_DEFINED,
+        *[DEADLOCK] * entry.get("deadlock", True),
+    ]
+    with InductionProver(theory, Session()) as inductor:
+        assert inductor.find_inductive_subset(names).invariant == names
+        claims = sorted(inductor.unsat_cores().items(), key=lambda claim: len(claim[1]))
     superfluous = [
         lemma
         for lemma in (one.name for one in declaration.lemmas)

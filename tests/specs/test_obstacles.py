@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 
 from checker.compiler.compile_model import compile_model
-from checker.lang.declarations import declare
-from checker.library.finding import find
+from checker.frontend.declarations import declare
+from checker.library.discovery import find
 from checker.proofs.session import Session
 from checker.proofs.theory import Theory
 
@@ -31,7 +31,9 @@ def test_an_action_does_not_preserve_what_the_manifest_says(entry: dict[str, Any
     with Session().solver(theory.circuit) as solver:
         for name in entry["conjuncts"]:
             claim = theory.preserved(name, entry["action"])
-            answer = solver.check([*map(theory.here, theory.invariants), *claim.context, claim.wrong])
+            answer = solver.check(
+                [*map(theory.hypothesis, theory.invariants), *claim.context, claim.violation]
+            )
             assert (name, answer.status, claim.inexact) == (name, "sat", "")
 
 

@@ -15,10 +15,10 @@ import pytest
 from checker.api import prove
 from checker.compiler.compile_model import compile_model
 from checker.explore.search import DEADLOCK
+from checker.frontend.declarations import declare
 from checker.lang import Model, always, frozen
-from checker.lang.declarations import declare
-from checker.library.finding import library
-from checker.proofs.induction import Inductor
+from checker.library.discovery import library
+from checker.proofs.induction import InductionProver
 from checker.proofs.session import Session
 from checker.proofs.theory import Theory
 from checker.result.proof import WELL_DEFINED
@@ -185,10 +185,13 @@ def test_without_any_one_lemma_the_proof_fails(model: Model[Any]) -> None:
     """Each conjunct is dropped; all that can be left out are properties."""
     theory = Theory(compile_model(declare(model)))
     needed = [name for name in theory.invariants if name not in FOR_ANY_SIZE]
-    names = [*needed, *theory.of_steps, WELL_DEFINED]
-    with Inductor(theory, Session()) as inductor:
-        everything = inductor.largest(names)
-        found = {dropped: inductor.largest([name for name in names if name != dropped]) for dropped in needed}
+    names = [*needed, *theory.step_properties, WELL_DEFINED]
+    with InductionProver(theory, Session()) as inductor:
+        everything = inductor.find_inductive_subset(names)
+        found = {
+            dropped: inductor.find_inductive_subset([name for name in names if name != dropped])
+            for dropped in needed
+        }
     assert everything.invariant == names
     assert all(done.undecided == {} for done in found.values())
     follows = {name for name, done in found.items() if not done.failures}
@@ -251,9 +254,9 @@ def test_the_lemmas_of_its_original_prove_no_broken_variant(entry: dict[str, Any
     """What it violates is no part of the largest inductive invariant, or an action raises."""
     theory = Theory(compile_model(declare(model_of(entry))))
     name = proved_as(entry)
-    assert name in {*theory.invariants, *theory.of_steps, DEADLOCK}
-    with Inductor(theory, Session(timeout_s=120)) as inductor:
-        found = inductor.largest(list(dict.fromkeys([*theory.invariants, name, WELL_DEFINED])))
+    assert name in {*theory.invariants, *theory.step_properties, DEADLOCK}
+    with InductionProver(theory, Session(timeout_s=120)) as inductor:
+        found = inductor.find_inductive_subset(list(dict.fromkeys([*theory.invariants, name, WELL_DEFINED])))
     assert not {name, WELL_DEFINED} <= set(found.invariant)
 
 

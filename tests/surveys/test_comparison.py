@@ -11,7 +11,7 @@ from click.testing import CliRunner
 from checker import check
 from checker.cli.app import group
 from checker.lang.errors import CallError
-from checker.library.finding import find, with_variants
+from checker.library.discovery import find, with_variants
 from checker.report.verdict_line import VERDICTS
 from checker.result.comparison import Comparison
 from checker.surveys.budgeted import Limits

@@ -9,9 +9,9 @@ import pytest
 
 from checker import simulate
 from checker.explore.options import CheckOptions, Walks
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.surveys import distributed_simulation
-from checker.surveys.distributed_simulation import SimulationRequest, shares, simulate_on_cluster
+from checker.surveys.distributed_simulation import SimulationRequest, simulate_on_cluster, split_request
 from tests.explore.test_simulate import shown
 
 
@@ -49,11 +49,11 @@ def test_a_cluster_sees_what_one_thread_sees(spec: str, violated: list[str]) -> 
 def test_each_behaviour_is_walked_once() -> None:
     numbers = [
         number
-        for share in shares(asked("paxos", 103), 12)
+        for share in split_request(asked("paxos", 103), 12)
         for number in range(share.walks.before, share.walks.before + share.walks.behaviours)
     ]
     assert numbers == [*range(103)]
-    assert len(shares(asked("paxos", 5), 12)) == 5
+    assert len(split_request(asked("paxos", 5), 12)) == 5
 
 
 @pytest.mark.slow

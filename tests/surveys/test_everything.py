@@ -11,10 +11,10 @@ from click.testing import CliRunner
 import checker.surveys.whole_library as everything
 from checker import check
 from checker.cli.app import group
-from checker.library.finding import find, library
+from checker.library.discovery import find, library
 from checker.library.manifest import Expected, expected_of, instances
 from checker.report.library_table import line_of, total
-from checker.result.library_run import Checked
+from checker.result.library_run import LibraryResult
 from checker.surveys.whole_library import check_all, difference
 
 FEW = ("two-phase-commit", "two-phase-commit-unilateral-abort", "two-phase-commit-sites-stay-down")
@@ -58,7 +58,7 @@ def test_what_holds_holds_and_what_is_broken_fails(jobs: str) -> None:
 def test_the_warnings_of_a_model_that_holds_stand_below_its_line() -> None:
     """It is as expected, and not simply green."""
     doubted = evolve(check(find(FEW[0])(rms=2)), warnings=("never taken: `x`.",))
-    one = Checked(FEW[0], doubted, None)
+    one = LibraryResult(FEW[0], doubted, None)
     assert line_of(one).splitlines()[1:] == ["  warning: never taken: `x`."]
     assert total([one], 1.0, interrupted=False).startswith("1 models, all as expected, 1 with warnings;")
 

@@ -11,11 +11,11 @@ from click.testing import CliRunner
 
 from checker import check
 from checker.cli.app import group
+from checker.frontend.declarations import declare
 from checker.lang import Between, Model, action, boundary, frozen, initial
-from checker.lang.declarations import declare
 from checker.report.state_graph import render
 from checker.result.state_graph import StateGraph
-from checker.surveys.state_graph import MOST, state_graph
+from checker.surveys.state_graph import MAX_STATES, state_graph
 from specs.transactions.two_phase_commit import State, TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 
 SVG = "{http://www.w3.org/2000/svg}"
@@ -99,7 +99,7 @@ def test_a_model_with_more_states_than_anybody_can_follow_is_refused(tmp_path: P
     shown = ["show", "two-phase-commit", "--graph", str(file)]
     refused = CliRunner().invoke(group, shown)
     assert refused.exit_code == 2
-    assert f"at most {MOST} states" in refused.stderr
+    assert f"at most {MAX_STATES} states" in refused.stderr
     assert "rms=3" in refused.stderr
     assert not file.exists()
     assert CliRunner().invoke(group, [*shown, "-c", "rms=1"]).exit_code == 0

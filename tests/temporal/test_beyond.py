@@ -33,7 +33,7 @@ from checker.lang.temporal import Taken
 from checker.result.result import Result
 from checker.temporal.automaton import automaton_of
 from checker.temporal.check import liveness_of
-from checker.temporal.explicit_graph import listed_graph
+from checker.temporal.explicit_graph import build_explicit_graph
 from checker.temporal.graph import Source
 from specs.availability.heartbeat_nodes import HeartbeatNodes
 from tests.temporal.chance import bounded_cases
@@ -428,7 +428,7 @@ def compare(case: Case) -> None:
     liveness = liveness_of(declaration, declaration.temporal)
     assert liveness is not None
     source = Source(ReferenceSystem(declaration), liveness.letters, list(graph.steps), None, lambda: None)
-    made = listed_graph(source)
+    made = build_explicit_graph(source)
     told = any(
         made.find(automaton_of(claim.counter), claim.constraints, beyond=True) is not None
         for claim in liveness.claims

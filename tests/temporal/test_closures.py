@@ -8,6 +8,7 @@ from typing import Annotated, Any
 
 import pytest
 
+from checker.frontend.declarations import declare
 from checker.lang import (
     Between,
     Formula,
@@ -28,8 +29,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from checker.lang.closures import kept
-from checker.lang.declarations import declare
+from checker.lang.closures import capture
 from checker.temporal.alphabet import Letters
 from tests.temporal.engines import ENGINES, run, verdicts
 from tests.temporal.engines import temporal as judged
@@ -271,15 +271,15 @@ def test_functions_that_call_themselves_and_each_other_are_kept() -> None:
     def odd(number: int) -> bool:
         return number != 0 and even(number - 1)
 
-    assert kept(lambda: (even(4), odd(4)))() == (True, False)
+    assert capture(lambda: (even(4), odd(4)))() == (True, False)
     assert verdicts(asking(lambda _: eventually(lambda s: s.done[2] and even(6)))) == {"claim": True}
 
 
 def test_a_function_without_surroundings_is_itself() -> None:
     """Nothing is made anew without need."""
     model = Late()
-    assert kept(is_done) is is_done
-    assert kept(model.last) == model.last
+    assert capture(is_done) is is_done
+    assert capture(model.last) == model.last
 
 
 def test_predicates_that_are_the_same_are_one_letter() -> None:

@@ -7,13 +7,13 @@ from typing import Annotated
 import pytest
 
 from checker.explore.reference.system import ReferenceSystem
+from checker.frontend.declarations import declare
 from checker.lang import Between, Formula, Model, action, evolve, frozen, initial, leads_to, temporal
-from checker.lang.declarations import declare
 from checker.temporal.automaton import automaton_of
 from checker.temporal.check import liveness_of
-from checker.temporal.explicit_graph import listed_graph
+from checker.temporal.explicit_graph import build_explicit_graph
 from checker.temporal.graph import Constraint, Source
-from checker.temporal.vacuity import what_tests
+from checker.temporal.vacuity import trigger_formula
 from tests.temporal.engines import run
 from tests.temporal.engines import temporal as judged
 from tests.temporal.twin import graph_of
@@ -91,8 +91,8 @@ def test_fairness_that_leaves_no_cause_tests_nothing(model: Asks, tests: bool) -
     assert liveness is not None
     states = list(graph_of(declaration).steps)
     source = Source(ReferenceSystem(declaration), liveness.letters, states, None, lambda: None)
-    graph, (claim,) = listed_graph(source), liveness.claims
-    tested = automaton_of(what_tests(claim, liveness.letters))
+    graph, (claim,) = build_explicit_graph(source), liveness.claims
+    tested = automaton_of(trigger_formula(claim, liveness.letters))
     answers = Constraint("weak", [one.name for one in declaration.actions].index("is_answered"))
     assert graph.find(tested, claim.constraints) is not None
     assert graph.find(automaton_of(claim.counter), (*claim.constraints, answers)) is None

@@ -10,6 +10,7 @@ from typing import Annotated
 
 import pytest
 
+from checker.frontend.declarations import declare
 from checker.lang import (
     Between,
     Formula,
@@ -32,7 +33,6 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from checker.lang.declarations import declare
 from tests.temporal.engines import ENGINES, lasso_of, run, verdicts
 from tests.temporal.engines import temporal as judged
 from tests.temporal.tableau import verdicts as twin_verdicts

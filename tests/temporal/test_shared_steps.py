@@ -8,6 +8,7 @@ import pytest
 
 from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
+from checker.frontend.declarations import Temporal, declare
 from checker.lang import (
     Between,
     Formula,
@@ -33,8 +34,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from checker.lang.declarations import Temporal, declare
-from checker.temporal.recorded_lasso import told_of
+from checker.temporal.recorded_lasso import describe_lasso_verdict
 from tests.temporal.engines import ENGINES, run, verdicts
 from tests.temporal.tableau import verdicts as by_the_twin
 
@@ -133,7 +133,7 @@ def test_a_replayed_step_belongs_to_all_of_them_too() -> None:
 
     def told(formula: Formula[Place]) -> str:
         prop = Temporal("asked", lambda _: formula, (), "")
-        return told_of(declaration, prop, ReferenceSystem(declaration), moves, 0)[0]
+        return describe_lasso_verdict(declaration, prop, ReferenceSystem(declaration), moves, 0)[0]
 
     assert told(infinitely_often(taken(model.b))) == "`asked` is true of this behaviour"
     assert told(always(~taken(model.b, True))).startswith("`asked` is false of this behaviour, which is fair")

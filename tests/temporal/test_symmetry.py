@@ -9,6 +9,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from checker.frontend.declarations import declare
 from checker.lang import (
     Formula,
     Map,
@@ -33,7 +34,6 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from checker.lang.declarations import declare
 from tests.explore.symmetry.models import Threads, Web
 from tests.temporal.engines import ENGINES, holding, lasso_of, run, shown
 from tests.temporal.engines import temporal as judged

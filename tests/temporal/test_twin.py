@@ -11,7 +11,7 @@ import pytest
 from hypothesis import HealthCheck, assume, given, settings
 
 from checker.api import check
-from checker.explore.exploration import Finding, Move
+from checker.explore.exploration import Move, TemporalOutcome
 from checker.explore.reference.system import ReferenceSystem
 from checker.lang import any_of
 from checker.lang.errors import InternalError
@@ -19,7 +19,7 @@ from checker.lang.temporal import Fair
 from checker.result.result import Evidence
 from checker.temporal.automaton import Automaton
 from checker.temporal.check import findings, liveness_of
-from checker.temporal.explicit_graph import ListedGraph, listed_graph
+from checker.temporal.explicit_graph import ExplicitGraph, build_explicit_graph
 from checker.temporal.graph import Constraint, Path, Source
 from tests.temporal.chance import cases
 from tests.temporal.tableau import guesses, refuted, subformulas
@@ -32,7 +32,7 @@ MOST_GUESSES = 6
 """Formulas that ask for more of the tableau are left out: there are hardly any."""
 
 
-def found_by_search(case: Case, graph: Graph) -> Finding:
+def found_by_search(case: Case, graph: Graph) -> TemporalOutcome:
     """What the search says of a case."""
     declaration = case.declaration()
     liveness = liveness_of(declaration, declaration.temporal)
@@ -40,7 +40,7 @@ def found_by_search(case: Case, graph: Graph) -> Finding:
     system = ReferenceSystem(declaration)
     source = Source(system, liveness.letters, list(graph.steps), None, lambda: None)
     # Hints are looked for only where the exploration is whole; they have tests of their own.
-    return findings(liveness, listed_graph(source), source, whole=False)[0]
+    return findings(liveness, build_explicit_graph(source), source, whole=False)[0]
 
 
 def as_lasso(case: Case, graph: Graph, moves: tuple[Move, ...], loop: int) -> Lasso:
@@ -232,7 +232,7 @@ def test_a_step_beyond_the_bounds_is_enabled_whatever_is_asked_about_where_it_le
     assert found_by_search(TOO_FAR, graph_of(TOO_FAR.declaration())).holds is None
 
 
-class Lying(ListedGraph):
+class Lying(ExplicitGraph):
     """A graph that finds a lasso where there is none that refutes anything."""
 
     def find(self, automaton: Automaton, fair: Sequence[Constraint]) -> Path | None:
@@ -254,7 +254,7 @@ def test_a_lasso_is_believed_only_if_it_is_fair_and_refutes_the_claim(case: Case
     assert liveness is not None
     states = list(graph_of(declaration).steps)
     source = Source(ReferenceSystem(declaration), liveness.letters, states, None, lambda: None)
-    true = listed_graph(source)
+    true = build_explicit_graph(source)
     lying = Lying(source, true.initial, true.atoms, true.enabled, true.steps)
     with pytest.raises(InternalError):
         findings(liveness, lying, source, whole=False)

@@ -12,6 +12,7 @@ from typing import Annotated, Any, Literal
 
 from attrs import evolve
 
+from checker.frontend.declarations import Declaration, Fairness, Temporal, declare
 from checker.lang import (
     Between,
     Model,
@@ -40,7 +41,6 @@ from checker.lang import (
     weak_until,
     weakly_fair,
 )
-from checker.lang.declarations import Declaration, Fairness, Temporal, declare
 from checker.lang.temporal import Formula, Taken
 
 Vertex = Annotated[int, Between(0, 4)]

@@ -9,6 +9,7 @@ import pytest
 from hypothesis import find, given, settings
 from hypothesis import strategies as st
 
+from checker.frontend.declarations import declare
 from checker.lang import (
     Bag,
     Between,
@@ -23,7 +24,6 @@ from checker.lang import (
     frozen,
     initial,
 )
-from checker.lang.declarations import declare
 from checker.lang.errors import CallError, SpecError
 from checker.lang.model import resolver
 from checker.lang.types import (

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from checker.explore.budget import Budget, Meter
-from checker.traces.lines import log_of
-from checker.traces.mapped import judge
+from checker.traces.log_reader import parse_log
+from checker.traces.mapped import validate_mapped
 from checker.traces.outcome import Validation
 from specs.consensus.raft_from_etcd import EtcdNode
 
@@ -30,9 +30,9 @@ def events(name: str) -> list[Event]:
 def validated(*logs: list[Event]) -> Validation:
     """What the mapping says of logs with these events."""
     texts = ["\n".join(map(json.dumps, log)) for log in logs]
-    return judge(
+    return validate_mapped(
         EtcdNode,
-        [log_of(f"log{number}", text) for number, text in enumerate(texts, 1)],
+        [parse_log(f"log{number}", text) for number, text in enumerate(texts, 1)],
         Meter(Budget()),
     )
 

@@ -15,10 +15,10 @@ from hypothesis import given, seed, settings
 from hypothesis import strategies as st
 
 from checker.cli.app import group
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import CallError
-from checker.traces.events import events_of
-from checker.traces.lines import log_of, read_log
+from checker.traces.events import parse_events
+from checker.traces.log_reader import parse_log, read_log
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 
 LINES = [
@@ -187,7 +187,7 @@ PIECES = st.sampled_from([
 def test_any_text_is_a_log_or_refused(text: str) -> None:
     declaration = declare(TwoPhaseCommit(rms=2))
     try:
-        events_of(declaration, [log_of("log", text)])
+        parse_events(declaration, [parse_log("log", text)])
     except CallError:
         return
 

@@ -12,10 +12,10 @@ from checker.explore.budget import Budget, Meter
 from checker.lang import Between, Model, action, always, evolve, frozen, initial
 from checker.lang.types import BagType, IntType
 from checker.lang.values import Bag
-from checker.traces.formats import ValidationRequest, validate
-from checker.traces.lines import read_log
-from checker.traces.partial_values import fits, known_of
-from checker.traces.pieces import Line
+from checker.traces.log_reader import read_log
+from checker.traces.log_values import Line
+from checker.traces.partial_values import fits, parse_partial
+from checker.traces.validator import ValidationRequest, validate
 from specs.consensus.raft import Raft
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.traces.written import judged, write
@@ -146,6 +146,6 @@ def test_members_of_a_bag_are_asked_with_their_copies() -> None:
     """As often as they are named."""
     kind = BagType(IntType(1, 5), capacity=3, max_count=None)
     data = {"x": {"#has": [4, 4]}}
-    known = known_of(Line("log", 1, dumps(data), data).piece["x"], kind)
+    known = parse_partial(Line("log", 1, dumps(data), data).root["x"], kind)
     assert not fits(known, Bag([4, 1]))
     assert fits(known, Bag([4, 4, 1]))

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import CallError
-from checker.traces.events import events_of
-from checker.traces.pieces import Line, Log
+from checker.traces.events import parse_events
+from checker.traces.log_values import Line, Log
 from specs.transactions.two_phase_commit_sites import TwoPhaseCommitSites
 from tests.traces.written import behaviour, less
 
@@ -46,7 +46,7 @@ def test_nonsense_in_a_line_is_understood_or_pointed_at() -> None:
         line = random.choice(lines)
         data = spoiled(line if seed % 2 else less(line, random), random)
         try:
-            events_of(declaration, [Log("log", (Line("log", 1, json.dumps(data), data),))])
+            parse_events(declaration, [Log("log", (Line("log", 1, json.dumps(data), data),))])
         except CallError as error:
             places.append(error.problem.at)
     assert None not in places

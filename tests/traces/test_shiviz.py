@@ -9,8 +9,8 @@ from itertools import permutations
 
 import pytest
 
+from checker.files.journal import JournalEntry, Started, Stepped
 from checker.lang import Receive, Request, Send, Sort, Start, Timeout
-from checker.lang.journal import Noted, Started, Stepped
 from checker.traces.shiviz import EXPRESSION, in_causal_order, shiviz
 
 
@@ -30,7 +30,7 @@ def step(event: object, *effects: object) -> Stepped:
     return Stepped(1, "", event, effects, "")
 
 
-LOGS: dict[Node, list[Noted]] = {
+LOGS: dict[Node, list[JournalEntry]] = {
     A: [
         Started({}),
         step(Start()),
@@ -66,7 +66,7 @@ def test_the_log_is_as_its_first_line_says() -> None:
 
 
 def test_a_message_that_arrives_twice_or_that_no_journal_has_holds_nothing_up() -> None:
-    twice: dict[Node, list[Noted]] = {
+    twice: dict[Node, list[JournalEntry]] = {
         A: [step(Start(), Send(B, "ask"))],
         B: [
             step(Receive(A, "ask")),

@@ -9,11 +9,11 @@ import pytest
 from attrs import evolve
 
 from checker.checking.decisive import decisive_step
-from checker.lang.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.errors import CallError
 from checker.library.constants import instantiate_recorded
-from checker.library.finding import find, is_broken
-from checker.traces.recorded import Recorded, parse, read_trace
+from checker.library.discovery import find, is_broken
+from checker.traces.recorded import RecordedTrace, parse, read_trace
 from checker.traces.replay import replay
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -21,7 +21,7 @@ RUNS = sorted((ROOT / "specs" / "runs").glob("*.run.json"))
 FIGURE_8 = ROOT / "specs" / "runs" / "raft-figure-8.run.json"
 
 
-def opened(file: Path, spec: str | None = None) -> tuple[Declaration, Recorded]:
+def opened(file: Path, spec: str | None = None) -> tuple[Declaration, RecordedTrace]:
     """A run, and the model that it is of, or another one with the same constants."""
     recorded = read_trace(parse(file.read_text()))
     return declare(instantiate_recorded(find(spec or recorded.spec), recorded.constants, ())), recorded

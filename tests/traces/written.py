@@ -15,13 +15,13 @@ from typing import Any
 from checker.cli.simulate import first_behaviour
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.model import Model, constants_of
 from checker.report.as_json import arguments_data
 from checker.result.codec import encode
-from checker.traces.formats import ValidationRequest, validate
-from checker.traces.lines import read_log
+from checker.traces.log_reader import read_log
 from checker.traces.outcome import Validation
+from checker.traces.validator import ValidationRequest, validate
 
 Written = dict[str, Any]
 

@@ -15,22 +15,24 @@ from typing import Any
 
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr, For, Qualifier, Where
+from checker.compiler.ir.pretty import WIDTH, Doc, Group, Indent, Line, bracket, join_docs, render_doc
 from checker.compiler.ir.program import Choice, Function, Marking, Predicate, Program, Transition, Variable
-from checker.compiler.ir.text import WIDTH, Doc, Group, Indent, Line, enclosed, joined, laid_out
 from checker.lang.values import Bag, Map, order
 
 Definition = Function | Transition | Predicate | Marking
 
 
-def printed(program: Program, *, coercions: bool = False) -> str:
+def format_program(program: Program, *, coercions: bool = False) -> str:
     """Format a whole program: constants, state, actions and predicates, then functions."""
     blocks = [f"model {program.name}"]
     if program.constants:
-        blocks.append("\n".join(f"constant {n}: {type_} = {value(v)}" for n, type_, v in program.constants))
+        blocks.append(
+            "\n".join(f"constant {n}: {type_} = {format_value(v)}" for n, type_, v in program.constants)
+        )
     fields = [f"  {name}: {type_}" for name, type_ in program.state.fields]
     blocks.append("\n".join([f"state {program.state}", *fields]))
     blocks += [
-        printed_definition(definition, coercions=coercions)
+        format_definition(definition, coercions=coercions)
         for section in (
             program.initial,
             program.actions,
@@ -46,31 +48,31 @@ def printed(program: Program, *, coercions: bool = False) -> str:
     return "\n\n".join(blocks) + "\n"
 
 
-def printed_definition(definition: Definition, *, coercions: bool = False, mark: Expr | None = None) -> str:
+def format_definition(definition: Definition, *, coercions: bool = False, mark: Expr | None = None) -> str:
     """Format one function, action, predicate or marking. The node `mark` is highlighted as `⟦…⟧`."""
     printer = Printer(coercions=coercions, mark=mark)
     lines = [_heading(definition, printer)]
     if isinstance(definition, Transition):
         for index, guard in definition.guards:
             names = ", ".join(choice.name for choice in definition.choices[:index]) or "state"
-            lines.append(f"  guard knowing {names}: " + laid_out(printer.whole(guard), 4).lstrip())
+            lines.append(f"  guard knowing {names}: " + render_doc(printer.top_level(guard), 4).lstrip())
     if isinstance(definition, Marking):
         lines += _conditions(definition, printer)
     else:
-        lines.append("  " + laid_out(printer.whole(definition.body), 2))
+        lines.append("  " + render_doc(printer.top_level(definition.body), 2))
     return "\n".join(lines)
 
 
 def _conditions(marking: Marking, printer: Printer) -> list[str]:
-    fixed = "  " + laid_out(printer.whole(marking.fixed), 2)
+    fixed = "  " + render_doc(printer.top_level(marking.fixed), 2)
     if marking.where is None:
         return [fixed]
-    return [fixed, "  where " + laid_out(printer.whole(marking.where), 2).lstrip()]
+    return [fixed, "  where " + render_doc(printer.top_level(marking.where), 2).lstrip()]
 
 
-def printed_expression(node: Expr, *, coercions: bool = False) -> str:
+def format_expression(node: Expr, *, coercions: bool = False) -> str:
     """Format a single expression."""
-    return laid_out(Printer(coercions=coercions).whole(node))
+    return render_doc(Printer(coercions=coercions).top_level(node))
 
 
 def _heading(definition: Definition, printer: Printer) -> str:
@@ -116,23 +118,23 @@ def _choice(choice: Choice, printer: Printer) -> str:
     if choice.domain is None:
         return text
     word = "subset of" if choice.subsets else "in"
-    return f"{text} {word} " + laid_out(printer.whole(choice.domain), 4)
+    return f"{text} {word} " + render_doc(printer.top_level(choice.domain), 4)
 
 
-def value(content: Any) -> str:
+def format_value(content: Any) -> str:
     """Format a value, listing the members of sets, bags and maps in canonical order."""
     match content:
         case Enum():
             return content.name
         case tuple():
-            return "[" + ", ".join(map(value, content)) + "]"
+            return "[" + ", ".join(map(format_value, content)) + "]"
         case frozenset():
-            return "{" + ", ".join(map(value, sorted(content, key=order))) + "}"
+            return "{" + ", ".join(map(format_value, sorted(content, key=order))) + "}"
         case Map():
-            return "[" + ", ".join(f"{value(k)}: {value(v)}" for k, v in content.items()) + "]"
+            return "[" + ", ".join(f"{format_value(k)}: {format_value(v)}" for k, v in content.items()) + "]"
         case Bag():
             items = sorted(content.items(), key=lambda item: order(item[0]))
-            return "bag{" + ", ".join(f"{value(item)}: {copies}" for item, copies in items) + "}"
+            return "bag{" + ", ".join(f"{format_value(item)}: {copies}" for item, copies in items) + "}"
         case _:
             return _record_or_atom(content)
 
@@ -141,13 +143,13 @@ def _record_or_atom(content: Any) -> str:
     fields = getattr(type(content), "__attrs_attrs__", None)
     if fields is None:
         return repr(content)
-    return f"{type(content).__name__}({', '.join(value(getattr(content, f.name)) for f in fields)})"
+    return f"{type(content).__name__}({', '.join(format_value(getattr(content, f.name)) for f in fields)})"
 
 
 LOOSE, OR, AND, NOT, COMPARE, UNION, MEET, SUM, PRODUCT, POSTFIX, ATOM = range(11)
 """Precedence levels, lowest first. `LOOSE` extends as far right as possible; `ATOM` never needs parentheses."""
 
-Row = Callable[["Printer", Any], tuple[int, Doc]]
+Handler = Callable[["Printer", Any], tuple[int, Doc]]
 
 
 class Printer:
@@ -157,54 +159,59 @@ class Printer:
         self.coercions = coercions
         self.mark = mark
 
-    def whole(self, node: Expr) -> Doc:
+    def top_level(self, node: Expr) -> Doc:
         """Format a top-level expression, which needs no parentheses."""
-        return self.at(node, LOOSE)
+        return self.operand(node, LOOSE)
 
-    def at(self, node: Expr, minimum: int) -> Doc:
+    def operand(self, node: Expr, minimum: int) -> Doc:
         """Format an operand, in parentheses if its precedence is below `minimum`."""
-        precedence, doc = ROWS[type(node)](self, node)
+        precedence, doc = HANDLERS[type(node)](self, node)
         if node is self.mark:
             return ("⟦", doc, "⟧")
         return doc if precedence >= minimum else Group(("(", Indent(doc), ")"))
 
-    def all(self, items: tuple[Expr, ...]) -> list[Doc]:
+    def operands(self, items: tuple[Expr, ...]) -> list[Doc]:
         """Format the items of a comma-separated list."""
-        return [self.at(item, OR) for item in items]
+        return [self.operand(item, OR) for item in items]
 
     def call(self, name: str, *operands: Expr | str) -> tuple[int, Doc]:
         """Format an operation in function-call notation."""
-        arguments: list[Doc] = [o if isinstance(o, str) else self.at(o, OR) for o in operands]
-        return POSTFIX, (name, enclosed("(", arguments, ")"))
+        arguments: list[Doc] = [o if isinstance(o, str) else self.operand(o, OR) for o in operands]
+        return POSTFIX, (name, bracket("(", arguments, ")"))
 
     def infix(self, operator: str, level: int, left: Expr, right: Expr) -> tuple[int, Doc]:
         """Format a left-associative binary operation. Comparisons are non-associative."""
         return level, Group(
-            (self.at(left, level + (level == COMPARE)), f" {operator}", Line(), self.at(right, level + 1))
+            (
+                self.operand(left, level + (level == COMPARE)),
+                f" {operator}",
+                Line(),
+                self.operand(right, level + 1),
+            )
         )
 
     def chain(self, operator: str, level: int, operands: tuple[Expr, ...]) -> tuple[int, Doc]:
         """Format an infix operation with any number of operands."""
         if len(operands) < 2:
             return self.call(operator.strip(), *operands)
-        parts: list[Doc] = [self.at(operands[0], level + 1)]
+        parts: list[Doc] = [self.operand(operands[0], level + 1)]
         for operand in operands[1:]:
-            parts += [Line(), operator, " ", self.at(operand, level + 1)]
+            parts += [Line(), operator, " ", self.operand(operand, level + 1)]
         return level, Group(tuple(parts))
 
     def qualifiers(self, qualifiers: tuple[Qualifier, ...]) -> Doc:
         """Format a list of qualifiers, such as `a in S, where P, b in T`."""
-        return joined([self.qualifier(q) for q in qualifiers])
+        return join_docs([self.qualifier(q) for q in qualifiers])
 
     def qualifier(self, qualifier: Qualifier) -> Doc:
         """Format a single qualifier."""
         if isinstance(qualifier, For):
-            return (qualifier.name, " in ", self.at(qualifier.domain, OR))
+            return (qualifier.name, " in ", self.operand(qualifier.domain, OR))
         if isinstance(qualifier, Where):
-            return ("where ", self.at(qualifier.test, OR))
-        return (qualifier.name, " = ", self.at(qualifier.value, OR))
+            return ("where ", self.operand(qualifier.test, OR))
+        return (qualifier.name, " = ", self.operand(qualifier.value, OR))
 
-    def ranging(self, opening: str, element: Doc, qualifiers: tuple[Qualifier, ...], end: Doc) -> Doc:
+    def comprehension(self, opening: str, element: Doc, qualifiers: tuple[Qualifier, ...], end: Doc) -> Doc:
         """Format a comprehension between the given brackets."""
         inner = (element, Line() if element else "", "for ", Indent(self.qualifiers(qualifiers)))
         return Group((opening, Indent((Line(""), *inner)), Line(""), end))
@@ -214,22 +221,22 @@ class Printer:
 
 
 def _literal(p: Printer, node: nodes.Literal) -> tuple[int, Doc]:
-    return ATOM if not str(node.value).startswith("-") else SUM, value(node.value)
+    return ATOM if not str(node.value).startswith("-") else SUM, format_value(node.value)
 
 
 def _let(p: Printer, node: nodes.Let) -> tuple[int, Doc]:
-    bound = Group(("let ", node.name, " =", Indent((Line(), p.at(node.value, LOOSE)))))
-    return LOOSE, Group((bound, " in", Line(), p.at(node.body, LOOSE)))
+    bound = Group(("let ", node.name, " =", Indent((Line(), p.operand(node.value, LOOSE)))))
+    return LOOSE, Group((bound, " in", Line(), p.operand(node.body, LOOSE)))
 
 
 def _if(p: Printer, node: nodes.If) -> tuple[int, Doc]:
-    test, then = p.at(node.test, LOOSE), p.at(node.then, OR)
+    test, then = p.operand(node.test, LOOSE), p.operand(node.then, OR)
     head = (Group(("if ", Indent(test), " then")), Indent((Line(), then)), Line(), "else")
     if isinstance(node.other, nodes.If) and node.other is not p.mark:
         _, rest = _if(p, node.other)
         assert isinstance(rest, Group)
         return LOOSE, Group((head, " ", rest.content))
-    return LOOSE, Group((head, Indent((Line(), p.at(node.other, LOOSE)))))
+    return LOOSE, Group((head, Indent((Line(), p.operand(node.other, LOOSE)))))
 
 
 def _not(p: Printer, node: nodes.Not) -> tuple[int, Doc]:
@@ -241,8 +248,8 @@ def _not(p: Printer, node: nodes.Not) -> tuple[int, Doc]:
             case nodes.Member():
                 return p.infix("not in", COMPARE, inner.item, inner.collection)
             case nodes.Is():
-                return COMPARE, (p.at(inner.value, UNION), f" is not {inner.option}")
-    return NOT, ("not ", p.at(inner, NOT))
+                return COMPARE, (p.operand(inner.value, UNION), f" is not {inner.option}")
+    return NOT, ("not ", p.operand(inner, NOT))
 
 
 def _less(p: Printer, node: nodes.Less) -> tuple[int, Doc]:
@@ -266,29 +273,29 @@ def _operation(p: Printer, node: nodes.SetOperation | nodes.BagOperation) -> tup
 
 
 def _update(p: Printer, node: nodes.Update) -> tuple[int, Doc]:
-    changes: list[Doc] = [Group((name, " := ", Indent(p.at(v, OR)))) for name, v in node.changes]
-    return LOOSE, Group((p.at(node.record, POSTFIX), " with", Indent((Line(), joined(changes)))))
+    changes: list[Doc] = [Group((name, " := ", Indent(p.operand(v, OR)))) for name, v in node.changes]
+    return LOOSE, Group((p.operand(node.record, POSTFIX), " with", Indent((Line(), join_docs(changes)))))
 
 
 def _coerce(p: Printer, node: nodes.Coerce) -> tuple[int, Doc]:
     if p.coercions:
-        return SUM, (p.at(node.value, PRODUCT), f" :> {_enclosed_type(node.type)}")
+        return SUM, (p.operand(node.value, PRODUCT), f" :> {_format_type(node.type)}")
     if node.value is p.mark:
-        return ATOM, p.at(node.value, LOOSE)
-    return ROWS[type(node.value)](p, node.value)
+        return ATOM, p.operand(node.value, LOOSE)
+    return HANDLERS[type(node.value)](p, node.value)
 
 
-def _enclosed_type(type_: Any) -> str:
+def _format_type(type_: Any) -> str:
     return f"({type_})" if " " in str(type_) else str(type_)
 
 
 def _make_tuple(p: Printer, node: nodes.MakeTuple) -> tuple[int, Doc]:
-    return ATOM, enclosed("(", p.all(node.items), ",)" if len(node.items) == 1 else ")")
+    return ATOM, bracket("(", p.operands(node.items), ",)" if len(node.items) == 1 else ")")
 
 
 def _slice(p: Printer, node: nodes.Slice) -> tuple[int, Doc]:
-    low, high = ("" if bound is None else p.at(bound, OR) for bound in (node.low, node.high))
-    return POSTFIX, (p.at(node.sequence, POSTFIX), "[", low, ":", high, "]")
+    low, high = ("" if bound is None else p.operand(bound, OR) for bound in (node.low, node.high))
+    return POSTFIX, (p.operand(node.sequence, POSTFIX), "[", low, ":", high, "]")
 
 
 def _range(p: Printer, node: nodes.Range) -> tuple[int, Doc]:
@@ -321,17 +328,17 @@ def _subsets(p: Printer, node: nodes.Subsets) -> tuple[int, Doc]:
 
 def _fill(p: Printer, node: nodes.Fill) -> tuple[int, Doc]:
     key = getattr(node.type, "key", node.type)
-    return ATOM, (f"[every {key} := ", p.at(node.value, OR), "]")
+    return ATOM, (f"[every {key} := ", p.operand(node.value, OR), "]")
 
 
 def _get(p: Printer, node: nodes.Get | nodes.Index) -> tuple[int, Doc]:
     collection, key = (node.map, node.key) if isinstance(node, nodes.Get) else (node.sequence, node.index)
-    return POSTFIX, (p.at(collection, POSTFIX), "[", p.at(key, OR), "]")
+    return POSTFIX, (p.operand(collection, POSTFIX), "[", p.operand(key, OR), "]")
 
 
 def _put(p: Printer, node: nodes.Put) -> tuple[int, Doc]:
-    change = Group(("[", p.at(node.key, OR), " := ", Indent(p.at(node.value, OR)), "]"))
-    return PRODUCT, Group((p.at(node.map, PRODUCT), " with", Indent((Line(), change))))
+    change = Group(("[", p.operand(node.key, OR), " := ", Indent(p.operand(node.value, OR)), "]"))
+    return PRODUCT, Group((p.operand(node.map, PRODUCT), " with", Indent((Line(), change))))
 
 
 # -- quantifiers and loops ------------------------------------------------------------------------
@@ -339,7 +346,7 @@ def _put(p: Printer, node: nodes.Put) -> tuple[int, Doc]:
 
 def _quantifier(p: Printer, node: nodes.Quantifier) -> tuple[int, Doc]:
     head = Group((f"{node.kind} ", Indent(p.qualifiers(node.qualifiers)), ":"))
-    return LOOSE, Group((head, Indent((Line(), p.at(node.body, LOOSE)))))
+    return LOOSE, Group((head, Indent((Line(), p.operand(node.body, LOOSE)))))
 
 
 _OPENING = {"SetType": ("{", "}"), "SeqType": ("[", "]"), "BagType": ("bag{", "}")}
@@ -347,32 +354,32 @@ _OPENING = {"SetType": ("{", "}"), "SeqType": ("[", "]"), "BagType": ("bag{", "}
 
 def _comprehension(p: Printer, node: nodes.Comprehension) -> tuple[int, Doc]:
     opening, closing = _OPENING.get(type(node.type).__name__, ("(", ")"))
-    return ATOM, p.ranging(opening, p.at(node.element, OR), node.qualifiers, closing)
+    return ATOM, p.comprehension(opening, p.operand(node.element, OR), node.qualifiers, closing)
 
 
 def _map_comprehension(p: Printer, node: nodes.MapComprehension) -> tuple[int, Doc]:
-    pair = Group((p.at(node.key, OR), " := ", p.at(node.value, OR)))
-    return ATOM, p.ranging("[", pair, node.qualifiers, "]")
+    pair = Group((p.operand(node.key, OR), " := ", p.operand(node.value, OR)))
+    return ATOM, p.comprehension("[", pair, node.qualifiers, "]")
 
 
 def _aggregate(p: Printer, node: nodes.Aggregate) -> tuple[int, Doc]:
-    element = "" if node.body is None else p.at(node.body, OR)
-    end: Doc = ")" if node.default is None else (" or ", p.at(node.default, OR), " if none)")
-    return POSTFIX, p.ranging(f"{node.which}(", element, node.qualifiers, end)
+    element = "" if node.body is None else p.operand(node.body, OR)
+    end: Doc = ")" if node.default is None else (" or ", p.operand(node.default, OR), " if none)")
+    return POSTFIX, p.comprehension(f"{node.which}(", element, node.qualifiers, end)
 
 
 def _fold(p: Printer, node: nodes.Fold) -> tuple[int, Doc]:
     accumulators: list[Doc] = [
-        Group((name, " := ", p.at(value, OR)))
+        Group((name, " := ", p.operand(value, OR)))
         for name, value in zip(node.accumulators, node.initial, strict=False)
     ]
-    until: Doc = () if node.until is None else (Line(), "until ", p.at(node.until, OR))
-    where = (Line(), f"for {node.name} in ", p.at(node.domain, OR), until, ":")
-    head = Group(("fold ", Indent((joined(accumulators), *where))))
-    return LOOSE, Group((head, Indent((Line(), p.at(node.body, LOOSE)))))
+    until: Doc = () if node.until is None else (Line(), "until ", p.operand(node.until, OR))
+    where = (Line(), f"for {node.name} in ", p.operand(node.domain, OR), until, ":")
+    head = Group(("fold ", Indent((join_docs(accumulators), *where))))
+    return LOOSE, Group((head, Indent((Line(), p.operand(node.body, LOOSE)))))
 
 
-ROWS: dict[type[Any], Row] = {
+HANDLERS: dict[type[Any], Handler] = {
     nodes.Literal: _literal,
     nodes.Constant: lambda p, n: (POSTFIX, f"self.{n.name}"),
     nodes.Local: lambda p, n: (ATOM, n.name),
@@ -387,15 +394,15 @@ ROWS: dict[type[Any], Row] = {
     nodes.Less: _less,
     nodes.Arithmetic: _arithmetic,
     nodes.Extreme: lambda p, n: p.call(n.which, *n.operands),
-    nodes.MakeRecord: lambda p, n: (POSTFIX, (str(n.type), enclosed("(", p.all(n.values), ")"))),
-    nodes.Field: lambda p, n: (POSTFIX, (p.at(n.record, POSTFIX), f".{n.name}")),
+    nodes.MakeRecord: lambda p, n: (POSTFIX, (str(n.type), bracket("(", p.operands(n.values), ")"))),
+    nodes.Field: lambda p, n: (POSTFIX, (p.operand(n.record, POSTFIX), f".{n.name}")),
     nodes.Update: _update,
-    nodes.Is: lambda p, n: (COMPARE, (p.at(n.value, UNION), f" is {n.option}")),
-    nodes.As: lambda p, n: (SUM, (p.at(n.value, PRODUCT), f" as {_enclosed_type(n.type)}")),
+    nodes.Is: lambda p, n: (COMPARE, (p.operand(n.value, UNION), f" is {n.option}")),
+    nodes.As: lambda p, n: (SUM, (p.operand(n.value, PRODUCT), f" as {_format_type(n.type)}")),
     nodes.Coerce: _coerce,
     nodes.MakeTuple: _make_tuple,
-    nodes.Item: lambda p, n: (POSTFIX, (p.at(n.tuple, POSTFIX), f".{n.place}")),
-    nodes.MakeSeq: lambda p, n: (ATOM, enclosed("[", p.all(n.items), "]")),
+    nodes.Item: lambda p, n: (POSTFIX, (p.operand(n.tuple, POSTFIX), f".{n.place}")),
+    nodes.MakeSeq: lambda p, n: (ATOM, bracket("[", p.operands(n.items), "]")),
     nodes.Concat: lambda p, n: p.chain("++", SUM, n.parts),
     nodes.Index: _get,
     nodes.Slice: _slice,
@@ -405,7 +412,7 @@ ROWS: dict[type[Any], Row] = {
     nodes.Length: lambda p, n: p.call("len", n.collection),
     nodes.Member: lambda p, n: p.infix("in", COMPARE, n.item, n.collection),
     nodes.Every: _every,
-    nodes.MakeSet: lambda p, n: (ATOM, enclosed("{", p.all(n.items), "}")),
+    nodes.MakeSet: lambda p, n: (ATOM, bracket("{", p.operands(n.items), "}")),
     nodes.SetOperation: _operation,
     nodes.Subset: _subset,
     nodes.Subsets: _subsets,

@@ -15,7 +15,7 @@ from checker.compiler.ir.nodes import Expr
 from checker.lang.errors import Location
 from checker.lang.types import FiniteType, RecordType
 
-RUNNING = "running_mutant"
+RUNNING_MUTANT = "running_mutant"
 """The name of the constant that selects a mutant at run time, so that one compiled library serves many mutants.
 
 Passes never fold this constant, and generated code reads it from a variable.
@@ -89,7 +89,7 @@ class Transition:
 PropertyKind = Literal["always", "step", "sometimes"]
 """How a search checks a property: in every state, on every step, or until some state satisfies it."""
 
-ASKED: tuple[PropertyKind, ...] = ("always", "step", "sometimes")
+PROPERTY_KINDS: tuple[PropertyKind, ...] = ("always", "step", "sometimes")
 
 
 @frozen
@@ -159,7 +159,7 @@ class Program:
             if marking.where is not None:
                 yield marking.where
 
-    def asked(self, kind: PropertyKind) -> tuple[Predicate, ...]:
+    def properties_of_kind(self, kind: PropertyKind) -> tuple[Predicate, ...]:
         """Return the properties of one kind. Lemmas count as `always`."""
         kinds = {kind, "lemma"} if kind == "always" else {kind}
         return tuple(predicate for predicate in self.properties if predicate.kind in kinds)
@@ -172,8 +172,8 @@ class Program:
         raise KeyError(name)
 
 
-def without_running(program: Program) -> Program:
+def without_running_mutant(program: Program) -> Program:
     """Remove the run-time mutant selector from the program's constants."""
     return evolve(
-        program, constants=tuple(constant for constant in program.constants if constant[0] != RUNNING)
+        program, constants=tuple(constant for constant in program.constants if constant[0] != RUNNING_MUTANT)
     )

@@ -21,14 +21,14 @@ from checker.compiler.ir.nodes import (
     Where,
     With,
 )
-from checker.compiler.ir.walk import operands
+from checker.compiler.ir.traversal import operands
 from checker.lang.types import BagType, FiniteType, MapType, SeqType, SetType, TupleType
 
-Bound = tuple[tuple[str, FiniteType], ...]
+Bindings = tuple[tuple[str, FiniteType], ...]
 """Variable names with their types, in binding order."""
 
 
-def item_of(type_: FiniteType) -> FiniteType | None:
+def item_type_of(type_: FiniteType) -> FiniteType | None:
     """Return the type of the items that `For` takes from a collection type, or None for any other type."""
     match type_:
         case SeqType(item=item) | SetType(item=item) | BagType(item=item):
@@ -39,22 +39,22 @@ def item_of(type_: FiniteType) -> FiniteType | None:
             return None
 
 
-def parts(node: Expr) -> Iterator[tuple[Expr, Bound]]:
+def scoped_operands(node: Expr) -> Iterator[tuple[Expr, Bindings]]:
     """Yield each direct operand in evaluation order, with the variables that the node binds for it."""
     match node:
         case Let(name=name, value=value, body=body):
             yield value, ()
             yield body, ((name, value.type),)
         case Fold():
-            yield from _parts_of_fold(node)
+            yield from _fold_operands(node)
         case Quantifier(qualifiers=qualifiers, body=body):
-            yield from _ranging(qualifiers, (body,))
+            yield from _qualified_operands(qualifiers, (body,))
         case Comprehension(qualifiers=qualifiers, element=element):
-            yield from _ranging(qualifiers, (element,))
+            yield from _qualified_operands(qualifiers, (element,))
         case MapComprehension(qualifiers=qualifiers, key=key, value=value):
-            yield from _ranging(qualifiers, (key, value))
+            yield from _qualified_operands(qualifiers, (key, value))
         case Aggregate(qualifiers=qualifiers, body=body, default=default):
-            yield from _ranging(qualifiers, () if body is None else (body,))
+            yield from _qualified_operands(qualifiers, () if body is None else (body,))
             if default is not None:
                 yield default, ()
         case _:
@@ -62,7 +62,7 @@ def parts(node: Expr) -> Iterator[tuple[Expr, Bound]]:
                 yield operand, ()
 
 
-def _parts_of_fold(node: Fold) -> Iterator[tuple[Expr, Bound]]:
+def _fold_operands(node: Fold) -> Iterator[tuple[Expr, Bindings]]:
     types = node.type.items if isinstance(node.type, TupleType) else ()
     accumulators = tuple(zip(node.accumulators, types, strict=False))
     for value in node.initial:
@@ -73,8 +73,10 @@ def _parts_of_fold(node: Fold) -> Iterator[tuple[Expr, Bound]]:
     yield node.body, (*accumulators, *_bound_by(For(node.name, node.domain)))
 
 
-def _ranging(qualifiers: tuple[Qualifier, ...], bodies: tuple[Expr, ...]) -> Iterator[tuple[Expr, Bound]]:
-    bound: Bound = ()
+def _qualified_operands(
+    qualifiers: tuple[Qualifier, ...], bodies: tuple[Expr, ...]
+) -> Iterator[tuple[Expr, Bindings]]:
+    bound: Bindings = ()
     for qualifier in qualifiers:
         for operand in operands(qualifier):
             yield operand, bound
@@ -83,10 +85,10 @@ def _ranging(qualifiers: tuple[Qualifier, ...], bodies: tuple[Expr, ...]) -> Ite
         yield body, bound
 
 
-def _bound_by(qualifier: Qualifier) -> Bound:
+def _bound_by(qualifier: Qualifier) -> Bindings:
     match qualifier:
         case For(name=name, domain=domain):
-            item = item_of(domain.type)
+            item = item_type_of(domain.type)
             return () if item is None else ((name, item),)
         case With(name=name, value=value):
             return ((name, value.type),)
@@ -94,11 +96,11 @@ def _bound_by(qualifier: Qualifier) -> Bound:
             return ()
 
 
-def free(node: Expr) -> frozenset[str]:
+def free_variables(node: Expr) -> frozenset[str]:
     """Return the names of the free variables of an expression."""
     if isinstance(node, Local):
         return frozenset({node.name})
     names: set[str] = set()
-    for operand, bound in parts(node):
-        names |= free(operand) - {name for name, _ in bound}
+    for operand, bound in scoped_operands(node):
+        names |= free_variables(operand) - {name for name, _ in bound}
     return frozenset(names)

@@ -22,7 +22,7 @@ from checker.lang.types import (
 from checker.lang.values import Bag, Map, Sort
 
 
-def same(left: FiniteType, right: FiniteType) -> bool:
+def same_type(left: FiniteType, right: FiniteType) -> bool:
     """True if no `Coerce` is needed between two types: they are equal, or both are integers."""
     return left == right or (isinstance(left, IntType) and isinstance(right, IntType))
 
@@ -32,31 +32,31 @@ def options(type_: FiniteType) -> tuple[FiniteType, ...]:
     return type_.options if isinstance(type_, UnionType) else (type_,)
 
 
-def fits(source: FiniteType, target: FiniteType) -> bool:
+def is_subtype(source: FiniteType, target: FiniteType) -> bool:
     """True if `source` is a subtype of `target`, ignoring bounds, so that `Coerce` can convert between them."""
-    if same(source, target):
+    if same_type(source, target):
         return True
     if isinstance(target, UnionType) or isinstance(source, UnionType):
         return all(option_for(option, target) is not None for option in options(source))
     match source, target:
         case RecordType(), RecordType():
             return source.cls is target.cls and all(
-                fits(a, b) for (_, a), (_, b) in zip(source.fields, target.fields, strict=True)
+                is_subtype(a, b) for (_, a), (_, b) in zip(source.fields, target.fields, strict=True)
             )
         case TupleType(), TupleType():
             return len(source.items) == len(target.items) and all(
-                fits(a, b) for a, b in zip(source.items, target.items, strict=True)
+                is_subtype(a, b) for a, b in zip(source.items, target.items, strict=True)
             )
         case TupleType(), SeqType():
-            return all(fits(item, target.item) for item in source.items)
+            return all(is_subtype(item, target.item) for item in source.items)
         case SeqType(item=a), SeqType(item=b):
-            return fits(a, b)
+            return is_subtype(a, b)
         case SetType(item=a), SetType(item=b):
-            return fits(a, b)
+            return is_subtype(a, b)
         case BagType(item=a), BagType(item=b):
-            return fits(a, b)
+            return is_subtype(a, b)
         case MapType(), MapType():
-            return fits(source.key, target.key) and fits(source.value, target.value)
+            return is_subtype(source.key, target.key) and is_subtype(source.value, target.value)
         case _:
             return False
 
@@ -64,8 +64,8 @@ def fits(source: FiniteType, target: FiniteType) -> bool:
 def option_for(type_: FiniteType, target: FiniteType) -> FiniteType | None:
     """Return the option of `target` that a non-union type coerces to, preferring an exact match, or None."""
     candidates = options(target)
-    exact = next((option for option in candidates if same(type_, option)), None)
-    return exact or next((option for option in candidates if fits(type_, option)), None)
+    exact = next((option for option in candidates if same_type(type_, option)), None)
+    return exact or next((option for option in candidates if is_subtype(type_, option)), None)
 
 
 def join(left: FiniteType, right: FiniteType) -> FiniteType:
@@ -74,9 +74,9 @@ def join(left: FiniteType, right: FiniteType) -> FiniteType:
         return left
     if isinstance(left, IntType) and isinstance(right, IntType):
         return INT
-    if fits(left, right):
+    if is_subtype(left, right):
         return right
-    if fits(right, left):
+    if is_subtype(right, left):
         return left
     match left, right:
         case SeqType(item=a), SeqType(item=b):
@@ -84,18 +84,18 @@ def join(left: FiniteType, right: FiniteType) -> FiniteType:
         case SetType(item=a), SetType(item=b):
             return SetType(join(a, b))
         case TupleType(items=a), SeqType(item=b):
-            return SeqType(joined((*a, b)), None)
+            return SeqType(join_all((*a, b)), None)
         case SeqType(item=a), TupleType(items=b):
-            return SeqType(joined((a, *b)), None)
+            return SeqType(join_all((a, *b)), None)
         case TupleType(items=a), TupleType(items=b) if len(a) == len(b):
             return TupleType(tuple(join(x, y) for x, y in zip(a, b, strict=True)))
         case TupleType(items=a), TupleType(items=b):
-            return SeqType(joined((*a, *b)), None)
+            return SeqType(join_all((*a, *b)), None)
         case _:
             return _union(left, right)
 
 
-def joined(types: tuple[FiniteType, ...]) -> FiniteType:
+def join_all(types: tuple[FiniteType, ...]) -> FiniteType:
     """Return the least common supertype of several types, or the empty type if there are none."""
     if not types:
         return UnionType(())
@@ -108,7 +108,7 @@ def joined(types: tuple[FiniteType, ...]) -> FiniteType:
 def _union(left: FiniteType, right: FiniteType) -> FiniteType:
     merged = list(options(left))
     for option in options(right):
-        index = next((i for i, existing in enumerate(merged) if _one_kind(existing, option)), None)
+        index = next((i for i, existing in enumerate(merged) if _same_class(existing, option)), None)
         if index is None:
             merged.append(option)
         else:
@@ -116,7 +116,7 @@ def _union(left: FiniteType, right: FiniteType) -> FiniteType:
     return merged[0] if len(merged) == 1 else UnionType(tuple(merged))
 
 
-def _one_kind(left: FiniteType, right: FiniteType) -> bool:
+def _same_class(left: FiniteType, right: FiniteType) -> bool:
     """True if two union options have the same Python class and differ only in their contents."""
     if type(left) is not type(right):
         return {type(left), type(right)} == {TupleType, SeqType}
@@ -126,25 +126,25 @@ def _one_kind(left: FiniteType, right: FiniteType) -> bool:
 # -- open map types, whose keys are unbounded: `Map[int, bool]` ------------------------------------
 
 
-def unbounded(type_: FiniteType) -> bool:
+def is_unbounded(type_: FiniteType) -> bool:
     """True if a key type contains an integer that lacks a bound."""
     if isinstance(type_, IntType):
         return type_.low is None or type_.high is None
-    return isinstance(type_, TupleType) and any(unbounded(part) for part in type_.items)
+    return isinstance(type_, TupleType) and any(is_unbounded(part) for part in type_.items)
 
 
 def is_open(type_: FiniteType | None) -> bool:
     """True for a map type whose keys, or those of a nested map, are unbounded."""
-    return isinstance(type_, MapType) and (unbounded(type_.key) or is_open(type_.value))
+    return isinstance(type_, MapType) and (is_unbounded(type_.key) or is_open(type_.value))
 
 
-def closed(type_: FiniteType, actual: FiniteType) -> FiniteType:
+def close_map_type(type_: FiniteType, actual: FiniteType) -> FiniteType:
     """Replace the unbounded key types of an open map type with the key types of `actual`."""
     if not is_open(type_) or not isinstance(actual, MapType):
         return type_
     assert isinstance(type_, MapType)
-    key = actual.key if unbounded(type_.key) and fits(actual.key, type_.key) else type_.key
-    return MapType(key, closed(type_.value, actual.value))
+    key = actual.key if is_unbounded(type_.key) and is_subtype(actual.key, type_.key) else type_.key
+    return MapType(key, close_map_type(type_.value, actual.value))
 
 
 # -- predicates ------------------------------------------------------------------------------------

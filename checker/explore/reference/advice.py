@@ -56,7 +56,7 @@ _CONSTRUCTED = re.compile(r"(\w+)\.__init__\(\) (?:got an unexpected keyword arg
 def advice(error: Exception) -> str:
     """Return a suggested fix for an exception; empty if there is nothing to add to Python's message."""
     if isinstance(error, FrozenInstanceError):
-        return _frozen(error)
+        return _suggest_for_assignment(error)
     if isinstance(error, AttributeError) and error.name is not None:
         owner = type(error.obj).__name__
         if isinstance(error.obj, type) and error.name in own_annotations(error.obj):
@@ -70,14 +70,14 @@ def advice(error: Exception) -> str:
     if isinstance(error, RecursionError):
         return "Add a base case, so that the recursion terminates."
     if isinstance(error, TypeError):
-        return _of_types(error)
+        return _suggest_for_type_error(error)
     return ""
 
 
-def _of_types(error: TypeError) -> str:
+def _suggest_for_type_error(error: TypeError) -> str:
     text = str(error)
     names = _NAMED.findall(text) if _AS_NUMBER.search(text) else []
-    member = next((name for name in names if _is_sort(_named_in(error, name))), None)
+    member = next((name for name in names if _is_sort(_look_up_name(error, name))), None)
     if member is not None:
         return (
             f"A member of `{member}` is an interchangeable identity, not a number: store its data in a "
@@ -108,13 +108,13 @@ def _of_types(error: TypeError) -> str:
         return f"Name a field that `{unknown[0]}` has, or add `{unknown[1]}` to it, with its type."
     constructed = _CONSTRUCTED.match(text)
     if constructed:
-        return _of_fields(_named_in(error, constructed[1]), constructed[2])
+        return _suggest_for_constructor(_look_up_name(error, constructed[1]), constructed[2])
     return ""
 
 
-def _frozen(error: FrozenInstanceError) -> str:
+def _suggest_for_assignment(error: FrozenInstanceError) -> str:
     """Return the fix for an assignment to an attribute of a model or record."""
-    frame = _innermost(error)
+    frame = _innermost_frame(error)
     names = frame.f_locals if frame is not None else {}
     if isinstance(names.get("self"), Universe):
         name = names.get("name")
@@ -129,20 +129,20 @@ def _is_sort(value: Any) -> bool:
     return isinstance(value, type) and issubclass(value, Sort)
 
 
-def _innermost(error: Exception) -> FrameType | None:
+def _innermost_frame(error: Exception) -> FrameType | None:
     traceback = error.__traceback__
     while traceback is not None and traceback.tb_next is not None:
         traceback = traceback.tb_next
     return None if traceback is None else traceback.tb_frame
 
 
-def _named_in(error: Exception, name: str) -> Any:
+def _look_up_name(error: Exception, name: str) -> Any:
     """Look up a name in the frame that raised the exception."""
-    frame = _innermost(error)
+    frame = _innermost_frame(error)
     return None if frame is None else {**frame.f_globals, **frame.f_locals}.get(name)
 
 
-def _of_fields(cls: Any, keyword: str | None) -> str:
+def _suggest_for_constructor(cls: Any, keyword: str | None) -> str:
     """Return the fix for a record constructed with the wrong fields."""
     if not (isinstance(cls, type) and attrs.has(cls)):
         return ""

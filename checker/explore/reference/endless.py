@@ -20,10 +20,10 @@ from typing import Any, get_origin
 import attrs
 from attrs import define, frozen
 
+from checker.frontend.owners import is_spec_file
 from checker.lang.errors import Location
 from checker.lang.hints import is_alias
 from checker.lang.model import Model
-from checker.lang.spec_files import is_spec_file
 from checker.lang.values import Bag, Map, Sort
 
 TRACE_S = 1.0

@@ -11,16 +11,16 @@ from typing import Any
 
 import attrs
 
+from checker.display.show import call, show
 from checker.explore.reference.advice import advice
 from checker.explore.system import Arguments, State
+from checker.frontend.declarations import Action, Declaration, Property
+from checker.frontend.owners import is_spec_file
+from checker.frontend.parameters import Parameter
 from checker.lang import source
 from checker.lang.cluster import Cluster
-from checker.lang.declarations import Action, Declaration, Property
 from checker.lang.errors import InternalError, Location, SpecError
-from checker.lang.parameters import Parameter
 from checker.lang.protocol import NodeProtocol
-from checker.lang.show import call, show
-from checker.lang.spec_files import is_spec_file
 from checker.lang.types import Fault
 from checker.lang.world import Asking, Firing, Starting
 
@@ -41,7 +41,7 @@ __all__ = [
 ]
 
 
-def _where(state: State, arguments: Arguments, action: Action) -> tuple[str, ...]:
+def _context_notes(state: State, arguments: Arguments, action: Action) -> tuple[str, ...]:
     names = [parameter.name for parameter in action.parameters]
     notes = [f"It happened in {call(action.name, list(zip(names, arguments, strict=False)))}"]
     if state is not None:
@@ -55,7 +55,7 @@ def _in_state(state: State, error: SpecError) -> SpecError:
     return error
 
 
-def _said(error: Exception) -> str:
+def _format_exception(error: Exception) -> str:
     """Format an exception as Python does. Some, such as a bare `assert`, have no message."""
     return f"{type(error).__name__}: {error}".removesuffix(": ")
 
@@ -63,7 +63,11 @@ def _said(error: Exception) -> str:
 def said_where(error: Exception) -> str:
     """Format an exception, followed by the line of the spec that raised it."""
     at = place_of(error)
-    return _said(error) if at is None else f"{_said(error)} ({Path(at.file).name}, line {at.line})"
+    return (
+        _format_exception(error)
+        if at is None
+        else f"{_format_exception(error)} ({Path(at.file).name}, line {at.line})"
+    )
 
 
 def place_of(error: Exception) -> Location | None:
@@ -84,12 +88,12 @@ def raised(
         state,
         SpecError(
             "action/raises",
-            f"the action `{action.name}` of `{declaration.name}` raised {_said(error)}",
+            f"the action `{action.name}` of `{declaration.name}` raised {_format_exception(error)}",
             why="An action returns the next state, or None where it is not enabled; it never raises.",
             instead=advice(error)
             or "Test for the case first and return None, or fix the expression shown here.",
             at=at or source.at_function(action.function),
-            notes=_where(state, arguments, action),
+            notes=_context_notes(state, arguments, action),
         ),
     )
 
@@ -101,12 +105,14 @@ _HANDLERS = {
     "timer_fires": "timeout",
     "client_requests": "request",
 }
-_BEGUN: dict[type[Any], str] = {Firing: "timeout", Starting: "start", Asking: "request"}
+_HANDLER_OF_EVENT: dict[type[Any], str] = {Firing: "timeout", Starting: "start", Asking: "request"}
 
 
 def _handler(declaration: Declaration, action: Action, arguments: Arguments) -> Callable[..., Any]:
     """Return the node protocol handler that an environment action runs; `boot` if the spec does not define it."""
-    default = next((_BEGUN[type(value)] for value in arguments if type(value) in _BEGUN), "receive")
+    default = next(
+        (_HANDLER_OF_EVENT[type(value)] for value in arguments if type(value) in _HANDLER_OF_EVENT), "receive"
+    )
     cls: Any = type(declaration.model)
     handler: Callable[..., Any] = getattr(cls, _HANDLERS.get(action.name, default))
     return handler if is_spec_file(handler.__code__.co_filename) else cls.boot
@@ -121,16 +127,16 @@ def _bad_step(
         state,
         SpecError(
             "protocol/bad-step",
-            f"`{handler.__name__}` of `{declaration.name}` returned no (node, effects): {_said(error)}",
+            f"`{handler.__name__}` of `{declaration.name}` returned no (node, effects): {_format_exception(error)}",
             why="A step of a node gives its next state and a tuple of Send, SetTimer, CancelTimer or Reply.",
             instead="Return node, () for no effects, and node, (Send(to, message),) for one.",
             at=source.at_function(handler),
-            notes=_where(state, arguments, action),
+            notes=_context_notes(state, arguments, action),
         ),
     )
 
 
-def _giver(
+def _find_producer(
     declaration: Declaration, action: Action | None, field: str, arguments: Arguments
 ) -> Callable[..., Any] | None:
     """Return the spec method that produced the value which the environment stored in a field.
@@ -200,7 +206,7 @@ def predicate_raised(
         states[-1],
         SpecError(
             "property/raises",
-            f"`{prop.name}` of `{declaration.name}` raised {_said(error)}",
+            f"`{prop.name}` of `{declaration.name}` raised {_format_exception(error)}",
             why="A predicate is True or False in every reachable state.",
             instead=advice(error) or "Guard the expression: `x is None or ...`.",
             at=source.at_raise(error, is_spec_file) or source.at_function(prop.function),
@@ -253,7 +259,7 @@ def wrong_type(
         if isinstance(value, list | tuple | set | frozenset)
         else f"Return evolve(s, ...) or a new {expected}(...).",
         at=source.at_last_line(action.function, *call_arguments),
-        notes=_where(state, arguments, action),
+        notes=_context_notes(state, arguments, action),
     )
 
 
@@ -267,11 +273,11 @@ def outside_type(
     """Return the error for a successor or initial state with a value that is not of its declared type."""
     field = fault.path.partition("[")[0].partition("{")[0].partition(".")[0]
     at: Location | None = source.at_field(declaration.state.cls, field)
-    notes = _where(state, arguments, action) if action and state is not None else ()
+    notes = _context_notes(state, arguments, action) if action and state is not None else ()
     name = f"`{action.name}`" if action else "an initial state"
     declared = f"The field is declared in {at}." if at else ""
     instead = "Fix the value, or the annotation of the field."
-    producer = _giver(declaration, action, field, arguments)
+    producer = _find_producer(declaration, action, field, arguments)
     if producer is not None:
         name, declared, at = f"`{producer.__name__}`", "", source.at_function(producer)
         if field != "nodes":
@@ -294,7 +300,7 @@ def unhashable(
     declaration: Declaration, action: Action | None, state: State, before: State, arguments: Arguments
 ) -> SpecError:
     """Return the error for a state that contains a mutable value, such as a list, dict or set."""
-    path, culprit = _mutable(state, "") or ("", state)
+    path, culprit = _find_mutable(state, "") or ("", state)
     name = f"`{action.name}`" if action else "an initial state"
     at = source.at_field(declaration.state.cls, path.lstrip(".").partition(".")[0].partition("[")[0])
     if action is not None:
@@ -308,11 +314,11 @@ def unhashable(
         why="States are stored and compared later, so they must be immutable.",
         instead=f"Write {instead} around it." if instead else "Use the immutable values of the language.",
         at=at,
-        notes=_where(before, arguments, action) if action and before is not None else (),
+        notes=_context_notes(before, arguments, action) if action and before is not None else (),
     )
 
 
-def _mutable(value: Any, path: str) -> tuple[str, Any] | None:
+def _find_mutable(value: Any, path: str) -> tuple[str, Any] | None:
     """Return the path to the innermost unhashable value, and that value."""
     try:
         hash(value)
@@ -325,7 +331,7 @@ def _mutable(value: Any, path: str) -> tuple[str, Any] | None:
         elif hasattr(value, "items"):
             inner = [(f"{path}[{key!r}]", item) for key, item in value.items()]
         for position, item in inner:
-            culprit = _mutable(item, position)
+            culprit = _find_mutable(item, position)
             if culprit is not None:
                 return culprit
         return path, value
@@ -348,5 +354,5 @@ def nondeterministic(
         "file or variable that outlives the call.",
         instead="Put the choice into a parameter: every value it may take is then explored.",
         at=source.at_function(domain or action.function),
-        notes=_where(state, arguments, action),
+        notes=_context_notes(state, arguments, action),
     )

@@ -12,13 +12,13 @@ from random import Random
 
 from attrs import evolve
 
+from checker.display.show import call
 from checker.explore.reference import faults
 from checker.explore.reference.validity import checker_of
 from checker.explore.reference.witnesses import ALWAYS_TWICE, SAMPLE_MASK, Enumerator, Witnesses
 from checker.explore.system import Arguments, OutOfBudget, Predicate, State, Transition
-from checker.lang.declarations import Action, Declaration, Property
+from checker.frontend.declarations import Action, Declaration, Property
 from checker.lang.errors import SpecError
-from checker.lang.show import call
 from checker.lang.types import Fault
 
 POLL_MASK = 63
@@ -55,8 +55,8 @@ class ReferenceSystem:
         ]
         if self._random:
             self._random.shuffle(self._plan)
-        self._boundary = [self._asked(prop) for prop in declaration.boundary]
-        self._final = [self._asked(prop) for prop in declaration.final]
+        self._boundary = [self._wrap_predicate(prop) for prop in declaration.boundary]
+        self._final = [self._wrap_predicate(prop) for prop in declaration.final]
         self._fields = [(name, checker_of(kind)) for name, kind in declaration.state.fields]
 
     # -- states and transitions --
@@ -71,14 +71,14 @@ class ReferenceSystem:
             for count, arguments in enumerate(self._enumerator.of(source)(None), start=1):
                 if not count & POLL_MASK:
                     self._poll()
-                state = self.begun(source, arguments)
+                state = self.build_initial(source, arguments)
                 if state is not None:
                     has_initial = True
                     yield state
         if not has_initial:
             raise faults.no_initial_state(self.declaration)
 
-    def begun(self, source: Action, arguments: Arguments) -> State | None:
+    def build_initial(self, source: Action, arguments: Arguments) -> State | None:
         """Return the initial state for these arguments, or None. Raises SpecError if the @initial method is faulty."""
         try:
             state = source.function(self.model, *arguments)
@@ -91,7 +91,7 @@ class ReferenceSystem:
             raise faults.wrong_type(self.declaration, source, state, None, arguments)
         return state
 
-    def begin(self) -> None:
+    def validate_initial(self) -> None:
         """Validate all initial states. Raises if one cannot be built, is ill-typed, or makes the boundary
         predicate fail with an error.
         """
@@ -104,7 +104,7 @@ class ReferenceSystem:
     def successors(self, state: State) -> Iterator[Transition]:
         """Yield every transition from a state, one for each enabled choice of arguments."""
         for index, function, witnesses in self._plan:
-            yield from self._taken(index, function, witnesses, state)
+            yield from self._run_action(index, function, witnesses, state)
 
     def transitions(
         self, action: int, state: State, meant: Callable[[Arguments], bool] | None = None
@@ -112,10 +112,10 @@ class ReferenceSystem:
         """Yield the arguments and successor of each transition of one action. `meant` filters the arguments."""
         index, function, witnesses = next(planned for planned in self._plan if planned[0] == action)
         filtered = witnesses if meant is None else lambda state: filter(meant, witnesses(state))
-        for _, arguments, successor in self._taken(index, function, filtered, state):
+        for _, arguments, successor in self._run_action(index, function, filtered, state):
             yield arguments, successor
 
-    def _taken(
+    def _run_action(
         self, index: int, function: Callable[..., State | None], witnesses: Witnesses, state: State
     ) -> Iterator[Transition]:
         """Yield the transitions of one action."""
@@ -188,7 +188,7 @@ class ReferenceSystem:
     def predicates(self, names: Sequence[str]) -> list[Predicate]:
         """Return the named properties and lemmas as predicates."""
         properties = {prop.name: prop for prop in (*self.declaration.properties, *self.declaration.lemmas)}
-        return [Predicate(name, self._asked(properties[name])) for name in names]
+        return [Predicate(name, self._wrap_predicate(properties[name])) for name in names]
 
     def inside(self, state: State) -> bool:
         """True if a state is within the boundary."""
@@ -198,7 +198,7 @@ class ReferenceSystem:
         """True if a behaviour may end in this state."""
         return any(holds(state) for holds in self._final)
 
-    def _asked(self, prop: Property) -> Callable[..., bool]:
+    def _wrap_predicate(self, prop: Property) -> Callable[..., bool]:
         """Wrap a property so that it returns a bool or raises an error with a source location."""
         declaration, model, function = self.declaration, self.model, prop.function
 

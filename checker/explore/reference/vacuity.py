@@ -21,8 +21,8 @@ from types import CodeType, FunctionType
 from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import State
+from checker.frontend.declarations import Property
 from checker.lang import source
-from checker.lang.declarations import Property
 from checker.lang.introspection import type_parameters_in_scope
 
 PROBE = "__quorate_asked__"
@@ -40,7 +40,7 @@ def untested_properties(
     warnings = []
     for prop in system.declaration.properties:
         if prop.name in names and prop.kind in ("always", "step"):
-            conclusion = _never_asked(system, prop, states)
+            conclusion = _find_unevaluated_conclusion(system, prop, states)
             if conclusion is not None:
                 where = "state" if prop.kind == "always" else "step"
                 text = f"`{conclusion}` is not evaluated in any reachable {where}, so nothing tests `{prop.name}`."
@@ -48,12 +48,14 @@ def untested_properties(
     return tuple(warnings)
 
 
-def _never_asked(system: ReferenceSystem, prop: Property, states: Sequence[State]) -> str | None:
+def _find_unevaluated_conclusion(
+    system: ReferenceSystem, prop: Property, states: Sequence[State]
+) -> str | None:
     """Return the source of a conclusion that is never evaluated; None if the property is non-vacuous or
     cannot be analysed.
     """
     evaluated: set[int] = set()
-    instrumented = _probed(prop.function, evaluated.add)
+    instrumented = _instrument(prop.function, evaluated.add)
     if instrumented is None:
         return None
     probed, conclusions = instrumented
@@ -76,11 +78,11 @@ def _steps(system: ReferenceSystem, states: Sequence[State]) -> Iterator[tuple[S
                 yield state, after
 
 
-def _probed(
+def _instrument(
     function: Callable[..., bool], on_probe: Callable[[int], None]
 ) -> tuple[Callable[..., bool], list[str]] | None:
     """Return a copy of the function with a probe at each innermost conclusion, and the source of those conclusions."""
-    compiled = _with_probes(function)
+    compiled = _compile_with_probes(function)
     if compiled is None:
         return None
     code, conclusions = compiled
@@ -90,7 +92,7 @@ def _probed(
 
 
 @lru_cache(maxsize=1024)
-def _with_probes(function: Callable[..., bool]) -> tuple[CodeType, list[str]] | None:
+def _compile_with_probes(function: Callable[..., bool]) -> tuple[CodeType, list[str]] | None:
     """Compile an instrumented definition of the function and list its conclusions; None if it has none."""
     definition = source.function_node(function)
     if definition is None or not isinstance(function, FunctionType):
@@ -121,14 +123,18 @@ class _Probes(ast.NodeTransformer):
     def visit_FunctionDef(self, node: ast.FunctionDef) -> ast.AST:
         """After `if not P: return True`, the conclusion is the final return value."""
         last = node.body[-1]
-        if any(map(_lets_pass, node.body)) and isinstance(last, ast.Return) and last.value is not None:
+        if (
+            any(map(_is_early_return_true, node.body))
+            and isinstance(last, ast.Return)
+            and last.value is not None
+        ):
             last.value = self._conclusion(last.value)
             return node
         return self.generic_visit(node)
 
     def visit_BoolOp(self, node: ast.BoolOp) -> ast.AST:
         """In `not P or Q`, the conclusion is the last operand."""
-        if isinstance(node.op, ast.Or) and _is_not(node.values[0]):
+        if isinstance(node.op, ast.Or) and _is_negation(node.values[0]):
             node.values[-1] = self._conclusion(node.values[-1])
             return node
         return self.generic_visit(node)
@@ -172,7 +178,7 @@ class _Probes(ast.NodeTransformer):
         return ast.Subscript(ast.Tuple([probe, inner], ast.Load()), ast.Constant(1), ast.Load())
 
 
-def _is_not(node: ast.expr) -> bool:
+def _is_negation(node: ast.expr) -> bool:
     """True for a negation: `not P`, `x != y`, `x is not y` or `x not in y`."""
     match node:
         case ast.UnaryOp(ast.Not()) | ast.Compare(ops=[ast.NotEq() | ast.IsNot() | ast.NotIn()]):
@@ -184,7 +190,7 @@ def _is_true(node: ast.expr | None) -> bool:
     return isinstance(node, ast.Constant) and node.value is True
 
 
-def _lets_pass(node: ast.stmt) -> bool:
+def _is_early_return_true(node: ast.stmt) -> bool:
     """True for a statement of the form `if ...: return True`."""
     match node:
         case ast.If(body=[ast.Return(value=value)]):

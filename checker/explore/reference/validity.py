@@ -31,9 +31,9 @@ def checker_of(kind: FiniteType) -> Check:
     """Return a function that gives a value's type or bound error, or None if the value is valid."""
     match kind:
         case RecordType():
-            return _remembering(_record(kind))
+            return _with_cache(_record(kind))
         case SetType():
-            return _remembering(kind.fault)
+            return _with_cache(kind.fault)
         case MapType():
             return _map(kind)
         case BagType():
@@ -41,12 +41,12 @@ def checker_of(kind: FiniteType) -> Check:
         case UnionType():
             return _union(kind)
         case SeqType():
-            return _remembering(kind.fault)
+            return _with_cache(kind.fault)
         case _:
             return kind.fault
 
 
-def _remembering(check: Check) -> Check:
+def _with_cache(check: Check) -> Check:
     valid: set[Any] = set()
 
     def cached_check(value: Any) -> Fault | None:

@@ -28,10 +28,15 @@ from checker.diagnostics import Diagnostic, NoteCode, StopReason
 from checker.explore.budget import INTERRUPTED, out_of_time
 from checker.explore.reference.endless import LoopDetector, is_being_traced
 from checker.explore.reference.interrupt import Interrupter
-from checker.explore.reference.where_interrupted import Stuck, never_returns, stuck_at, unfinished
+from checker.explore.reference.where_interrupted import (
+    InterruptedCall,
+    find_interrupted_call,
+    never_returns,
+    unfinished,
+)
 from checker.explore.system import NO_MEMORY, OutOfBudget
+from checker.frontend.owners import is_spec_file
 from checker.lang.errors import SpecError
-from checker.lang.spec_files import is_spec_file
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -67,7 +72,7 @@ class Overdue(OutOfBudget):
     @property
     def reason(self) -> Diagnostic:
         """The limit that was reached, and where the spec was. The traceback is known only once this is caught."""
-        place = stuck_at(self)
+        place = find_interrupted_call(self)
         if place is None:
             return self.why or Diagnostic(StopReason.ENDLESS_LOOP, "a function of the spec never returns")
         self.watchdog.stuck = self.watchdog.stuck or place
@@ -81,7 +86,7 @@ class Overdue(OutOfBudget):
         return str(self.reason)
 
 
-def in_time(function: Callable[P, R]) -> Callable[P, R]:
+def with_watchdog(function: Callable[P, R]) -> Callable[P, R]:
     """Decorate a function so that it returns soon after `timeout_s`, or after `stopped()` turns true,
     whatever the spec does.
 
@@ -124,7 +129,7 @@ class Watchdog:
         self._rest_s = REST_S
         # Like a spec, a callback is user code, but it may legitimately block on another thread.
         self._callbacks = {_code_of(callback) for callback in (stopped, *callbacks) if callable(callback)}
-        self.stuck: Stuck | None = None
+        self.stuck: InterruptedCall | None = None
         """Where the spec was when it was first interrupted."""
         self._endless: SpecError | None = None
         self._finished = threading.Event()
@@ -175,9 +180,9 @@ class Watchdog:
             raise unfinished(NO_MEMORY, self.stuck) from None
         if self._endless is not None and getattr(result, "exit_code", None) != 1:
             raise self._endless
-        return self._noted(result)
+        return self._add_note(result)
 
-    def _noted(self, outcome: R) -> R:
+    def _add_note(self, outcome: R) -> R:
         notes = getattr(outcome, "notes", None)
         if self.stuck is None or not self.stuck.note or not isinstance(notes, tuple):
             return outcome
@@ -257,7 +262,7 @@ class Watchdog:
             self._suspicious_s *= 2
             self._detector = LoopDetector()
             self._detector.start(frames)
-        elif (why := self._over()) is not None:
+        elif (why := self._stop_reason()) is not None:
             if self._over_since is None or self._rest_s == inf:
                 self._over_since = time.monotonic()
             if age >= self._call_limit_s or time.monotonic() - self._over_since >= self._rest_s:
@@ -273,7 +278,7 @@ class Watchdog:
         self._over_since, self._call_limit_s = time.monotonic(), AGAIN_S
         return Overdue(self, why)
 
-    def _over(self) -> Diagnostic | None:
+    def _stop_reason(self) -> Diagnostic | None:
         """Return the stop reason if the time limit has passed or the user asked to stop; otherwise None."""
         now = time.monotonic()
         if self._until is not None and now >= self._until:

@@ -9,18 +9,18 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.display.show import show
 from checker.explore.reference.endless import EndlessLoop
+from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
-from checker.lang.show import show
-from checker.lang.spec_files import is_spec_file
 
-LONGEST_VALUE = 1000
+MAX_VALUE_LENGTH = 1000
 """Maximum length of a formatted value; longer ones are truncated."""
 
 
 @frozen
-class Stuck:
+class InterruptedCall:
     """An interrupted call of a spec function: its name, location and local variables."""
 
     name: str
@@ -41,14 +41,18 @@ class Stuck:
         return f"{self.name} had not returned, with {self.values}" if self.values else ""
 
 
-def stuck_at(error: BaseException) -> Stuck | None:
+def find_interrupted_call(error: BaseException) -> InterruptedCall | None:
     """Return the spec call in which an exception was raised; None if it was raised outside the spec."""
     at = source.at_raise(error, is_spec_file)
     calls = [frame for frame in _frames(error.__traceback__) if is_spec_file(frame.f_code.co_filename)]
-    return Stuck(_named(calls[0]), at, _values(calls[0])) if calls and at is not None else None
+    return (
+        InterruptedCall(_format_function_name(calls[0]), at, _format_locals(calls[0]))
+        if calls and at is not None
+        else None
+    )
 
 
-def unfinished(why: str, call: Stuck | None) -> SpecError:
+def unfinished(why: str, call: InterruptedCall | None) -> SpecError:
     """Return the error for a budget that ran out before there was any result."""
     return SpecError(
         "run/unfinished",
@@ -61,8 +65,8 @@ def unfinished(why: str, call: Stuck | None) -> SpecError:
 
 def never_returns(call: FrameType, loop: EndlessLoop) -> SpecError:
     """Return the error for a call that is in an infinite loop."""
-    name, arguments = _named(call), _values(call)
-    variables = _values(loop.frame)
+    name, arguments = _format_function_name(call), _format_locals(call)
+    variables = _format_locals(loop.frame)
     return SpecError(
         "spec/never-returns",
         f"{name} never returns: it comes back to this line again and again, and nothing has changed",
@@ -77,7 +81,7 @@ def never_returns(call: FrameType, loop: EndlessLoop) -> SpecError:
     )
 
 
-def _named(frame: FrameType) -> str:
+def _format_function_name(frame: FrameType) -> str:
     name = frame.f_code.co_name
     return {"<lambda>": "a lambda", "<module>": "the module"}.get(name, f"`{name}`")
 
@@ -88,19 +92,19 @@ def _frames(traceback: TracebackType | None) -> Iterable[FrameType]:
         traceback = traceback.tb_next
 
 
-def _values(frame: FrameType) -> str:
+def _format_locals(frame: FrameType) -> str:
     """Format a frame's local variables, except the model itself."""
     if frame.f_code.co_name == "<module>":
         return ""
     variables = [
         (name, value) for name, value in frame.f_locals.items() if name not in ("self", "_", "__class__")
     ]
-    return ", ".join(f"{name} = {_shown(value)}" for name, value in variables)
+    return ", ".join(f"{name} = {_format_value(value)}" for name, value in variables)
 
 
-def _shown(value: Any) -> str:
+def _format_value(value: Any) -> str:
     try:
         text = show(value)
     except Exception:  # the value may be only partly constructed
         return "?"
-    return text if len(text) <= LONGEST_VALUE else f"{text[:LONGEST_VALUE]}…"
+    return text if len(text) <= MAX_VALUE_LENGTH else f"{text[:MAX_VALUE_LENGTH]}…"

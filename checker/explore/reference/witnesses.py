@@ -13,8 +13,8 @@ from typing import Any, cast
 from checker.explore.reference import faults
 from checker.explore.reference.validity import checker_of
 from checker.explore.system import Arguments, State
-from checker.lang.declarations import Action, Declaration
-from checker.lang.parameters import Parameter
+from checker.frontend.declarations import Action, Declaration
+from checker.frontend.parameters import Parameter
 from checker.lang.types import FiniteType, SetType
 from checker.lang.values import Bag, Map, order
 
@@ -30,7 +30,7 @@ SAMPLE_MASK = 15
 CACHE_LIMIT = 100_000
 """Maximum number of sorted sets in the cache. A full cache is cleared."""
 
-LISTED = 10_000
+MAX_LISTED = 10_000
 """Maximum number of values of a type to precompute. Larger types are enumerated on demand."""
 
 
@@ -46,7 +46,7 @@ class Enumerator:
         """Return a function from a state to all argument tuples of the action."""
         if all(_is_listed(parameter) for parameter in action.parameters):
             fixed = list(product(*[list(p.type.members()) for p in action.parameters]))
-            if len(fixed) <= LISTED:
+            if len(fixed) <= MAX_LISTED:
                 if self._random:
                     self._random.shuffle(fixed)
                 return lambda _: fixed
@@ -133,7 +133,7 @@ class Enumerator:
 
 
 def _is_listed(parameter: Parameter) -> bool:
-    return parameter.over_type and parameter.type.count() <= LISTED
+    return parameter.over_type and parameter.type.count() <= MAX_LISTED
 
 
 def _item(parameter: Parameter) -> FiniteType:

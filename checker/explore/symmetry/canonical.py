@@ -40,7 +40,7 @@ from typing import Any, Protocol
 
 from attrs import frozen
 
-from checker.explore.symmetry.group import Permutation, composed, inverse
+from checker.explore.symmetry.group import Permutation, compose, inverse
 
 Colouring = tuple[int, ...]
 
@@ -103,12 +103,12 @@ class _Search:
 
     def __init__(self, structure: Structure) -> None:
         self.structure = structure
-        self.root = self.refined(structure.start)
+        self.root = self.refine(structure.start)
         self.twins = self._all_twins()
 
     # -- colours --
 
-    def refined(self, colours: Colouring) -> Colouring:
+    def refine(self, colours: Colouring) -> Colouring:
         """Split the cells of a colouring by signature until a fixed point."""
         while True:
             finer = _split(colours, self.structure.signatures(colours))
@@ -116,11 +116,11 @@ class _Search:
                 return finer
             colours = finer
 
-    def _set_apart(self, colours: Colouring, identity: int) -> Colouring:
+    def _individualise(self, colours: Colouring, identity: int) -> Colouring:
         """Move one identity into its own cell, ahead of the rest of its old cell, and refine."""
         cell = colours[identity]
         apart = [c + 1 if c == cell and i != identity else c for i, c in enumerate(colours)]
-        return self.refined(tuple(apart)) if self.structure.repeats else tuple(apart)
+        return self.refine(tuple(apart)) if self.structure.repeats else tuple(apart)
 
     def _all_twins(self) -> dict[int, int]:
         """Map each identity in a non-singleton cell to the first of its twins.
@@ -160,14 +160,14 @@ class _Search:
             image = self.structure.image(node)
             return _Tree(image, node, weight, {image: node})
         if first_only:
-            return self.walk(self._set_apart(node, target[0]), weight, first_only=True)
+            return self.walk(self._individualise(node, target[0]), weight, first_only=True)
         return self._branch(node, target, weight)
 
     def _branch(self, colours: Colouring, target: list[int], weight: int) -> _Tree:
         """Search the subtree for each member of the target cell, skipping those that are equivalent to an
         earlier one.
         """
-        classes = _Partition(target)
+        classes = _UnionFind(target)
         firsts: dict[int, int] = {}
         for identity in target:
             classes.join(identity, firsts.setdefault(self.twins[identity], identity))
@@ -176,27 +176,27 @@ class _Search:
         for identity in target:
             if any(classes.same(identity, other) for other in subtrees):
                 continue
-            child = self._set_apart(colours, identity)
+            child = self._individualise(colours, identity)
             if subtrees:
                 first = self.walk(child, weight, first_only=True)
                 earlier = leaves.get(first.image)
                 if earlier is not None:
-                    classes.follow(composed(inverse(earlier), first.permutation))
+                    classes.join_images(compose(inverse(earlier), first.permutation))
                     if any(classes.same(identity, other) for other in subtrees):
                         continue
             subtrees[identity] = self.walk(child, weight)
             for image, leaf in subtrees[identity].leaves.items():
                 earlier = leaves.setdefault(image, leaf)
-                classes.follow(composed(inverse(earlier), leaf))
+                classes.join_images(compose(inverse(earlier), leaf))
         return self._least(subtrees, classes, leaves)
 
     def _least(
-        self, subtrees: dict[int, _Tree], classes: _Partition, leaves: dict[Any, Permutation]
+        self, subtrees: dict[int, _Tree], classes: _UnionFind, leaves: dict[Any, Permutation]
     ) -> _Tree:
         """Merge subtrees: keep the least image, and count its leaves in all of them, including the skipped ones."""
         best = _least_of(list(subtrees.values()), self.structure.key)
         counts = {
-            classes.first(identity): tree.count
+            classes.find(identity): tree.count
             for identity, tree in subtrees.items()
             if tree.image == best.image
         }
@@ -204,13 +204,13 @@ class _Search:
         return _Tree(best.image, best.permutation, count, leaves)
 
 
-class _Partition:
+class _UnionFind:
     """A union-find structure over the members of a cell whose subtrees are known to have the same images."""
 
     def __init__(self, members: Sequence[int]) -> None:
         self._first = {member: member for member in members}
 
-    def first(self, member: int) -> int:
+    def find(self, member: int) -> int:
         """Return the representative of a member's class."""
         while self._first[member] != member:
             member = self._first[member]
@@ -218,7 +218,7 @@ class _Partition:
 
     def same(self, one: int, other: int) -> bool:
         """True if two members are in the same class."""
-        return self.first(one) == self.first(other)
+        return self.find(one) == self.find(other)
 
     def size(self, member: int) -> int:
         """Return the size of a member's class."""
@@ -226,9 +226,9 @@ class _Partition:
 
     def join(self, one: int, other: int) -> None:
         """Merge the classes of two members."""
-        self._first[self.first(one)] = self.first(other)
+        self._first[self.find(one)] = self.find(other)
 
-    def follow(self, automorphism: Permutation) -> None:
+    def join_images(self, automorphism: Permutation) -> None:
         """Merge each member with its image under an automorphism that preserves the current colouring."""
         for member in self._first:
             self.join(member, automorphism[member])

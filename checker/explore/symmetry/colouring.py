@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from hashlib import blake2b
 from typing import Any
 
-from checker.explore.symmetry.permuting import chooser
+from checker.explore.symmetry.permuting import make_option_finder
 from checker.explore.symmetry.traits import occurrences
 from checker.lang.types import (
     BagType,
@@ -31,128 +31,132 @@ from checker.lang.types import (
 from checker.lang.values import Sort, order
 
 Colours = Sequence[int]
-Places = Mapping[Sort, int]
+Indices = Mapping[Sort, int]
 Marks = dict[int, int]
-Appearance = tuple[int, Marks]
-Look = Callable[[Any, Colours], Appearance]
+Signature = tuple[int, Marks]
+Signer = Callable[[Any, Colours], Signature]
 
-WORD = (1 << 61) - 2
+HASH_MASK = (1 << 61) - 2
 """Bit mask for sums. It keeps them in the range where Python's hash of an integer is the integer itself."""
 
-REMEMBERED = 50_000
+CACHE_SIZE = 50_000
 """Maximum number of cached forms of identity-free values. The cache is cleared when it is full."""
 
 
-def looker(kind: FiniteType, sorts: Sequence[SortType], indices: Places) -> Look:
+def make_signer(kind: FiniteType, sorts: Sequence[SortType], indices: Indices) -> Signer:
     """Build the function that computes the form and marks for values of a type. `indices` numbers the identities."""
     if not occurrences(kind, sorts):
         return _plain()
-    return ROWS[type(kind)](kind, lambda inner: looker(inner, sorts, indices), indices)
+    return HANDLERS[type(kind)](kind, lambda inner: make_signer(inner, sorts, indices), indices)
 
 
-Inner = Callable[[FiniteType], Look]
+SignerFactory = Callable[[FiniteType], Signer]
 
 
-def _plain() -> Look:
+def _plain() -> Signer:
     """Build the signer for a type without identities, whose form is a hash of the value."""
-    cache: dict[Any, Appearance] = {}
+    cache: dict[Any, Signature] = {}
 
-    def sign(value: Any, colours: Colours) -> Appearance:
+    def sign(value: Any, colours: Colours) -> Signature:
         signature = cache.get(value)
         if signature is None:
-            if len(cache) >= REMEMBERED:
+            if len(cache) >= CACHE_SIZE:
                 cache.clear()
-            signature = cache[value] = (_number(value), {})
+            signature = cache[value] = (_stable_hash(value), {})
         return signature
 
     return sign
 
 
-def _number(value: Any) -> int:
+def _stable_hash(value: Any) -> int:
     """Return a hash of a value that is the same in every process."""
     text = repr(order(value)).encode()
-    return int.from_bytes(blake2b(text, digest_size=8).digest(), "big") & WORD
+    return int.from_bytes(blake2b(text, digest_size=8).digest(), "big") & HASH_MASK
 
 
-def _sort(kind: SortType, inner: Inner, indices: Places) -> Look:
-    def sign(value: Any, colours: Colours) -> Appearance:
+def _sort(kind: SortType, inner: SignerFactory, indices: Indices) -> Signer:
+    def sign(value: Any, colours: Colours) -> Signature:
         index = indices[value]
         return colours[index], {index: 1}
 
     return sign
 
 
-def _in_order(signatures: Iterable[Appearance]) -> Appearance:
+def _combine_ordered(signatures: Iterable[Signature]) -> Signature:
     """Combine the signatures of ordered components, mixing each one's position into its marks."""
     forms: list[int] = []
     marks: Marks = {}
     for slot, (form, inner) in enumerate(signatures):
         forms.append(form)
         for index, mark in inner.items():
-            marks[index] = (marks.get(index, 0) + hash((slot, mark))) & WORD
-    return hash(tuple(forms)) & WORD, marks
+            marks[index] = (marks.get(index, 0) + hash((slot, mark))) & HASH_MASK
+    return hash(tuple(forms)) & HASH_MASK, marks
 
 
-def _gathered(signatures: Iterable[Appearance]) -> Appearance:
+def _combine_unordered(signatures: Iterable[Signature]) -> Signature:
     """Combine the signatures of unordered members, mixing each member's form into the marks of its identities."""
     total = 0
     marks: Marks = {}
     for form, inner in signatures:
         total += hash((1, form))
         for index, mark in inner.items():
-            marks[index] = (marks.get(index, 0) + hash((form, mark))) & WORD
-    return total & WORD, marks
+            marks[index] = (marks.get(index, 0) + hash((form, mark))) & HASH_MASK
+    return total & HASH_MASK, marks
 
 
-def _record(kind: RecordType, inner: Inner, indices: Places) -> Look:
+def _record(kind: RecordType, inner: SignerFactory, indices: Indices) -> Signer:
     fields = [(name, inner(field_type)) for name, field_type in kind.fields]
-    return lambda value, colours: _in_order([sign(getattr(value, name), colours) for name, sign in fields])
+    return lambda value, colours: _combine_ordered(
+        [sign(getattr(value, name), colours) for name, sign in fields]
+    )
 
 
-def _union(kind: UnionType, inner: Inner, indices: Places) -> Look:
-    choose = chooser(kind)
+def _union(kind: UnionType, inner: SignerFactory, indices: Indices) -> Signer:
+    choose = make_option_finder(kind)
     signers = [inner(option) for option in kind.options]
 
-    def sign(value: Any, colours: Colours) -> Appearance:
+    def sign(value: Any, colours: Colours) -> Signature:
         option = choose(value)
         form, marks = signers[option](value, colours)
-        return hash((option, form)) & WORD, {p: hash((option, mark)) & WORD for p, mark in marks.items()}
+        return hash((option, form)) & HASH_MASK, {
+            p: hash((option, mark)) & HASH_MASK for p, mark in marks.items()
+        }
 
     return sign
 
 
-def _tuple(kind: TupleType, inner: Inner, indices: Places) -> Look:
+def _tuple(kind: TupleType, inner: SignerFactory, indices: Indices) -> Signer:
     signers = [inner(item) for item in kind.items]
-    return lambda value, colours: _in_order(
+    return lambda value, colours: _combine_ordered(
         [sign(item, colours) for sign, item in zip(signers, value, strict=True)]
     )
 
 
-def _sequence(kind: SeqType, inner: Inner, indices: Places) -> Look:
+def _sequence(kind: SeqType, inner: SignerFactory, indices: Indices) -> Signer:
     sign = inner(kind.item)
-    return lambda value, colours: _in_order([sign(item, colours) for item in value])
+    return lambda value, colours: _combine_ordered([sign(item, colours) for item in value])
 
 
-def _set(kind: SetType, inner: Inner, indices: Places) -> Look:
+def _set(kind: SetType, inner: SignerFactory, indices: Indices) -> Signer:
     sign = inner(kind.item)
-    return lambda value, colours: _gathered([sign(item, colours) for item in value])
+    return lambda value, colours: _combine_unordered([sign(item, colours) for item in value])
 
 
-def _map(kind: MapType, inner: Inner, indices: Places) -> Look:
+def _map(kind: MapType, inner: SignerFactory, indices: Indices) -> Signer:
     sign_key, sign = inner(kind.key), inner(kind.value)
-    return lambda value, colours: _gathered(
-        [_in_order((sign_key(key, colours), sign(item, colours))) for key, item in value.pairs()]
+    return lambda value, colours: _combine_unordered(
+        [_combine_ordered((sign_key(key, colours), sign(item, colours))) for key, item in value.pairs()]
     )
 
 
-def _bag(kind: BagType, inner: Inner, indices: Places) -> Look:
+def _bag(kind: BagType, inner: SignerFactory, indices: Indices) -> Signer:
     sign = inner(kind.item)
-    return lambda value, colours: _gathered(
-        [_in_order((sign(item, colours), (copies, {}))) for item, copies in value.items()]
+    return lambda value, colours: _combine_unordered(
+        [_combine_ordered((sign(item, colours), (copies, {}))) for item, copies in value.items()]
     )
 
 
-ROWS: dict[type[Any], Callable[[Any, Inner, Places], Look]] = {
+HANDLERS: dict[type[Any], Callable[[Any, SignerFactory, Indices], Signer]] = {
     SortType: _sort,
     RecordType: _record,
     UnionType: _union,

@@ -14,9 +14,9 @@ from random import Random
 
 from attrs import field, frozen
 
-from checker.explore.symmetry.permuting import mover
-from checker.lang.declarations import Declaration
-from checker.lang.type_parts import all_parts
+from checker.explore.symmetry.permuting import make_permuter
+from checker.frontend.declarations import Declaration
+from checker.frontend.type_parts import all_parts
 from checker.lang.types import SortType
 from checker.lang.values import Sort
 
@@ -99,7 +99,7 @@ def inverse(permutation: Permutation) -> Permutation:
     return tuple(indices)
 
 
-def composed(second: Permutation, first: Permutation) -> Permutation:
+def compose(second: Permutation, first: Permutation) -> Permutation:
     """Return the permutation that applies `first` and then `second`."""
     return tuple([second[index] for index in first])
 
@@ -117,7 +117,7 @@ def group_of(
     notes: list[str] = []
     for sort in (kind for kind in sorts if kind.size > 1):
         why = next((reason for cls, reason in (apart or {}).items() if issubclass(sort.cls, cls)), None)
-        constant = _named_apart(declaration, Group((sort,)))
+        constant = _find_asymmetric_constant(declaration, Group((sort,)))
         if why is None and constant is not None:
             why = (
                 f"the constant `{constant}` tells its members apart, so states that differ in their names "
@@ -130,10 +130,10 @@ def group_of(
     return (Group(tuple(symmetric)) if symmetric else None), tuple(notes)
 
 
-def _named_apart(declaration: Declaration, group: Group) -> str | None:
+def _find_asymmetric_constant(declaration: Declaration, group: Group) -> str | None:
     """Return the name of the first constant that some permutation in the group changes, or None."""
     for constant in declaration.constants:
-        move = mover(constant.type, group.sorts)
+        move = make_permuter(constant.type, group.sorts)
         for permutation in group.generators():
             if move(constant.value, group.images(permutation)) != constant.value:
                 return constant.name

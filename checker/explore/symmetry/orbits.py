@@ -12,9 +12,9 @@ from typing import Any
 from attrs import frozen
 
 from checker.explore.symmetry.canonical import Colouring, canonical
-from checker.explore.symmetry.colouring import looker
+from checker.explore.symmetry.colouring import make_signer
 from checker.explore.symmetry.group import Group, Permutation
-from checker.explore.symmetry.permuting import Images, mover
+from checker.explore.symmetry.permuting import Images, make_permuter
 from checker.explore.symmetry.traits import is_joint, occurrences
 from checker.lang.records import evolve
 from checker.lang.types import FiniteType, RecordType
@@ -22,7 +22,7 @@ from checker.lang.values import order
 
 State = Any
 
-REMEMBERED = 200_000
+CACHE_SIZE = 200_000
 """Maximum number of entries in each cache. A cache is cleared when it is full."""
 
 
@@ -68,7 +68,7 @@ class Orbits:
         """Return a permutation as a cached mapping from each identity to its image."""
         cached = self._images.get(permutation)
         if cached is None:
-            if len(self._images) >= REMEMBERED:
+            if len(self._images) >= CACHE_SIZE:
                 self._images.clear()
             cached = self._images[permutation] = self.group.images(permutation)
         return cached
@@ -112,8 +112,10 @@ class _Field:
         self.name = name
         self.joint = is_joint(kind, group.sorts)
         self._identities = range(len(group.members))
-        self._look = looker(kind, group.sorts, {member: index for index, member in enumerate(group.members)})
-        self._move = mover(kind, group.sorts)
+        self._look = make_signer(
+            kind, group.sorts, {member: index for index, member in enumerate(group.members)}
+        )
+        self._move = make_permuter(kind, group.sorts)
         self._signatures: dict[tuple[Any, Colouring], tuple[int, ...]] = {}
         self._moved: dict[tuple[Any, Permutation], Any] = {}
 
@@ -121,7 +123,7 @@ class _Field:
         """Return, for each identity, a hash of the contexts in which it occurs in the value."""
         cached = self._signatures.get((value, colours))
         if cached is None:
-            if len(self._signatures) >= REMEMBERED:
+            if len(self._signatures) >= CACHE_SIZE:
                 self._signatures.clear()
             _, marks = self._look(value, colours)
             cached = tuple([marks.get(identity, 0) for identity in self._identities])
@@ -132,7 +134,7 @@ class _Field:
         """Apply a permutation to a value. Returns the same object if nothing changes."""
         cached = self._moved.get((value, permutation), self)
         if cached is self:
-            if len(self._moved) >= REMEMBERED:
+            if len(self._moved) >= CACHE_SIZE:
                 self._moved.clear()
             cached = self._move(value, images)
             if cached == value:

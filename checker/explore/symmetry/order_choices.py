@@ -17,10 +17,10 @@ from opcode import opmap
 from types import CodeType, FunctionType
 from typing import Literal
 
+from checker.frontend.bytecode import names_in, nested_code
 from checker.frontend.inference.fields import FieldTypes, Types
+from checker.frontend.type_parts import all_parts
 from checker.lang import source
-from checker.lang.reading import names_in, nested_code
-from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     FiniteType,
     MapType,
@@ -40,13 +40,13 @@ KEEPS_ORDER = {"enumerate", "filter", "iter", "list", "map", "reversed", "sorted
 VIEWS = {"elements", "items", "keys", "pairs", "values"}
 """Methods that iterate over a map or bag in the order of its keys."""
 
-COUNTS_OFF = {
+POSITIONAL_FUNCTIONS = {
     "accumulate", "batched", "dropwhile", "enumerate", "groupby", "islice", "pairwise", "reduce", "takewhile", "zip",
 }  # fmt: skip
 """Functions whose results depend on the position of each item."""
 
 
-CHOOSING = {"next", "pop", "list", "tuple", *BY_KEY, *COUNTS_OFF}
+CHOOSING = {"next", "pop", "list", "tuple", *BY_KEY, *POSITIONAL_FUNCTIONS}
 """The functions through which code without a loop can choose by order."""
 
 ITERATING = {opmap[name] for name in ("FOR_ITER", "UNPACK_SEQUENCE", "UNPACK_EX", "LIST_EXTEND")}
@@ -67,9 +67,9 @@ def find_order_choices(function: FunctionType, fields: Mapping[str, Types]) -> I
                 code.co_firstlineno,
             )
         return
-    reader = _Reader(fields, definition)
+    reader = _OrderAnalysis(fields, definition)
     for node in ast.walk(definition):
-        description = reader.choice(node) or reader.arrangement(node)
+        description = reader.describe_choice(node) or reader.describe_position_use(node)
         if description is not None:
             yield description, getattr(node, "lineno", code.co_firstlineno)
 
@@ -82,40 +82,40 @@ def _may_choose(code: CodeType) -> bool:
     )
 
 
-class _Reader(FieldTypes):
+class _OrderAnalysis(FieldTypes):
     """Analyses the expressions of one function for dependence on iteration order."""
 
     # -- choices by order --
 
-    def choice(self, node: ast.AST) -> str | None:
+    def describe_choice(self, node: ast.AST) -> str | None:
         """Describe how a syntax node picks an item by iteration order; None if it does not."""
         match node:
-            case ast.Call(func=ast.Name(id="next"), args=[argument, *_]) if not self.in_order(argument):
+            case ast.Call(func=ast.Name(id="next"), args=[argument, *_]) if not self.is_ordered(argument):
                 return "takes one of several by `next`"
             case ast.Call(func=ast.Name(id=name), args=[argument], keywords=keywords) if name in BY_KEY:
                 if any(keyword.arg == "key" for keyword in keywords) and self.are_members(argument):
                     return f"takes one of several by `{name}` with a key, where keys can be equal"
-            case ast.Call(func=ast.Attribute(value=owner, attr="pop"), args=[]) if not self.in_order(owner):
+            case ast.Call(func=ast.Attribute(value=owner, attr="pop"), args=[]) if not self.is_ordered(owner):
                 return "takes one of several by `pop`"
             case ast.Subscript(value=ast.Call(func=ast.Name(id=name), args=[argument])) if (
                 name in KEEPS_ORDER
             ):
-                if not self.in_order(argument):
+                if not self.is_ordered(argument):
                     return f"takes one of several by its position in `{name}(...)`"
-            case ast.For(iter=argument) if self._leaves(node) and not self.in_order(argument):
+            case ast.For(iter=argument) if self._keeps_first_or_last(node) and not self.is_ordered(argument):
                 return "keeps the first or last item of a loop"
             case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name), args=argument) if (
-                name in COUNTS_OFF
+                name in POSITIONAL_FUNCTIONS
             ):
-                if any(map(self.has_none, argument)):
+                if any(map(self.is_unordered, argument)):
                     return f"applies `{name}` to an unordered collection"
             case ast.Assign(targets=[ast.Tuple(elts=[_, _, *_] as names)], value=argument):
                 rest = any(isinstance(name, ast.Starred) for name in names)
-                if self.has_none(argument) or (rest and not self.in_order(argument)):
+                if self.is_unordered(argument) or (rest and not self.is_ordered(argument)):
                     return "unpacks an unordered collection"
         return None
 
-    def arrangement(self, node: ast.AST) -> str | None:
+    def describe_position_use(self, node: ast.AST) -> str | None:
         """Describe how a syntax node depends on positions in a sequence built from an unordered collection,
         or return None.
         """
@@ -123,44 +123,44 @@ class _Reader(FieldTypes):
             use = _position_matters(node, part)
             if use == "never" or not isinstance(part, ast.expr) or not self.is_arranged(part):
                 continue
-            if use == "always" or self.has_none(part):
+            if use == "always" or self.is_unordered(part):
                 return "depends on positions in a sequence built from an unordered collection"
         return None
 
-    def _leaves(self, loop: ast.For) -> bool:
+    def _keeps_first_or_last(self, loop: ast.For) -> bool:
         """True if a loop unconditionally returns a computed value or keeps its item, so that the result
         depends on order.
         """
         item = loop.target.id if isinstance(loop.target, ast.Name) else ""
-        body = list(_whatever_comes(loop.body, item))
+        body = list(_unguarded_statements(loop.body, item))
         returned = [node.value for node in body if isinstance(node, ast.Return)]
         keeps_item = any(isinstance(node, ast.Assign) and _is_name(node.value, item) for node in body)
         return keeps_item or any(not isinstance(value, ast.Constant | None) for value in returned)
 
     # -- the order of expressions --
 
-    def in_order(self, node: ast.expr) -> bool:
+    def is_ordered(self, node: ast.expr) -> bool:
         """True if the order of an expression's items appears to be independent of the names of identities."""
         match node:
             case ast.Tuple(elts=items) | ast.List(elts=items):
                 return all(
-                    not isinstance(child, ast.Starred) or self.in_order(child.value) for child in items
+                    not isinstance(child, ast.Starred) or self.is_ordered(child.value) for child in items
                 )
             case ast.Constant():
                 return True
             case ast.GeneratorExp(generators=generators) | ast.ListComp(generators=generators):
                 return any(child.ifs for child in generators) or all(
-                    self.in_order(child.iter) for child in generators
+                    self.is_ordered(child.iter) for child in generators
                 )
             case ast.Call(func=ast.Name(id="range")):
                 return True
             case ast.Call(func=ast.Name(id=name), args=arguments) if name in KEEPS_ORDER:
-                return all(self.in_order(child) for child in arguments if not isinstance(child, ast.Lambda))
+                return all(self.is_ordered(child) for child in arguments if not isinstance(child, ast.Lambda))
             case ast.Call(func=ast.Attribute(value=owner, attr=name), args=[]) if name in VIEWS:
                 types = self.types(owner)
                 return bool(types) and not any(map(_is_ordered_by_name, types))
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
-                return self.in_order(left) and self.in_order(right)
+                return self.is_ordered(left) and self.is_ordered(right)
             case _:
                 types = self._collections(node)
                 return bool(types) and all(
@@ -187,33 +187,35 @@ class _Reader(FieldTypes):
             case ast.BinOp(left=left):
                 return self.are_members(left)
         items = self.item_types(node)
-        return not self.in_order(node) and any(isinstance(item, SortType) for item in items)
+        return not self.is_ordered(node) and any(isinstance(item, SortType) for item in items)
 
-    def has_none(self, node: ast.expr) -> bool:
+    def is_unordered(self, node: ast.expr) -> bool:
         """True if the order of an expression's items is known to depend on the names of identities."""
         match node:
             case ast.Call(func=ast.Attribute(attr="every")):
                 return True
             case ast.Call(func=ast.Attribute(value=owner, attr=name), args=[]) if name in VIEWS:
-                return self.has_none(owner)
+                return self.is_unordered(owner)
             case ast.Call(func=ast.Name(id=name), args=arguments) if name in KEEPS_ORDER - {
                 "filter",
                 "sorted",
             }:
-                return any(map(self.has_none, arguments))
+                return any(map(self.is_unordered, arguments))
             case ast.GeneratorExp(generators=generators) | ast.ListComp(generators=generators):
                 return not any(child.ifs for child in generators) and any(
-                    self.has_none(child.iter) for child in generators
+                    self.is_unordered(child.iter) for child in generators
                 )
             case ast.Tuple(elts=items) | ast.List(elts=items):
-                return any(isinstance(child, ast.Starred) and self.has_none(child.value) for child in items)
+                return any(
+                    isinstance(child, ast.Starred) and self.is_unordered(child.value) for child in items
+                )
             case ast.Subscript(value=owner, slice=ast.Slice()):
-                return self.has_none(owner)
+                return self.is_unordered(owner)
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
-                return self.has_none(left) or self.has_none(right)
-            case ast.Name(id=name) if self.any_assigned(name, self.has_none):
+                return self.is_unordered(left) or self.is_unordered(right)
+            case ast.Name(id=name) if self.any_assigned(name, self.is_unordered):
                 return True
-        return bool(self._collections(node)) and not self.in_order(node)
+        return bool(self._collections(node)) and not self.is_ordered(node)
 
     def is_arranged(self, node: ast.expr) -> bool:
         """True if an expression is a sequence built from a collection that is not known to be ordered."""
@@ -225,7 +227,7 @@ class _Reader(FieldTypes):
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
                 return self.is_arranged(left) or self.is_arranged(right)
             case ast.Call(func=ast.Name(id="list" | "tuple")) | ast.ListComp() | ast.Tuple() | ast.List():
-                return not self.in_order(node)
+                return not self.is_ordered(node)
         return False
 
     def _collections(self, node: ast.expr) -> Types:
@@ -245,12 +247,12 @@ def _is_name(node: ast.expr, name: str) -> bool:
     return isinstance(node, ast.Name) and node.id == name
 
 
-def _whatever_comes(body: Iterable[ast.stmt], item: str) -> Iterator[ast.stmt]:
+def _unguarded_statements(body: Iterable[ast.stmt], item: str) -> Iterator[ast.stmt]:
     """Yield the statements of a loop body that are not guarded by a condition on the loop variable."""
     for node in body:
         yield node
         if isinstance(node, ast.If) and not any(_is_name(child, item) for child in ast.walk(node.test)):  # type: ignore[arg-type]
-            yield from _whatever_comes([*node.body, *node.orelse], item)
+            yield from _unguarded_statements([*node.body, *node.orelse], item)
 
 
 _POSITIONAL_METHODS = {"index", "pop"}

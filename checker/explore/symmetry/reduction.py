@@ -11,17 +11,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from random import Random
 
 from checker.explore.symmetry.group import Group, Permutation, group_of, inverse
-from checker.explore.symmetry.law import Law
-from checker.explore.symmetry.naming import named_by
+from checker.explore.symmetry.named_members import find_named_sorts
 from checker.explore.symmetry.orbits import Orbit, Orbits
+from checker.explore.symmetry.validation import SymmetryValidator
 from checker.explore.system import Predicate, State, System
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 from checker.lang.values import Sort
 
 VALIDATE_FIRST = 100
 """Number of states at the start of a search that are all validated."""
 
-THOROUGHLY, EXCHANGES = 16, 6
+THOROUGH_STATES, TRANSPOSITIONS_PER_STATE = 16, 6
 """Number of states at the start that are also validated against transpositions, and transpositions per state."""
 
 SAMPLE_INTERVAL = 128
@@ -31,7 +31,7 @@ SAMPLE_INTERVAL = 128
 class Reduction:
     """The symmetry reduction for one search of a model."""
 
-    def __init__(self, orbits: Orbits, law: Law) -> None:
+    def __init__(self, orbits: Orbits, law: SymmetryValidator) -> None:
         self.samples = 0
         self._orbits = orbits
         self._group = orbits.group
@@ -61,15 +61,15 @@ class Reduction:
         """Record that a state was expanded, and validate it if it is in the sample."""
         self._expanded += 1
         if self._expanded <= VALIDATE_FIRST or not self._expanded % SAMPLE_INTERVAL:
-            for permutation in self._chosen():
+            for permutation in self._sample_permutations():
                 self._law.check(state, permutation)
             self.samples += 1
 
-    def _chosen(self) -> Iterator[Permutation]:
+    def _sample_permutations(self) -> Iterator[Permutation]:
         """Yield the permutations to validate the current state against."""
-        if self._expanded <= THOROUGHLY:
+        if self._expanded <= THOROUGH_STATES:
             transpositions = list(self._group.transpositions())
-            yield from self._random.sample(transpositions, min(EXCHANGES, len(transpositions)))
+            yield from self._random.sample(transpositions, min(TRANSPOSITIONS_PER_STATE, len(transpositions)))
         yield self._group.random(self._random)
 
     def lost(self, form: State, state: State) -> Exception:
@@ -95,10 +95,10 @@ def reduction_of(
     }
     group, notes = group_of(declaration, reasons)
     if group is not None:
-        for sort, use in named_by(declaration, [*predicates, *steps]).items():
+        for sort, use in find_named_sorts(declaration, [*predicates, *steps]).items():
             reasons.setdefault(sort, f"{use}, so states that differ in their names only are all explored.")
         group, notes = group_of(declaration, reasons)
     if group is None:
         return None, notes
     orbits = Orbits(group, declaration.state)
-    return Reduction(orbits, Law(declaration, system, orbits, predicates, steps)), notes
+    return Reduction(orbits, SymmetryValidator(declaration, system, orbits, predicates, steps)), notes

@@ -13,11 +13,11 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from checker.frontend.marks import KINDS, role_of
 from checker.frontend.per_class import once_per_class
 from checker.frontend.references import static_value
 from checker.lang import source
 from checker.lang.errors import Problem, SpecError, note
-from checker.lang.marks import KINDS, role_of
 
 _Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef | ast.AnnAssign | ast.Assign
 
@@ -29,22 +29,22 @@ def check_body(cls: type[Any]) -> None:
     if definition is None:
         return
     file, node = definition
-    for first, second in _twice(node.body):
-        raise _defined_twice(cls, file, first, second)
-    _ignored_value(cls, file, node)
+    for first, second in _redefinitions(node.body):
+        raise _redefinition_error(cls, file, first, second)
+    _check_field_overrides(cls, file, node)
     last = {_name(statement): statement for statement in node.body}
     for name, statement in last.items():
         if isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef) and vars(cls).get(name) is not None:
-            _marks(cls, file, statement)
+            _check_decorators(cls, file, statement)
 
 
-def _twice(body: Sequence[ast.stmt]) -> Iterator[tuple[_Definition, _Definition]]:
+def _redefinitions(body: Sequence[ast.stmt]) -> Iterator[tuple[_Definition, _Definition]]:
     """Yield pairs of definitions of the same name, where the second replaces the first before it can be used."""
     names = Counter(_name(statement) for statement in body)
     repeated = {name for name, number in names.items() if number > 1} - {"", "_"}
     unused: dict[str, _Definition] = {}
     for statement in body if repeated else ():
-        for name in _used(statement):
+        for name in _names_read(statement):
             unused.pop(name, None)
         name = _name(statement)
         if name in repeated and isinstance(statement, _Definition) and not _is_overload(statement):
@@ -65,7 +65,7 @@ def _name(statement: ast.stmt) -> str:
             return ""
 
 
-def _used(statement: ast.stmt) -> Iterator[str]:
+def _names_read(statement: ast.stmt) -> Iterator[str]:
     """Yield the names that executing a statement reads. A function's body is skipped, since it runs later."""
     parts: list[ast.AST] = [statement]
     if isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef):
@@ -86,7 +86,7 @@ def _is_overload(statement: ast.stmt) -> bool:
     return any(ast.unparse(decorator).rpartition(".")[2] == "overload" for decorator in decorators)
 
 
-def _defined_twice(cls: type[Any], file: str, first: _Definition, second: _Definition) -> SpecError:
+def _redefinition_error(cls: type[Any], file: str, first: _Definition, second: _Definition) -> SpecError:
     name = _name(second)
     return SpecError(
         "model/defined-twice",
@@ -97,7 +97,7 @@ def _defined_twice(cls: type[Any], file: str, first: _Definition, second: _Defin
     )
 
 
-def _ignored_value(cls: type[Any], file: str, node: ast.ClassDef) -> None:
+def _check_field_overrides(cls: type[Any], file: str, node: ast.ClassDef) -> None:
     """Reject an unannotated override of an inherited field under attrs' `frozen`. Quorate's `frozen` supports it."""
     inherited = {field.name for field in vars(cls).get("__attrs_attrs__", ()) if field.inherited}
     for statement in node.body:
@@ -114,7 +114,7 @@ def _ignored_value(cls: type[Any], file: str, node: ast.ClassDef) -> None:
                 )
 
 
-def _marks(cls: type[Any], file: str, method: ast.FunctionDef | ast.AsyncFunctionDef) -> None:
+def _check_decorators(cls: type[Any], file: str, method: ast.FunctionDef | ast.AsyncFunctionDef) -> None:
     marks = _marks_above(cls, method)
     if len(marks) > 1:
         raise SpecError(
@@ -163,7 +163,7 @@ def _marks_above(cls: type[Any], function: ast.FunctionDef | ast.AsyncFunctionDe
 def find_shadowed(file: str) -> Iterator[Problem]:
     """Yield a note for each class in a file that shadows, or is shadowed by, another definition of the same name."""
     tree = source.module_tree(file)
-    for first, second in _twice(tree.body) if tree else ():
+    for first, second in _redefinitions(tree.body) if tree else ():
         if isinstance(first, ast.ClassDef) or isinstance(second, ast.ClassDef):
             yield note(
                 "unused/shadowed",

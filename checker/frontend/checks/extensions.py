@@ -13,11 +13,11 @@ from typing import Annotated, Any, get_origin
 
 import attrs
 
-from checker.frontend.checks.node_protocols import written
+from checker.frontend.checks.node_protocols import format_annotation
 from checker.frontend.classes import user_classes
 from checker.frontend.references import lookup
 from checker.lang import source
-from checker.lang.bounds import Kept
+from checker.lang.bounds import Durability
 from checker.lang.errors import SpecError
 from checker.lang.extensions import extended_types, is_larger_record
 from checker.lang.hints import extends, field_hints
@@ -30,10 +30,10 @@ def check_extensions(cls: type[Any]) -> None:
     larger = {old: new for old, new in extended_types(cls).items() if is_larger_record(old, new)}
     for old, new in larger.items():
         _check_fields(old, new)
-    for name, function in _inherited(cls) if larger else ():
-        for node, record in _records_made(function):
+    for name, function in _effective_methods(cls) if larger else ():
+        for node, record in _record_constructions(function):
             if record in larger:
-                raise _loses(cls, name, function, node, record, larger[record])
+                raise _lost_fields_error(cls, name, function, node, record, larger[record])
 
 
 def _check_fields(old: type[Any], new: type[Any]) -> None:
@@ -41,12 +41,15 @@ def _check_fields(old: type[Any], new: type[Any]) -> None:
     before, after = field_hints(old), field_hints(new)
     for name, hint in before.items():
         new_hint = after[name]
-        if new_hint == hint or (_marks(new_hint) == _marks(hint) and extends(_bare(new_hint), _bare(hint))):
+        if new_hint == hint or (
+            _durability_marks(new_hint) == _durability_marks(hint)
+            and extends(_strip_annotated(new_hint), _strip_annotated(hint))
+        ):
             continue
         raise SpecError(
             "protocol/changed-field",
-            f"field `{name}` of `{new.__name__}` is `{_shown(new_hint)}`, and of `{old.__name__}`, which it extends, "
-            f"`{_shown(hint)}`",
+            f"field `{name}` of `{new.__name__}` is `{_format_field_type(new_hint)}`, and of `{old.__name__}`, which it extends, "
+            f"`{_format_field_type(hint)}`",
             why="The methods for the smaller record rely on the field's original type, and a crash follows "
             "the last Durable or Volatile marker.",
             instead=f"Leave `{name}` out of `{new.__name__}`, or give the new field another name.",
@@ -54,21 +57,21 @@ def _check_fields(old: type[Any], new: type[Any]) -> None:
         )
 
 
-def _marks(hint: Any) -> tuple[Any, ...]:
-    return tuple(mark for mark in getattr(hint, "__metadata__", ()) if isinstance(mark, Kept))
+def _durability_marks(hint: Any) -> tuple[Any, ...]:
+    return tuple(mark for mark in getattr(hint, "__metadata__", ()) if isinstance(mark, Durability))
 
 
-def _bare(hint: Any) -> Any:
+def _strip_annotated(hint: Any) -> Any:
     return hint.__origin__ if get_origin(hint) is Annotated else hint
 
 
-def _shown(hint: Any) -> str:
-    mark = next((("Durable" if marker.durable else "Volatile") for marker in _marks(hint)), None)
-    type_name = written(_bare(hint))
+def _format_field_type(hint: Any) -> str:
+    mark = next((("Durable" if marker.durable else "Volatile") for marker in _durability_marks(hint)), None)
+    type_name = format_annotation(_strip_annotated(hint))
     return type_name if mark is None else f"{mark}[{type_name}]"
 
 
-def _inherited(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
+def _effective_methods(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
     """Yield the effective methods of a class: its own, and the inherited ones that are not overridden.
 
     Refinement mappings are skipped: they return states of another model, which may use the unextended
@@ -83,7 +86,7 @@ def _inherited(cls: type[Any]) -> Iterator[tuple[str, FunctionType]]:
                 yield name, value
 
 
-def _records_made(function: FunctionType) -> Iterator[tuple[ast.Call, type[Any]]]:
+def _record_constructions(function: FunctionType) -> Iterator[tuple[ast.Call, type[Any]]]:
     """Yield each record construction in a function, with the record's class. Arguments of `extend` are skipped."""
     definition = source.code_node(function.__code__)
     if definition is None:
@@ -100,7 +103,7 @@ def _records_made(function: FunctionType) -> Iterator[tuple[ast.Call, type[Any]]
         pending.extend(ast.iter_child_nodes(node))
 
 
-def _loses(
+def _lost_fields_error(
     cls: type[Any], name: str, function: FunctionType, node: ast.Call, old: type[Any], new: type[Any]
 ) -> SpecError:
     added = [

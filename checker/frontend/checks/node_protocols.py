@@ -15,15 +15,15 @@ import attrs
 from attrs import frozen
 
 from checker.lang import source
-from checker.lang.bounds import Kept
+from checker.lang.bounds import Durability
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
-from checker.lang.extensions import has_a_name, method_hints
+from checker.lang.extensions import is_specific_type, method_hints
 from checker.lang.hints import (
+    bases_with_arguments,
     durability,
     extends,
     field_hints,
-    given_to_bases,
     members,
     own_arguments,
     substitute,
@@ -48,13 +48,13 @@ def check_node_protocol(cls: type[Any]) -> None:
     """Raise SpecError for a mistake in a model's node protocol, if it has one."""
     if not issubclass(cls, NodeProtocol):
         return
-    _must_boot(cls)
+    _check_boot(cls)
     for name, types in HANDLERS.items():
-        _handler(cls, name, types)
+        _check_handler(cls, name, types)
     _check_durability(cls)
 
 
-def _must_boot(cls: type[Any]) -> None:
+def _check_boot(cls: type[Any]) -> None:
     """Check that a protocol defines `boot`, the only method without a default."""
     if cls.boot is not NodeProtocol.boot:
         return
@@ -73,7 +73,7 @@ def _must_boot(cls: type[Any]) -> None:
     )
 
 
-def _handler(cls: type[Any], name: str, types: tuple[TypeVar, ...]) -> None:
+def _check_handler(cls: type[Any], name: str, types: tuple[TypeVar, ...]) -> None:
     """Check that a handler's parameters match its event in number, type and order."""
     function: Callable[..., Any] = getattr(cls, name)
     if function is getattr(NodeProtocol, name):
@@ -89,17 +89,23 @@ def _handler(cls: type[Any], name: str, types: tuple[TypeVar, ...]) -> None:
     else:
         hints = method_hints(cls, function)
         actual = [hints.get(parameter_name) for parameter_name in list(declared.parameters)[bound:]]
-        wrong = [(hint, kind) for hint, kind in zip(actual, expected, strict=False) if not _takes(hint, kind)]
+        wrong = [
+            (hint, kind) for hint, kind in zip(actual, expected, strict=False) if not _accepts(hint, kind)
+        ]
         if not wrong:
             return
-        what = f"takes only `{written(wrong[0][0])}` where `{written(wrong[0][1])}` may come"
+        what = (
+            f"takes only `{format_annotation(wrong[0][0])}` where `{format_annotation(wrong[0][1])}` may come"
+        )
         if wrong[0][0] in expected:
             what = "takes its parameters in another order"
     names = {N: "me", S: "node", M: "message", T: "timer", C: "command"}
     words = [names[parameter] for parameter in types]
     if name == "receive":
         words[2] = "sender"
-    parameters = ", ".join(f"{word}: {written(kind)}" for word, kind in zip(words, expected, strict=True))
+    parameters = ", ".join(
+        f"{word}: {format_annotation(kind)}" for word, kind in zip(words, expected, strict=True)
+    )
     raise SpecError(
         "protocol/handler-parameters",
         f"the handler `{name}` of `{cls.__name__}` {what}",
@@ -109,10 +115,10 @@ def _handler(cls: type[Any], name: str, types: tuple[TypeVar, ...]) -> None:
     )
 
 
-def _takes(hint: Any, kind: Any) -> bool:
+def _accepts(hint: Any, kind: Any) -> bool:
     """True if a parameter annotated `hint` accepts every value of the type `kind`. Built-in types are not checked."""
     return (
-        not has_a_name(hint)
+        not is_specific_type(hint)
         or isinstance(kind, TypeVar)
         or extends(hint, kind)
         or all(
@@ -128,80 +134,82 @@ def check_types(cls: type[Any]) -> None:
         if not issubclass(owner, NodeProtocol) or issubclass(Cluster, owner):
             continue
         protocol_types = type_arguments(owner, NodeProtocol)
-        for base, types in _given_by_bases(owner):
+        for base, types in _protocol_bases(owner):
             for parameter, kind in types.items():
                 if not extends(protocol_types[parameter], kind):
-                    raise _differs(owner, base, parameter, kind, protocol_types[parameter])
+                    raise _conflicting_types_error(owner, base, parameter, kind, protocol_types[parameter])
         cluster_types = type_arguments(owner, Cluster) if issubclass(owner, Cluster) else protocol_types
         for parameter, kind in protocol_types.items():
             if cluster_types[parameter] != kind and not isinstance(kind, TypeVar):
-                raise _lacks(owner, parameter, cluster_types, protocol_types)
+                raise _cluster_types_error(owner, parameter, cluster_types, protocol_types)
 
 
-def _differs(owner: type[Any], base: type[Any], parameter: TypeVar, kind: Any, other: Any) -> SpecError:
+def _conflicting_types_error(
+    owner: type[Any], base: type[Any], parameter: TypeVar, kind: Any, other: Any
+) -> SpecError:
     """Build the error for two bases with type arguments of which neither extends the other."""
-    other_base = next(candidate for candidate, types in _given_by_bases(owner) if types[parameter] == other)
+    other_base = next(candidate for candidate, types in _protocol_bases(owner) if types[parameter] == other)
     why = "The methods of each base use that base's type, so the combined type must extend both."
-    union = " | ".join(dict.fromkeys(written(part) for part in (*members(kind), *members(other))))
+    union = " | ".join(dict.fromkeys(format_annotation(part) for part in (*members(kind), *members(other))))
     instead = f"Give {owner.__name__} a type with the members of both: {union}."
     if parameter is S:
-        example = f"class Both({written(other)}, {written(kind)})"
+        example = f"class Both({format_annotation(other)}, {format_annotation(kind)})"
         instead = f"Write a record that derives from both, as in {example}, and give that: NodeProtocol[Node, Both, ...]."
     return SpecError(
         "protocol/type-arguments",
-        f"`{owner.__name__}` has two types for {_NAMES[parameter]}: `{base.__name__}` has `{written(kind)}`, and "
-        f"`{other_base.__name__}` has `{written(other)}`, which does not extend it",
+        f"`{owner.__name__}` has two types for {_NAMES[parameter]}: `{base.__name__}` has `{format_annotation(kind)}`, and "
+        f"`{other_base.__name__}` has `{format_annotation(other)}`, which does not extend it",
         why=why,
         instead=instead,
         at=source.at_class(owner),
     )
 
 
-def _lacks(
+def _cluster_types_error(
     owner: type[Any], parameter: TypeVar, cluster_types: dict[Any, Any], protocol_types: dict[Any, Any]
 ) -> SpecError:
     """Build the error for a `Cluster[...]` whose type arguments differ from the protocol's."""
     other, kind = cluster_types[parameter], protocol_types[parameter]
-    protocol = next(base for base, types in _given_by_bases(owner) if types[parameter] == kind)
+    protocol = next(base for base, types in _protocol_bases(owner) if types[parameter] == kind)
     lacks = f"lacks the type of {_NAMES[parameter]}" if other is Never else "differs"
     history = cluster_types.get(H)
-    listed = _listed(
+    listed = _format_type_arguments(
         {**protocol_types, **({} if history is None or isinstance(history, TypeVar) else {H: history})}
     )
     return SpecError(
         "protocol/type-arguments",
-        f"Cluster[...] of `{owner.__name__}` {lacks}: `{protocol.__name__}` has `{written(kind)}`"
-        + ("" if other is Never else f", and it has `{written(other)}`"),
+        f"Cluster[...] of `{owner.__name__}` {lacks}: `{protocol.__name__}` has `{format_annotation(kind)}`"
+        + ("" if other is Never else f", and it has `{format_annotation(other)}`"),
         why="The environment only delivers messages, timers and commands of the types in Cluster[...].",
         instead=f"Write Cluster[{listed}] as the last base of `{owner.__name__}`.",
         at=source.at_class(owner),
     )
 
 
-def _given_by_bases(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, Any]]]:
+def _protocol_bases(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, Any]]]:
     """Yield each base of a class that is a node protocol, with its type arguments for `NodeProtocol`."""
     own = own_arguments(cls)
-    for base, given in given_to_bases(cls):
+    for base, given in bases_with_arguments(cls):
         if issubclass(base, NodeProtocol):
             filled = {parameter: substitute(argument, own) for parameter, argument in given.items()}
             yield base, {p: substitute(a, filled) for p, a in type_arguments_in(base, NodeProtocol).items()}
 
 
-def _listed(types: dict[Any, Any]) -> str:
-    names = ["None" if kind is Never else written(kind) for kind in types.values()]
+def _format_type_arguments(types: dict[Any, Any]) -> str:
+    names = ["None" if kind is Never else format_annotation(kind) for kind in types.values()]
     while names[-1] == "None":
         names.pop()
     return ", ".join(names)
 
 
-def written(hint: Any) -> str:
+def format_annotation(hint: Any) -> str:
     """Format a type as a spec would write it."""
     if hint is Never or hint is type(None):
         return "None"
     if get_origin(hint) is Annotated:
-        return written(hint.__origin__)
+        return format_annotation(hint.__origin__)
     if len(members(hint)) > 1:
-        return " | ".join(written(part) for part in members(hint))
+        return " | ".join(format_annotation(part) for part in members(hint))
     return getattr(hint, "__name__", None) or str(hint)
 
 
@@ -232,28 +240,28 @@ def _check_durability(cls: type[Any]) -> None:
                 instead=f"Write {name}: Durable[...] or Volatile[...] around its type.",
                 at=source.at_field(state, name),
             )
-        for mark in _inside(hints[name], state, name, ()):
+        for mark in _nested_marks(hints[name], state, name, ()):
             if mark.durable != marks[name]:
-                raise _without_effect(mark, state, name)
+                raise _nested_mark_error(mark, state, name)
 
 
-def _inside(hint: Any, cls: type[Any], name: str, ancestors: tuple[Any, ...]) -> Iterator[Mark]:
+def _nested_marks(hint: Any, cls: type[Any], name: str, ancestors: tuple[Any, ...]) -> Iterator[Mark]:
     """Yield every durability marker in a field's type, including those in the fields of nested records."""
     if get_origin(hint) is Annotated:
         yield from (
-            Mark(marker.durable, cls, name) for marker in hint.__metadata__ if isinstance(marker, Kept)
+            Mark(marker.durable, cls, name) for marker in hint.__metadata__ if isinstance(marker, Durability)
         )
         hint = hint.__origin__
     for part in get_args(hint):
-        yield from _inside(part, cls, name, ancestors)
+        yield from _nested_marks(part, cls, name, ancestors)
     record = get_origin(hint) or hint
     if isinstance(record, type) and attrs.has(record) and record not in ancestors:
         arguments = own_arguments(hint)
         for field, inner in field_hints(record).items():
-            yield from _inside(substitute(inner, arguments), record, field, (*ancestors, record))
+            yield from _nested_marks(substitute(inner, arguments), record, field, (*ancestors, record))
 
 
-def _without_effect(mark: Mark, state: type[Any], name: str) -> SpecError:
+def _nested_mark_error(mark: Mark, state: type[Any], name: str) -> SpecError:
     inner, outer = ("durable", "volatile") if mark.durable else ("volatile", "durable")
     what = f"field `{mark.field}` of `{mark.cls.__name__}`" if mark.cls is not state else "a part of its type"
     return SpecError(

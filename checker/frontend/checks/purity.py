@@ -12,13 +12,13 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.frontend.bytecode import names_in, scan
 from checker.frontend.classes import domains_of, unwrap, user_classes
+from checker.frontend.marks import Marked
+from checker.frontend.owners import is_quorate_module
 from checker.frontend.references import lookup
 from checker.frontend.walker import Namespace, Origin, Walker
 from checker.lang.errors import Location, SpecError
-from checker.lang.marks import Marked
-from checker.lang.reading import names_in, scan
-from checker.lang.spec_files import is_quorate_module
 
 _MODULES = {
     "time": "the clock",
@@ -125,7 +125,7 @@ def external_reads(function: FunctionType) -> Iterator[ExternalRead]:
             continue
         for depth in range(len(reference.path) + 1):
             value = getattr(value, reference.path[depth - 1], None) if depth else value
-            if not isinstance(value, ModuleType) and (what := _outside(value)):
+            if not isinstance(value, ModuleType) and (what := _describe_impurity(value)):
                 yield ExternalRead(
                     what, ".".join((reference.name, *reference.path[:depth])), reference.location(depth)
                 )
@@ -136,10 +136,10 @@ def _is_suspect(value: Any) -> bool:
     """True if a global, or one of its attributes, may read something outside the model."""
     if isinstance(value, ModuleType):
         return value.__name__ in _MODULES or value.__name__ in ("datetime", "uuid", "numpy")
-    return _outside(value) != "" or getattr(value, "__module__", None) == "datetime"
+    return _describe_impurity(value) != "" or getattr(value, "__module__", None) == "datetime"
 
 
-def _outside(value: Any) -> str:
+def _describe_impurity(value: Any) -> str:
     """Describe the external input that a function or object reads; return "" if it reads none."""
     owner = getattr(value, "__self__", None)
     module = getattr(value, "__module__", None)

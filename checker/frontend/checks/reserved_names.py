@@ -11,14 +11,14 @@ from collections.abc import Callable, Iterator
 from typing import Any, get_origin
 
 from checker.frontend.classes import user_classes
+from checker.frontend.marks import Marked, role_of
+from checker.frontend.owners import is_user_class
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
 from checker.lang.hints import readable_hints
 from checker.lang.introspection import signature
-from checker.lang.marks import Marked, role_of
 from checker.lang.protocol import NodeProtocol
-from checker.lang.spec_files import is_user_class
 from checker.lang.world import World
 
 HOOKS = ("begin_history", "remember", "may_fire", "lanes", "lane_event")
@@ -37,7 +37,7 @@ def check_names(cls: type[Any], marked: Marked) -> None:
             original = vars(base)[name]
             if name in marked and role_of(original) is None:
                 why = "marked, but Quorate calls its own method of this name for something else"
-            elif not _takes(function, len(signature(original).parameters)):
+            elif not _accepts_arguments(function, len(signature(original).parameters)):
                 why = "called by Quorate with other parameters"
             elif _is_accident(owner, name, function, base):
                 why = "called by the environment, which would get this one in place of its own"
@@ -66,7 +66,7 @@ def _overrides(cls: type[Any], owner: type[Any]) -> Iterator[tuple[str, Callable
             yield name, value, base
 
 
-def _takes(function: Callable[..., Any], number: int) -> bool:
+def _accepts_arguments(function: Callable[..., Any], number: int) -> bool:
     try:
         signature(function).bind(*range(number))
     except TypeError:

@@ -14,10 +14,10 @@ from checker.frontend.checks.stray_marks import check_stray_marks
 from checker.frontend.checks.unused import find_unused
 from checker.frontend.checks.value_classes import classes_of, value_notes
 from checker.frontend.classes import modules_of
+from checker.frontend.marks import Marked
+from checker.frontend.owners import is_user_class
 from checker.lang.errors import Problem
-from checker.lang.marks import Marked
 from checker.lang.model import Model
-from checker.lang.spec_files import is_user_class
 from checker.lang.types import FiniteType, RecordType
 
 _diagnostics: dict[type[Any], tuple[Problem, ...]] = {}

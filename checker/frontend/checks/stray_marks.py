@@ -12,17 +12,17 @@ from types import FunctionType, ModuleType
 from typing import Any
 
 from checker.frontend.classes import modules_of, user_classes
+from checker.frontend.marks import role_of
+from checker.frontend.owners import is_user_class
 from checker.frontend.references import static_value
+from checker.frontend.type_parts import all_parts
 from checker.lang import source
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import records_in_type_arguments
-from checker.lang.marks import role_of
 from checker.lang.model import Universe
-from checker.lang.spec_files import is_user_class
 from checker.lang.temporal import Always, Formula, Now
-from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, RecordType, SortType
-from checker.lang.wrappers import inside
+from checker.lang.wrappers import strip_wrappers
 
 
 def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[Problem]:
@@ -37,7 +37,7 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[Probl
         [*user_classes(cls), *(value for item in modules for value in vars(item).values())]
     )
     model_bases = {base for item in classes if issubclass(item, Universe) for base in item.__mro__}
-    attached = {id(inside(value)) for base in model_bases for value in vars(base).values()}
+    attached = {id(strip_wrappers(value)) for base in model_bases for value in vars(base).values()}
 
     for owner in dict.fromkeys(base for value in values for base in user_classes(value)):
         if not issubclass(owner, Universe):
@@ -80,7 +80,7 @@ def _check_class(cls: type[Any], owner: type[Any], attached: set[int], *, is_val
     for name, value in vars(owner).items():
         role = role_of(value)
         is_formula = is_value and isinstance(value, Formula)
-        if (role is None and not is_formula) or id(inside(value)) in attached:
+        if (role is None and not is_formula) or id(strip_wrappers(value)) in attached:
             continue
         kind = role.kind if role else "temporal"
         move = f"Move `{name}` into `{cls.__name__}`"
@@ -92,16 +92,20 @@ def _check_class(cls: type[Any], owner: type[Any], attached: set[int], *, is_val
             instead=f"{move}: {_header(kind, name)}. It may call an unmarked method of `{owner.__name__}`."
             if is_value
             else f"{move}, or make `{owner.__name__}` a base class of `{cls.__name__}`.",
-            at=source.at_function(inside(value)) or source.at_class(owner),
+            at=source.at_function(strip_wrappers(value)) or source.at_class(owner),
         )
 
 
 def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> list[Problem]:
     notes = []
     for name, value in list(vars(module).items()):
-        role = role_of(value) if isinstance(inside(value), FunctionType) else None
-        if role is not None and id(inside(value)) not in attached and _is_marked_at_top(name, inside(value)):
-            kind, function = role.kind, inside(value)
+        role = role_of(value) if isinstance(strip_wrappers(value), FunctionType) else None
+        if (
+            role is not None
+            and id(strip_wrappers(value)) not in attached
+            and _is_marked_at_top(name, strip_wrappers(value))
+        ):
+            kind, function = role.kind, strip_wrappers(value)
         elif (function := _unused_invariant(cls, value)) is None:
             continue
         elif function.__name__ != name:  # `name = always(...)`, and no decorator
@@ -149,7 +153,7 @@ def _unused_invariant(cls: type[Any], value: Any) -> FunctionType | None:
     """
     if not (isinstance(value, Always) and isinstance(value.operand, Now)):
         return None
-    function = inside(value.operand.predicate)
+    function = strip_wrappers(value.operand.predicate)
     if not isinstance(function, FunctionType):
         return None
     modules = {*modules_of(cls), sys.modules.get(function.__module__)}

@@ -17,22 +17,22 @@ from typing import Any, Never, TypeVar, get_args, get_origin
 
 import attrs
 
-from checker.frontend.checks.node_protocols import written
+from checker.frontend.bytecode import names_in
+from checker.frontend.checks.node_protocols import format_annotation
 from checker.frontend.classes import domains_of, methods_in, modules_of, unwrap, user_classes
+from checker.frontend.marks import Marked
+from checker.frontend.owners import is_quorate_module, is_user_class
 from checker.frontend.per_class import once_per_class
 from checker.lang import source
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
 from checker.lang.hints import durability, readable_hints, type_arguments
 from checker.lang.introspection import own_annotations, signature
-from checker.lang.marks import Marked
 from checker.lang.model import Model, Universe
 from checker.lang.protocol import HANDLERS, C, M, NodeProtocol, T
-from checker.lang.reading import names_in
-from checker.lang.spec_files import is_quorate_module, is_user_class
 from checker.lang.temporal import Formula
 
-CLOSE = 0.75
+MIN_SIMILARITY = 0.75
 """Minimum similarity, from 0 to 1, for one name to count as a misspelling of another."""
 
 
@@ -41,15 +41,15 @@ MISSPELT_HANDLER = "unused/misspelt-handler"
 
 def find_unused(cls: type[Model[Any]], state: type[Any], marked: Marked) -> Iterator[Problem]:
     """Yield a note for each name in a model that looks as if it had an effect, but is never used."""
-    methods = list(_methods(cls, state, marked))
+    methods = list(_check_methods(cls, state, marked))
     yield from methods
     if not any(problem.code == MISSPELT_HANDLER for problem in methods):
-        yield from _handlers(cls)
-    yield from _outside(cls, state)
-    yield from _never_called(cls)
-    yield from _kept(cls, state)
-    yield from _constants(cls)
-    yield from _other_states(cls, state, marked)
+        yield from _check_handlers(cls)
+    yield from _check_module_functions(cls, state)
+    yield from _check_post_init(cls)
+    yield from _check_durability_marks(cls, state)
+    yield from _check_constants(cls)
+    yield from _check_state_annotations(cls, state, marked)
 
 
 # -- which names are used --
@@ -93,7 +93,7 @@ def _is_used_by_sibling(cls: type[Any], name: str) -> bool:
 # -- methods --
 
 
-def _methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
+def _check_methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
     """Report uncalled methods that look like a misspelt handler or override, or seem to lack a decorator."""
     read = _used_names(cls)
     for owner in reversed(user_classes(cls)):
@@ -103,16 +103,18 @@ def _methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Probl
             framework_bases = [base for base in cls.__mro__ if not is_user_class(base) and name in vars(base)]
             if framework_bases or inspect.getattr_static(cls, name) is not function:
                 continue
-            problem = _misspelt(owner, name, function) or _unmarked(cls, name, function, state)
+            problem = _check_spelling(owner, name, function) or _check_missing_mark(
+                cls, name, function, state
+            )
             elsewhere = owner.__module__ != cls.__module__
             if problem and not (elsewhere and _is_used_by_sibling(owner, name)):
                 yield problem
 
 
-def _misspelt(owner: type[Any], name: str, function: FunctionType) -> Problem | None:
+def _check_spelling(owner: type[Any], name: str, function: FunctionType) -> Problem | None:
     """Return a note if a method's name is close to that of a handler or an inherited method."""
     if issubclass(owner, NodeProtocol):
-        for intended in get_close_matches(name, HANDLERS, n=1, cutoff=CLOSE):
+        for intended in get_close_matches(name, HANDLERS, n=1, cutoff=MIN_SIMILARITY):
             return _misspelt_handler(owner, name, intended)
     inherited = {
         other: base
@@ -122,7 +124,7 @@ def _misspelt(owner: type[Any], name: str, function: FunctionType) -> Problem | 
     }
     if name in inherited:
         return None
-    for intended in get_close_matches(name, inherited, n=3, cutoff=CLOSE):
+    for intended in get_close_matches(name, inherited, n=3, cutoff=MIN_SIMILARITY):
         if _arity(getattr(owner, intended)) != _arity(function):
             continue
         return note(
@@ -143,7 +145,9 @@ def _arity(function: Callable[..., Any]) -> int:
     return len(signature(function).parameters)
 
 
-def _unmarked(cls: type[Any], name: str, function: FunctionType, state: type[Any]) -> Problem | None:
+def _check_missing_mark(
+    cls: type[Any], name: str, function: FunctionType, state: type[Any]
+) -> Problem | None:
     """Return a note if a method's signature suggests a missing decorator."""
     mark = likely_mark(cls, function, state)
     if not mark:
@@ -184,7 +188,7 @@ def likely_mark(cls: type[Any], function: FunctionType, state: type[Any]) -> str
     return "action" if takes_state else "initial"
 
 
-def _never_called(cls: type[Any]) -> Iterator[Problem]:
+def _check_post_init(cls: type[Any]) -> Iterator[Problem]:
     """Report `__post_init__`, which dataclasses call but attrs does not."""
     for owner in user_classes(cls):
         if "__post_init__" in vars(owner) and "__post_init__" not in _used_names(cls):
@@ -198,7 +202,7 @@ def _never_called(cls: type[Any]) -> Iterator[Problem]:
 # -- handlers --
 
 
-def _handlers(cls: type[Any]) -> Iterator[Problem]:
+def _check_handlers(cls: type[Any]) -> Iterator[Problem]:
     """Report events for which a node protocol declares a type but has no handler."""
     if not issubclass(cls, NodeProtocol):
         return
@@ -208,19 +212,19 @@ def _handlers(cls: type[Any]) -> Iterator[Problem]:
         kind = arguments.get(parameter, Never)
         is_default = getattr(cls, handler) is getattr(NodeProtocol, handler)
         if is_default and kind is not Never and not isinstance(kind, TypeVar):
-            candidate = _like_handler(cls, handler)
+            candidate = _find_handler_lookalike(cls, handler)
             if candidate:
                 yield _misspelt_handler(cls, candidate, handler)
                 continue
             yield note(
                 "unused/no-handler",
-                f"`{cls.__name__}` has {what} (`{written(kind)}`) and no handler `{handler}`, so they are "
+                f"`{cls.__name__}` has {what} (`{format_annotation(kind)}`) and no handler `{handler}`, so they are "
                 "ignored: write one, even if it only returns the node unchanged",
                 source.at_class(cls),
             )
 
 
-def _like_handler(cls: type[Any], handler: str) -> str:
+def _find_handler_lookalike(cls: type[Any], handler: str) -> str:
     """Return the name of an uncalled method with the same parameter types as the handler, or ""."""
     arguments = type_arguments(cls, NodeProtocol)
     expected = [arguments.get(parameter, parameter) for parameter in HANDLERS[handler]]
@@ -235,7 +239,7 @@ def _like_handler(cls: type[Any], handler: str) -> str:
     return ""
 
 
-def _kept(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
+def _check_durability_marks(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
     """Report `Durable` and `Volatile` markers in a model that is not a node protocol, and so never crashes."""
     if not issubclass(cls, NodeProtocol):
         for name, durable in durability(state).items():
@@ -250,11 +254,11 @@ def _kept(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
 # -- functions outside of models --
 
 
-def _outside(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
+def _check_module_functions(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
     """Report unused module-level functions that look like properties."""
     for module in modules_of(cls):
         for name, value in list(vars(module).items()) if module.__name__ == cls.__module__ else ():
-            if _is_predicate(module, value, state) and _idle(cls, name):
+            if _is_predicate(module, value, state) and _is_unused(cls, name):
                 yield note(
                     "unused/predicate",
                     f"`{name}` looks like a property outside of any class, and nothing calls it: move it into the model",
@@ -262,11 +266,11 @@ def _outside(cls: type[Any], state: type[Any]) -> Iterator[Problem]:
                 )
 
 
-def _idle(cls: type[Any], name: str) -> bool:
+def _is_unused(cls: type[Any], name: str) -> bool:
     """True if nothing in the model's files, or in the files beside them, uses `name`."""
     return (
         name not in _used_names(cls)
-        and not _written_elsewhere(cls, name)
+        and not _is_mentioned_again(cls, name)
         and not _is_used_by_sibling(cls, name)
     )
 
@@ -282,7 +286,7 @@ def _is_predicate(module: ModuleType, value: Any, state: type[Any]) -> bool:
 # -- constants and annotations --
 
 
-def _constants(cls: type[Any]) -> Iterator[Problem]:
+def _check_constants(cls: type[Any]) -> Iterator[Problem]:
     """Report unused constants whose names are close to that of an inherited constant."""
     owners = {field.name: _owner(cls, field.name) for field in attrs.fields(cls)}
     for name, owner in owners.items():
@@ -290,7 +294,7 @@ def _constants(cls: type[Any]) -> Iterator[Problem]:
             continue
         inherited = [other for other, base in owners.items() if base is not owner and issubclass(owner, base)]
         similar = get_close_matches(name, inherited, n=1, cutoff=0.8)
-        if similar and not _written_elsewhere(cls, name):
+        if similar and not _is_mentioned_again(cls, name):
             yield note(
                 "unused/constant",
                 f"nothing reads the constant `{name}` of `{owner.__name__}`: did you mean `{similar[0]}`?",
@@ -302,13 +306,13 @@ def _owner(cls: type[Any], name: str) -> type[Any]:
     return next(owner for owner in cls.__mro__ if name in own_annotations(owner))
 
 
-def _written_elsewhere(cls: type[Any], name: str) -> bool:
+def _is_mentioned_again(cls: type[Any], name: str) -> bool:
     """True if a name occurs more than once in the source, for example in a bound, or if the source is missing."""
     texts = [source.module_text(getattr(module, "__file__", None) or "") for module in modules_of(cls)]
     return not all(texts) or sum(len(re.findall(rf"\b{name}\b", text)) for text in texts) > 1
 
 
-def _other_states(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
+def _check_state_annotations(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
     """Report state parameters whose type arguments differ from those of the model's state."""
     state_type = next(iter(type_arguments(cls, Model).values()), None)
     if not get_args(state_type):

@@ -8,11 +8,11 @@ from typing import Any
 
 import attrs
 
+from checker.frontend.owners import is_user_class
+from checker.frontend.type_parts import all_parts
 from checker.lang import source
 from checker.lang.errors import Problem, note
 from checker.lang.introspection import own_annotations
-from checker.lang.spec_files import is_user_class
-from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, RecordType
 
 _SHOWN = "shown_as"
@@ -29,10 +29,10 @@ def value_notes(classes: Iterable[type[Any]]) -> Iterator[Problem]:
     for cls in classes:
         if not is_user_class(cls):
             continue
-        yield from _aliases(cls) if issubclass(cls, Enum) else _no_fields(cls)
+        yield from _check_enum_aliases(cls) if issubclass(cls, Enum) else _check_untyped_attributes(cls)
 
 
-def _aliases(cls: type[Enum]) -> Iterator[Problem]:
+def _check_enum_aliases(cls: type[Enum]) -> Iterator[Problem]:
     """Report Enum members that repeat an earlier value, which makes them aliases of the earlier member."""
     for name, member in cls.__members__.items():
         if name != member.name:
@@ -44,7 +44,7 @@ def _aliases(cls: type[Enum]) -> Iterator[Problem]:
             )
 
 
-def _no_fields(cls: type[Any]) -> Iterator[Problem]:
+def _check_untyped_attributes(cls: type[Any]) -> Iterator[Problem]:
     """Report unannotated attributes of a record, which are not fields and so not part of the state."""
     fields = {field.name for field in attrs.fields(cls)}
     for owner in cls.__mro__:

@@ -34,7 +34,7 @@ T = TypeVar("T")
 Hint = Any
 """An evaluated annotation."""
 
-MOST = 50
+MAX_INSPECTED_ITEMS = 50
 """Maximum number of items of a constant collection to inspect. A longer one has an unknown item type."""
 
 
@@ -50,7 +50,7 @@ class Uncalled:
     """The type of a function or method that is mentioned but not called."""
 
 
-class Named(Generic[T]):
+class ClassObject(Generic[T]):
     """The type of a class used as a value."""
 
 
@@ -91,13 +91,13 @@ def class_of(option: Hint) -> type[Any]:
     return cast(type[Any], origin or option)
 
 
-def made(cls: type[Any], *arguments: Hint) -> Hint:
+def parameterise(cls: type[Any], *arguments: Hint) -> Hint:
     """Parameterise a generic class: `parameterise(Map, Node, bool)` is `Map[Node, bool]`."""
     generic: Any = cls
     return generic[arguments]
 
 
-def joined(hints: Iterable[Hint]) -> Hint:
+def union_of(hints: Iterable[Hint]) -> Hint:
     """Return the union of types; Any if there are none, or if one is unknown."""
     types = list(hints)
     if not types or any(hint is Any for hint in types):
@@ -105,49 +105,56 @@ def joined(hints: Iterable[Hint]) -> Hint:
     return Union[tuple(types)] if len(types) > 1 else types[0]  # noqa: UP007 - built at run time
 
 
-def of_value(value: object, depth: int = 3) -> Hint:
+def type_of_value(value: object, depth: int = 3) -> Hint:
     """Infer the type of a run-time value, inspecting collections up to `depth` levels deep."""
     if value is None:
         return None
     if isinstance(value, type):
-        return made(Named, value)
+        return parameterise(ClassObject, value)
     if isinstance(value, types.FunctionType | types.BuiltinFunctionType | types.MethodType):
         return Uncalled
     cls = type(value)
     if cls in (tuple, frozenset, set, list, Bag) and depth:
         items = list(value)  # type: ignore[call-overload]
-        item = joined({of_value(member, depth - 1) for member in items}) if len(items) <= MOST else Any
-        return made(tuple, item, ...) if cls is tuple else made(cls, item)
+        item = (
+            union_of({type_of_value(member, depth - 1) for member in items})
+            if len(items) <= MAX_INSPECTED_ITEMS
+            else Any
+        )
+        return parameterise(tuple, item, ...) if cls is tuple else parameterise(cls, item)
     if cls in (Map, dict) and depth:
         keys, values = list(value), list(value.values())  # type: ignore[call-overload, attr-defined]
-        parts = [joined({of_value(member, depth - 1) for member in part[:MOST]}) for part in (keys, values)]
-        return made(cls, *parts) if len(keys) <= MOST else cls
+        parts = [
+            union_of({type_of_value(member, depth - 1) for member in part[:MAX_INSPECTED_ITEMS]})
+            for part in (keys, values)
+        ]
+        return parameterise(cls, *parts) if len(keys) <= MAX_INSPECTED_ITEMS else cls
     return cls
 
 
 def element(hint: Hint) -> Hint:
     """Return the type of the items that iterating over a value yields. A map yields its keys."""
-    return _each(hint, lambda one: _element(one))
+    return _map_options(hint, lambda one: _element(one))
 
 
 def _element(option: Hint) -> Hint:
     cls, arguments = class_of(option), get_args(option)
     if cls is tuple:
-        return joined(argument for argument in arguments if argument is not Ellipsis)
+        return union_of(argument for argument in arguments if argument is not Ellipsis)
     if cls is str:
         return str
     if cls is range:
         return int
-    if cls is Named and arguments and isinstance(arguments[0], type) and issubclass(arguments[0], Enum):
+    if cls is ClassObject and arguments and isinstance(arguments[0], type) and issubclass(arguments[0], Enum):
         return arguments[0]
     collections = (frozenset, set, list, dict, Map, Bag, Lazy, View)
     return arguments[0] if arguments and cls in collections else Any
 
 
-def _each(hint: Hint, transform: Any) -> Hint:
+def _map_options(hint: Hint, transform: Any) -> Hint:
     """Apply `transform` to each alternative of a type, and return the union of the results."""
     alternatives = options(hint)
-    return Any if alternatives is None else joined(transform(option) for option in alternatives)
+    return Any if alternatives is None else union_of(transform(option) for option in alternatives)
 
 
 def item(hint: Hint, index: int | None) -> Hint:
@@ -163,7 +170,7 @@ def item(hint: Hint, index: int | None) -> Hint:
             return arguments[index] if -len(arguments) <= index < len(arguments) else Any
         return _element(option) if cls in (tuple, list, str) else Any
 
-    return _each(hint, item_type)
+    return _map_options(hint, item_type)
 
 
 # -- equality -------------------------------------------------------------------------------------
@@ -183,20 +190,20 @@ def _may_be_equal(left: Hint, right: Hint) -> bool:
     a, b = class_of(left), class_of(right)
     if View in (a, b) or Lazy in (a, b):
         return False  # these compare by identity
-    if Named in (a, b) or Uncalled in (a, b):
+    if ClassObject in (a, b) or Uncalled in (a, b):
         return a is b
     if _is_number(a) and _is_number(b):
         return True
     if a in _SETS and b in _SETS:
         return True  # both may be empty
     if a is tuple and b is tuple:
-        return _tuples(get_args(left), get_args(right))
+        return _tuples_may_be_equal(get_args(left), get_args(right))
     if issubclass(a, b) or issubclass(b, a):
         return True
-    return _compares_in_its_own_way(a) or _compares_in_its_own_way(b)
+    return _has_custom_eq(a) or _has_custom_eq(b)
 
 
-def _tuples(left: tuple[Hint, ...], right: tuple[Hint, ...]) -> bool:
+def _tuples_may_be_equal(left: tuple[Hint, ...], right: tuple[Hint, ...]) -> bool:
     if not left or not right or Ellipsis in (left[-1], right[-1]):
         return True  # both may be empty
     return len(left) == len(right) and all(map(may_be_equal, left, right))
@@ -226,7 +233,7 @@ _PLAIN = {
 """Classes whose equality semantics are known."""
 
 
-def _compares_in_its_own_way(cls: type[Any]) -> bool:
+def _has_custom_eq(cls: type[Any]) -> bool:
     """True if a class has a custom `__eq__`, as opposed to a built-in one or one that attrs generated."""
     if cls in _PLAIN or issubclass(cls, Sort):
         return False
@@ -250,7 +257,7 @@ def always_true(hint: Hint) -> bool:
 
 def _always_true(option: Hint) -> bool:
     cls, arguments = class_of(option), get_args(option)
-    if cls in (Lazy, Uncalled, Named):
+    if cls in (Lazy, Uncalled, ClassObject):
         return True
     if cls is tuple:
         return bool(arguments) and arguments[-1] is not Ellipsis

@@ -11,15 +11,15 @@ from typing import Any, get_args
 import attrs
 
 from checker.frontend.inference.hints import (
+    ClassObject,
     Hint,
     Lazy,
-    Named,
     Uncalled,
     View,
     class_of,
-    joined,
-    made,
-    of_value,
+    parameterise,
+    type_of_value,
+    union_of,
 )
 from checker.frontend.per_class import once_per_class
 from checker.frontend.references import MISSING
@@ -30,17 +30,17 @@ from checker.lang.values import Bag, Map
 def attribute(option: Hint, name: str) -> Hint:
     """Return the type of the attribute `name` on instances of a class; MISSING if there is no such attribute."""
     cls = class_of(option)
-    if cls is Named:
+    if cls is ClassObject:
         return Any
     if issubclass(cls, Enum) and name in ("value", "name"):
-        return str if name == "name" else joined({of_value(member.value) for member in cls})
+        return str if name == "name" else union_of({type_of_value(member.value) for member in cls})
     found = inspect.getattr_static(cls, name, MISSING)
     if isinstance(found, property):
-        return returned(found.fget, cls, option)
+        return declared_return_type(found.fget, cls, option)
     if isinstance(found, FunctionType | staticmethod | classmethod) or type(found).__name__ in _METHODS:
         return Uncalled
     if name in _fields(cls):
-        return _filled(_fields(cls)[name], cls, option)
+        return _substitute_arguments(_fields(cls)[name], cls, option)
     return found if found is MISSING else Any
 
 
@@ -53,7 +53,7 @@ def _fields(cls: type[Any]) -> dict[str, Hint]:
     return field_hints(cls) if attrs.has(cls) else {}
 
 
-def _filled(hint: Hint, cls: type[Any], option: Hint) -> Hint:
+def _substitute_arguments(hint: Hint, cls: type[Any], option: Hint) -> Hint:
     """Substitute the type arguments of `option` and of its bases into an annotation from `cls`."""
     substitutions = dict(zip(getattr(cls, "__parameters__", ()), get_args(option), strict=False))
     for owner in cls.__mro__:
@@ -65,47 +65,47 @@ def _filled(hint: Hint, cls: type[Any], option: Hint) -> Hint:
         return Any
 
 
-def returned(function: Any, cls: type[Any] | None, option: Hint = None) -> Hint:
+def declared_return_type(function: Any, cls: type[Any] | None, option: Hint = None) -> Hint:
     """Return a function's declared return type, or Any."""
     function = inspect.unwrap(function)
     if not isinstance(function, FunctionType) or "return" not in readable_hints(function):
         return Any
     hint = readable_hints(function)["return"]
-    return hint if cls is None else _filled(hint, cls, option or cls)
+    return hint if cls is None else _substitute_arguments(hint, cls, option or cls)
 
 
 def result_of(option: Hint, name: str) -> Hint:
     """Return the result type of calling the method `name` on a value of the type `option`."""
     cls, arguments = class_of(option), get_args(option)
-    rule = _OF_VALUES.get((cls, name))
+    rule = _METHOD_RESULTS.get((cls, name))
     if rule is not None:
         return rule(arguments) if arguments else Any
-    if (cls, name) in _SAME:
+    if (cls, name) in _RETURNS_SELF_TYPE:
         return option
     method = inspect.getattr_static(cls, name, None)
     if isinstance(method, staticmethod):
         method = method.__func__
-    return returned(method, cls, option) if cls not in _BUILT_IN and callable(method) else Any
+    return declared_return_type(method, cls, option) if cls not in _BUILT_IN and callable(method) else Any
 
 
 _BUILT_IN = (Map, Bag, frozenset, set, tuple, list, dict, str, int)
 
-_OF_VALUES: dict[tuple[type[Any], str], Callable[[tuple[Hint, ...]], Hint]] = {
-    (Map, "map"): lambda given: made(Map, given[0], Any),
-    (Map, "keys"): lambda given: made(frozenset, given[0]),
-    (Map, "values"): lambda given: made(View, given[1]),
-    (Map, "items"): lambda given: made(frozenset, made(tuple, *given)),
-    (Map, "pairs"): lambda given: made(Lazy, made(tuple, *given)),
-    (dict, "values"): lambda given: made(View, given[1]),
-    (dict, "items"): lambda given: made(frozenset, made(tuple, *given)),
-    (Bag, "support"): lambda given: made(frozenset, given[0]),
-    (Bag, "elements"): lambda given: made(Lazy, given[0]),
-    (Bag, "items"): lambda given: made(frozenset, made(tuple, given[0], int)),
+_METHOD_RESULTS: dict[tuple[type[Any], str], Callable[[tuple[Hint, ...]], Hint]] = {
+    (Map, "map"): lambda given: parameterise(Map, given[0], Any),
+    (Map, "keys"): lambda given: parameterise(frozenset, given[0]),
+    (Map, "values"): lambda given: parameterise(View, given[1]),
+    (Map, "items"): lambda given: parameterise(frozenset, parameterise(tuple, *given)),
+    (Map, "pairs"): lambda given: parameterise(Lazy, parameterise(tuple, *given)),
+    (dict, "values"): lambda given: parameterise(View, given[1]),
+    (dict, "items"): lambda given: parameterise(frozenset, parameterise(tuple, *given)),
+    (Bag, "support"): lambda given: parameterise(frozenset, given[0]),
+    (Bag, "elements"): lambda given: parameterise(Lazy, given[0]),
+    (Bag, "items"): lambda given: parameterise(frozenset, parameterise(tuple, given[0], int)),
     (Bag, "total"): lambda given: int,
     (tuple, "count"): lambda given: int,
     (tuple, "index"): lambda given: int,
 }
-_SAME = {
+_RETURNS_SELF_TYPE = {
     (Map, "set"), (Map, "update"), (Bag, "add"), (Bag, "remove"),
     (frozenset, "difference"), (frozenset, "intersection"), (frozenset, "copy"),
 }  # fmt: skip

@@ -12,15 +12,15 @@ from typing import Any
 
 from attrs import evolve, field, frozen
 
-from checker.frontend.inference.hints import Hint, Uncalled, element, item, joined
+from checker.frontend.inference.hints import Hint, Uncalled, element, item, union_of
 from checker.frontend.references import MISSING, lookup, static_value
 
-Value = Callable[[], Hint]
+TypeThunk = Callable[[], Hint]
 """A thunk that infers the type of an assigned value on demand."""
 
 
 @frozen(eq=False)
-class Names:
+class Scope:
     """A lexical scope. `known` holds its own bindings, and `outer` is the enclosing scope."""
 
     function: Any  # a FunctionType, which type checkers would treat as a method
@@ -28,12 +28,12 @@ class Names:
     """The class that the function is a method of, if it is one."""
     given: Mapping[Any, Any]
     """The substitution for type parameters."""
-    known: Mapping[str, tuple[Value, ...]] = field(factory=dict)
-    outer: Names | None = None
+    known: Mapping[str, tuple[TypeThunk, ...]] = field(factory=dict)
+    outer: Scope | None = None
     types: dict[str, Hint] = field(factory=dict)
     """Cache of inferred types. A name whose type depends on itself is unknown."""
 
-    def inner(self, known: Mapping[str, tuple[Value, ...]]) -> Names:
+    def inner(self, known: Mapping[str, tuple[TypeThunk, ...]]) -> Scope:
         """Return a nested scope with the given bindings."""
         return evolve(self, known=known, outer=self, types={})
 
@@ -47,7 +47,7 @@ class Names:
             return self.outer.hint(name) if self.outer is not None else Any
         if name not in self.types:
             self.types[name] = Any
-            self.types[name] = joined(value() for value in self.known[name])
+            self.types[name] = union_of(value() for value in self.known[name])
         return self.types[name]
 
     def static(self, node: ast.expr) -> Any:
@@ -57,7 +57,7 @@ class Names:
         )
 
 
-Infer = Callable[[ast.expr, Names], Hint]
+Infer = Callable[[ast.expr, Scope], Hint]
 
 
 # -- bindings --
@@ -70,14 +70,14 @@ class Bindings:
         self.infer = infer
         self.known = None if known is None else set(known)
         self.into_expressions = known is None
-        self.found: dict[str, tuple[Value, ...]] = {}
-        self.names: Names | None = None  # set after collection; the thunks use it later
+        self.found: dict[str, tuple[TypeThunk, ...]] = {}
+        self.names: Scope | None = None  # set after collection; the thunks use it later
 
-    def add(self, name: str, value: Value) -> None:
+    def add(self, name: str, value: TypeThunk) -> None:
         """Record one more value that a name may hold."""
         self.found[name] = (*self.found.get(name, ()), value)
 
-    def of(self, node: ast.expr) -> Value:
+    def infer_later(self, node: ast.expr) -> TypeThunk:
         """Return a thunk that infers the type of an expression."""
 
         def value() -> Hint:
@@ -86,7 +86,7 @@ class Bindings:
 
         return value
 
-    def target(self, target: ast.expr, value: Value) -> None:
+    def target(self, target: ast.expr, value: TypeThunk) -> None:
         """Bind the names in an assignment target."""
         if isinstance(target, ast.Name):
             self.add(target.id, value)
@@ -118,21 +118,21 @@ class Bindings:
             case ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name) | ast.ClassDef(name=name):
                 self.add(name, unknown if isinstance(node, ast.ClassDef) else lambda: Uncalled)
                 for inner in ast.walk(node):
-                    self.elsewhere(inner)
+                    self.bind_nonlocals(inner)
                 return
             case ast.Lambda():
                 return
             case ast.Assign(targets=targets, value=value):
                 for target in targets:
-                    self.target(target, self.of(value))
+                    self.target(target, self.infer_later(value))
             case ast.AnnAssign(target=target, value=value) if value is not None:
-                self.target(target, self.of(value))
+                self.target(target, self.infer_later(value))
             case ast.AugAssign(target=target):
                 self.target(target, unknown)
             case ast.For(target=target, iter=domain):
-                self.target(target, element_of(self.of(domain)))
+                self.target(target, element_of(self.infer_later(domain)))
             case ast.NamedExpr(target=target, value=value):
-                self.target(target, self.of(value))
+                self.target(target, self.infer_later(value))
             case ast.withitem(optional_vars=ast.expr() as target):
                 self.target(target, unknown)
             case (
@@ -147,11 +147,11 @@ class Bindings:
                 for alias in aliases:
                     self.add((alias.asname or alias.name).partition(".")[0], unknown)
             case ast.Global() | ast.Nonlocal():
-                self.elsewhere(node)
+                self.bind_nonlocals(node)
         children = ast.iter_child_nodes(node)
         self.statements(part for part in children if self.into_expressions or not isinstance(part, ast.expr))
 
-    def elsewhere(self, node: ast.AST) -> None:
+    def bind_nonlocals(self, node: ast.AST) -> None:
         """Give the names in a `global` or `nonlocal` statement an unknown type, since other functions assign
         them too.
         """
@@ -159,7 +159,7 @@ class Bindings:
             for name in node.names:
                 self.add(name, unknown)
 
-    def comprehension(self, generator: ast.comprehension, outer: Names) -> None:
+    def comprehension(self, generator: ast.comprehension, outer: Scope) -> None:
         """Bind the target of one `for` clause of a comprehension."""
         self.target(generator.target, element_of(lambda: self.infer(generator.iter, outer)))
 
@@ -169,11 +169,11 @@ def unknown() -> Hint:
     return Any
 
 
-def element_of(value: Value) -> Value:
+def element_of(value: TypeThunk) -> TypeThunk:
     """Return a thunk for the type of the items that iterating over `value` yields."""
     return lambda: element(value())
 
 
-def part_of(value: Value, index: int) -> Value:
+def part_of(value: TypeThunk, index: int) -> TypeThunk:
     """Return a thunk for the type of the item at `index` when `value` is unpacked."""
     return lambda: item(value(), index)

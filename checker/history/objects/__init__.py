@@ -17,7 +17,7 @@ from attrs import field, frozen
 from checker.history.budget import Meter
 from checker.history.operations import Operation, freed, refused, same
 from checker.history.pruning import Pruning
-from checker.history.wording import text
+from checker.history.wording import format_value
 
 
 class _No(Enum):
@@ -126,7 +126,7 @@ class Order(Protocol):
 
 
 @frozen
-class Task:
+class SearchProblem:
     """A search problem: the completed and pending operations on one object, with their steps."""
 
     object: SequentialObject
@@ -219,12 +219,14 @@ class SequentialObject(ABC):
         """Return this object's own pruning rule for a search in real-time order, or None to use the generic rule."""
         return None
 
-    def arrange(self, problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
+    def arrange(
+        self, problem: SearchProblem, order: Order, meter: Meter
+    ) -> tuple[Operation, ...] | Undecided | None:
         """Return the search's result by a faster, object-specific algorithm, or UNDECIDED if none applies."""
         return UNDECIDED
 
     def explain(
-        self, problem: Task, order: Order, meter: Meter
+        self, problem: SearchProblem, order: Order, meter: Meter
     ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
         """Explain why no order exists and return the operations involved, or None if the object cannot."""
         return None
@@ -234,20 +236,20 @@ class SequentialObject(ABC):
         return None
 
 
-def whole_number(operation: Operation, value: Any, what: str) -> int:
+def require_integer(operation: Operation, value: Any, what: str) -> int:
     """Return `value`, or raise CallError if it is not an integer."""
     if type(value) is not int:
-        raise refused(operation, f"has {text(value)} as {what}", "Write a whole number.")
+        raise refused(operation, f"has {format_value(value)} as {what}", "Write a whole number.")
     return value
 
 
-def nothing(operation: Operation, value: Any, what: str = "value") -> None:
+def require_none(operation: Operation, value: Any, what: str = "value") -> None:
     """Raise CallError if `value`, which has no meaning for this operation, is not None."""
     if value is not None:
-        raise refused(operation, f"has the {what} {text(value)}", "It has none.", "Leave it out.")
+        raise refused(operation, f"has the {what} {format_value(value)}", "It has none.", "Leave it out.")
 
 
-def echo(operation: Operation) -> None:
+def require_acknowledgement(operation: Operation) -> None:
     """Raise CallError unless the result of a write is null, `true` or a copy of its argument."""
     result = operation.result
     if (
@@ -258,13 +260,13 @@ def echo(operation: Operation) -> None:
     ):
         raise refused(
             operation,
-            f"was called with {text(operation.value)}, and gives {text(result)}",
+            f"was called with {format_value(operation.value)}, and gives {format_value(result)}",
             "Its response may only acknowledge that it took effect.",
             'Repeat the value in the answer or leave it out; write `"type": "fail"` if it did not take effect.',
         )
 
 
-def unversioned(operation: Operation) -> None:
+def require_unversioned(operation: Operation) -> None:
     """Raise CallError if the operation has a version."""
     if operation.expects is not None or operation.version is not None:
         raise refused(

@@ -18,13 +18,13 @@ from checker.history.objects import (
     SequentialObject,
     State,
     Step,
-    echo,
-    nothing,
-    unversioned,
-    whole_number,
+    require_acknowledgement,
+    require_integer,
+    require_none,
+    require_unversioned,
 )
 from checker.history.operations import Operation, refused
-from checker.history.wording import text
+from checker.history.wording import format_value
 
 
 @frozen(cache_hash=True)
@@ -62,15 +62,15 @@ class Bank(SequentialObject):
 
     def step(self, operation: Operation) -> Step | None:
         """Return the step of a transfer or a read."""
-        unversioned(operation)
+        require_unversioned(operation)
         if operation.f == "read":
-            nothing(operation, operation.value)
+            require_none(operation, operation.value)
             if not operation.known:
                 return None
-            shown = [(self._indices[name], amount) for name, amount in balances(operation).items()]
+            shown = [(self._indices[name], amount) for name, amount in parse_balances(operation).items()]
             return Step(self._read(shown), pure=True)
-        echo(operation)
-        source, target, amount = transfer(operation)
+        require_acknowledgement(operation)
+        source, target, amount = parse_transfer(operation)
         return Step(self._transfer(self._indices[source], self._indices[target], amount))
 
     def _read(self, shown: Sequence[tuple[int, int]]) -> Apply:
@@ -108,13 +108,13 @@ class Bank(SequentialObject):
 
     def equivalence_key(self, operation: Operation) -> Any:
         """Treat transfers with the same accounts and amount as equivalent."""
-        return transfer(operation)
+        return parse_transfer(operation)
 
     def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
         """Detect an overdraft, or two reads of all accounts with different totals. Transfers preserve the total."""
         first: tuple[int, Operation] | None = None
         for op in operations:
-            if op.f != "read" or not op.known or len(shown := balances(op)) < len(self.accounts):
+            if op.f != "read" or not op.known or len(shown := parse_balances(op)) < len(self.accounts):
                 continue
             if not self.overdraft and min(shown.values(), default=0) < 0:
                 return "an account was overdrawn, and no transfer may do that", (op,)
@@ -139,34 +139,37 @@ def accounts(operations: Iterable[Operation]) -> tuple[str, ...]:
     names: dict[str, None] = {}
     for op in operations:
         if op.f == "transfer":
-            names.update(dict.fromkeys(transfer(op)[:2]))
+            names.update(dict.fromkeys(parse_transfer(op)[:2]))
         elif op.known:
-            names.update(dict.fromkeys(balances(op)))
+            names.update(dict.fromkeys(parse_balances(op)))
     return tuple(names)
 
 
-def balances(operation: Operation) -> dict[str, int]:
+def parse_balances(operation: Operation) -> dict[str, int]:
     """Return the balances that a read returned. Account names may be numbers or strings."""
     shown = operation.result
     if not isinstance(shown, dict) or not all(type(amount) is int for amount in shown.values()):
         raise refused(
             operation,
-            f"gives {text(shown)}",
+            f"gives {format_value(shown)}",
             "Write the balance of each account as a whole number.",
             '"value": {"a": 10, "b": 10}',
         )
     return {_name(name): amount for name, amount in shown.items()}
 
 
-def transfer(operation: Operation) -> tuple[str, str, int]:
+def parse_transfer(operation: Operation) -> tuple[str, str, int]:
     """Return the source, target and amount of a transfer."""
     argument = operation.value
     table = {_name(name): item for name, item in argument.items()} if isinstance(argument, dict) else {}
     if set(table) != {"from", "to", "amount"}:
         raise refused(
-            operation, f"was called with {text(argument)}", "It needs two accounts and an amount.", TRANSFER
+            operation,
+            f"was called with {format_value(argument)}",
+            "It needs two accounts and an amount.",
+            TRANSFER,
         )
-    amount = whole_number(operation, table["amount"], "its amount")
+    amount = require_integer(operation, table["amount"], "its amount")
     if amount < 0:
         raise refused(
             operation,

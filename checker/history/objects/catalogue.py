@@ -17,7 +17,7 @@ from checker.history.objects.stores import Store
 from checker.history.objects.texts import Text
 from checker.history.objects.transactions import Transactions
 from checker.history.operations import Operation, refused
-from checker.history.wording import text
+from checker.history.wording import format_value
 from checker.lang.errors import CallError
 
 OBJECTS: dict[str, type[SequentialObject]] = {
@@ -47,36 +47,36 @@ def make(
 ) -> SequentialObject:
     """Build the named specification for one key's operations. `initial` is a JSON value, or None for the default."""
     if name == Bank.name:
-        return Bank(accounts(operations), _checked(initial, _balances), overdraft=overdraft)
+        return Bank(accounts(operations), _validate_initial(initial, _balances), overdraft=overdraft)
     if name == Transactions.name:
-        return Transactions(operations, _checked(initial, _table))
+        return Transactions(operations, _validate_initial(initial, _table))
     if name == Store.name:
-        return Store(operations, _checked(initial, _table))
+        return Store(operations, _validate_initial(initial, _table))
     if name == Lock.name:
-        _checked(initial, _nothing)
+        _validate_initial(initial, _nothing)
         return Lock()
     if name == Queue.name:
-        return Queue(_checked(initial, _list) or ())
+        return Queue(_validate_initial(initial, _list) or ())
     if name == Set.name:
-        return Set(operations, _checked(initial, _list) or ())
+        return Set(operations, _validate_initial(initial, _list) or ())
     if name == Identifiers.name:
-        return Identifiers(_checked(initial, _list) or ())
+        return Identifiers(_validate_initial(initial, _list) or ())
     if name == Counter.name:
-        return Counter(_checked(initial, _number) or 0)
+        return Counter(_validate_initial(initial, _number) or 0)
     if name == Text.name:
-        return Text(_checked(initial, _words) or "")
+        return Text(_validate_initial(initial, _words) or "")
     if name == KeyValue.name:
         versioned = any(op.expects is not None or op.version is not None for op in operations)
         return (VersionedKeyValue if versioned else KeyValue)(initial)
     return Register(initial) if name == Register.name else CasRegister(initial)
 
 
-def _checked(initial: Any, allowed: Callable[[Any], str | None]) -> Any:
+def _validate_initial(initial: Any, allowed: Callable[[Any], str | None]) -> Any:
     """Return `initial`, or raise CallError if the object cannot start with that value."""
     if initial is not None and (what := allowed(initial)) is not None:
         raise CallError(
             "history/initial",
-            f"this object cannot begin with {text(initial)}",
+            f"this object cannot begin with {format_value(initial)}",
             why=what,
             instead="Omit it to use the default initial value.",
         )
@@ -112,7 +112,7 @@ def _balances(value: Any) -> str | None:
     return None if fine else "A bank begins with the balance of each account, in whole numbers."
 
 
-def keyed(operations: Sequence[Operation], name: str) -> None:
+def validate_keys(operations: Sequence[Operation], name: str) -> None:
     """Raise CallError unless operations have keys where the object requires them, and otherwise all or none do."""
     for op in operations:
         if name in COUPLED and (op.key is None) is not (op.f == "txn"):

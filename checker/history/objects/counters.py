@@ -11,10 +11,10 @@ from checker.history.objects import (
     SequentialObject,
     State,
     Step,
-    echo,
-    nothing,
-    unversioned,
-    whole_number,
+    require_acknowledgement,
+    require_integer,
+    require_none,
+    require_unversioned,
 )
 from checker.history.operations import Operation
 
@@ -31,19 +31,19 @@ class Counter(SequentialObject):
 
     def step(self, operation: Operation) -> Step | None:
         """Return the step of a `read`, `add` or `add-and-get`."""
-        unversioned(operation)
+        require_unversioned(operation)
         if operation.f == "read":
-            nothing(operation, operation.value)
+            require_none(operation, operation.value)
             if not operation.known:
                 return None
-            number = whole_number(operation, operation.result, "its answer")
+            number = require_integer(operation, operation.result, "its answer")
             return Step(lambda state: state if state == number else NO, pure=True)
-        delta = whole_number(operation, operation.value, "what is to be added")
+        delta = require_integer(operation, operation.value, "what is to be added")
         if operation.f == "add" or not operation.known:
             if operation.f == "add":
-                echo(operation)
+                require_acknowledgement(operation)
             return Step(lambda state: state + delta)
-        total = whole_number(operation, operation.result, "its answer")
+        total = require_integer(operation, operation.result, "its answer")
         return Step(lambda state: total if state + delta == total else NO)
 
     def equivalence_key(self, operation: Operation) -> Any:

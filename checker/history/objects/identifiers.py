@@ -16,15 +16,15 @@ from checker.history.objects import (
     State,
     Step,
     Undecided,
-    nothing,
-    unversioned,
+    require_none,
+    require_unversioned,
 )
 from checker.history.operations import Operation, refused, same
-from checker.history.wording import named, text
+from checker.history.wording import describe_operation, format_value
 
 if TYPE_CHECKING:
     from checker.history.budget import Meter
-    from checker.history.objects import Order, Task
+    from checker.history.objects import Order, SearchProblem
 
 
 class Identifiers(SequentialObject):
@@ -40,8 +40,8 @@ class Identifiers(SequentialObject):
 
     def step(self, operation: Operation) -> Step | None:
         """Return the step that issues the operation's identifier."""
-        unversioned(operation)
-        nothing(operation, operation.value)
+        require_unversioned(operation)
+        require_none(operation, operation.value)
         if not operation.known:
             return None
         if operation.result is None:
@@ -57,24 +57,29 @@ class Identifiers(SequentialObject):
         self, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
     ) -> tuple[Operation, ...] | Contradiction | Undecided:
         """Return the operations in invocation order, unless an identifier is duplicated."""
-        twice = self._twice(sorted(completed, key=lambda op: op.until))
+        twice = self._find_duplicate(sorted(completed, key=lambda op: op.until))
         return Contradiction(twice) if twice else tuple(sorted(completed, key=lambda op: op.called))
 
-    def arrange(self, problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
+    def arrange(
+        self, problem: SearchProblem, order: Order, meter: Meter
+    ) -> tuple[Operation, ...] | Undecided | None:
         """Use the linearization, because invocation order satisfies every `Order`."""
         linearization = self.linearize(problem.completed, problem.pending, meter)
         return linearization if isinstance(linearization, tuple) else None
 
     def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
         """Detect a duplicate identifier."""
-        twice = self._twice([op for op in operations if op.known])
+        twice = self._find_duplicate([op for op in operations if op.known])
         if not twice:
             return None
         if len(twice) == 1:
-            return f"{text(twice[0].result)} had been given out before the history began", twice
-        return f"{text(twice[0].result)} was given out twice, the second time by {named(twice[1])}", twice
+            return f"{format_value(twice[0].result)} had been given out before the history began", twice
+        return (
+            f"{format_value(twice[0].result)} was given out twice, the second time by {describe_operation(twice[1])}",
+            twice,
+        )
 
-    def _twice(self, operations: Iterable[Operation]) -> tuple[Operation, ...]:
+    def _find_duplicate(self, operations: Iterable[Operation]) -> tuple[Operation, ...]:
         """Return the first two operations with the same identifier, or one that reissued an initial identifier."""
         first: dict[Hashable, Operation] = {}
         for op in operations:

@@ -10,13 +10,13 @@ from checker.history.objects import (
     SequentialObject,
     State,
     Step,
-    echo,
-    nothing,
-    unversioned,
-    whole_number,
+    require_acknowledgement,
+    require_integer,
+    require_none,
+    require_unversioned,
 )
 from checker.history.operations import Operation
-from checker.history.versions import Since, beyond, may_be
+from checker.history.versions import UnknownVersion, lowest_next, may_be
 
 
 class Lock(SequentialObject):
@@ -31,34 +31,36 @@ class Lock(SequentialObject):
     operations: ClassVar[tuple[str, ...]] = ("acquire", "release")
 
     def __init__(self) -> None:
-        self.start: State = (None, Since(-1))
+        self.start: State = (None, UnknownVersion(-1))
 
     def step(self, operation: Operation) -> Step | None:
         """Return the step of an `acquire` or `release`."""
-        unversioned(operation)
+        require_unversioned(operation)
         if operation.f == "release":
             return self._release(operation)
-        nothing(operation, operation.value)
+        require_none(operation, operation.value)
         me, token = ("held", operation.process), operation.result
         if operation.known and token is False:
             return Step(lambda state: NO if state[0] is None else state, pure=True)
         if token is None or token is True or not operation.known:
-            return Step(lambda state: (me, Since(beyond(state[1]))) if state[0] is None else NO)
-        number = whole_number(operation, token, "its fencing token")
-        return Step(lambda state: (me, number) if state[0] is None and number >= beyond(state[1]) else NO)
+            return Step(lambda state: (me, UnknownVersion(lowest_next(state[1]))) if state[0] is None else NO)
+        number = require_integer(operation, token, "its fencing token")
+        return Step(
+            lambda state: (me, number) if state[0] is None and number >= lowest_next(state[1]) else NO
+        )
 
     def _release(self, operation: Operation) -> Step:
-        echo(operation)
+        require_acknowledgement(operation)
         if operation.value is None:
             me = ("held", operation.process)
             return Step(lambda state: (None, state[1]) if state[0] == me else NO)
-        token = whole_number(operation, operation.value, "its fencing token")
+        token = require_integer(operation, operation.value, "its fencing token")
         return Step(lambda state: (None, token) if state[0] and may_be(state[1], token) else NO)
 
     def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
         """Return the states in which the lock is free, or held by one of these processes or by any other."""
         holders = dict.fromkeys([*(op.process for op in operations), "somebody else"])
-        return [(None, Since(-1)), *((("held", holder), Since(-1)) for holder in holders)]
+        return [(None, UnknownVersion(-1)), *((("held", holder), UnknownVersion(-1)) for holder in holders)]
 
     def equivalence_key(self, operation: Operation) -> Any:
         """Distinguish operations by process, unless a token identifies the holder."""

@@ -16,14 +16,14 @@ from checker.history.objects import (
     State,
     Step,
     Undecided,
-    echo,
-    nothing,
-    unversioned,
+    require_acknowledgement,
+    require_none,
+    require_unversioned,
 )
 from checker.history.operations import Operation, Outcome, refused, same
-from checker.history.pruning.overtaking import overtaken
+from checker.history.pruning.overtaking import find_overtaking
 from checker.history.pruning.queues import QueuePruning
-from checker.history.wording import text
+from checker.history.wording import format_value
 
 if TYPE_CHECKING:
     from checker.history.budget import Meter
@@ -41,7 +41,7 @@ class Queue(SequentialObject):
 
     def step(self, operation: Operation) -> Step | None:
         """Return the step of an `enqueue` or `dequeue`."""
-        unversioned(operation)
+        require_unversioned(operation)
         if operation.f == "enqueue":
             if operation.value is None:
                 raise refused(
@@ -50,10 +50,10 @@ class Queue(SequentialObject):
                     "A dequeue uses null to report an empty queue.",
                     "Give it a value.",
                 )
-            echo(operation)
+            require_acknowledgement(operation)
             last = (same(operation.value),)
             return Step(lambda state: state + last)
-        nothing(operation, operation.value)
+        require_none(operation, operation.value)
         if not operation.known and operation.result is None:
             return Step(lambda state: state[1:] if state else NO)
         if operation.result is None:
@@ -65,7 +65,7 @@ class Queue(SequentialObject):
         self, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
     ) -> tuple[Operation, ...] | Contradiction | Undecided:
         """Detect, without a search, the FIFO violations that involve only two operations."""
-        return overtaken(completed, pending, self.start)
+        return find_overtaking(completed, pending, self.start)
 
     def real_time_pruning(
         self, completed: Sequence[Operation], pending: Sequence[Operation]
@@ -133,6 +133,6 @@ def _too_often(
     ]
     enqueued = initial_count + sum(op.f == "enqueue" for op in involved)
     if enqueued == 0:
-        return f"{text(last.result)} was never enqueued", (last,)
+        return f"{format_value(last.result)} was never enqueued", (last,)
     times = "once" if enqueued == 1 else f"{enqueued} times"
-    return f"{text(last.result)} was enqueued {times}, but dequeued more often", tuple(involved)
+    return f"{format_value(last.result)} was enqueued {times}, but dequeued more often", tuple(involved)

@@ -21,14 +21,14 @@ from checker.history.objects import (
     State,
     Step,
     Undecided,
-    echo,
-    nothing,
-    unversioned,
+    require_acknowledgement,
+    require_none,
+    require_unversioned,
 )
 from checker.history.operations import Operation, refused, same
-from checker.history.versions import Since, Version, beyond, lowest, may_be
-from checker.history.wording import text
-from checker.history.zones import arranged
+from checker.history.versions import UnknownVersion, Version, lowest, lowest_next, may_be
+from checker.history.wording import format_value
+from checker.history.zones import linearize_by_zones
 
 READS, WRITES = ("read", "get"), ("write", "put", "delete")
 
@@ -48,10 +48,10 @@ class Cell(SequentialObject):
     def step(self, operation: Operation) -> Step | None:
         """Return the step of a read, a write or a compare-and-swap."""
         if self.name != "kv":
-            unversioned(operation)
+            require_unversioned(operation)
         if operation.f in READS:
-            nothing(operation, operation.value)
-            nothing(operation, operation.expects, "version at its call")
+            require_none(operation, operation.value)
+            require_none(operation, operation.expects, "version at its call")
             return _read(operation) if operation.known else None
         if operation.f == "put" and operation.value is None:
             raise refused(operation, "puts nothing", "A key that holds null is not there.", "Write `delete`.")
@@ -67,7 +67,7 @@ class Cell(SequentialObject):
         """Return the values read and written, or None if the state includes versions."""
         if self.versioned:
             return None
-        return None, set() if denied(operation) else seen(operation), written(operation)
+        return None, set() if is_rejected(operation) else values_read(operation), values_written(operation)
 
     def linearize(
         self, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
@@ -75,27 +75,27 @@ class Cell(SequentialObject):
         """Decide a history of plain reads and writes by sorting."""
         if self.versioned or any(op.f == "cas" or op.expects is not None for op in chain(completed, pending)):
             return UNDECIDED
-        return arranged(completed, pending, self.start, _read_or_written, meter)
+        return linearize_by_zones(completed, pending, self.start, _read_or_written, meter)
 
     def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
         """Return each value that the operations read, plus one that represents all others."""
-        return [*{OTHER}.union(*map(seen, operations))]
+        return [*{OTHER}.union(*map(values_read, operations))]
 
     def relevant_pending(
         self, pending: Sequence[Operation], completed: Sequence[Operation]
     ) -> Sequence[Operation]:
         """Return the pending writes whose value is read by a completed operation, or by another such write."""
-        if any(map(denied, completed)):
+        if any(map(is_rejected, completed)):
             return pending  # any other value could explain a failed condition
-        wanted = {value for op in completed for value in seen(op)}
+        wanted = {value for op in completed for value in values_read(op)}
         chosen: set[int] = set()
         grown = True
         while grown:
             grown = False
             for index, each in enumerate(pending):
-                if index not in chosen and written(each) & wanted:
+                if index not in chosen and values_written(each) & wanted:
                     chosen.add(index)
-                    wanted |= seen(each)
+                    wanted |= values_read(each)
                     grown = True
         return [pending[index] for index in sorted(chosen)]
 
@@ -103,11 +103,11 @@ class Cell(SequentialObject):
         """Detect a read of a value that was never written."""
         history = list(operations)
         # Include rejected writes, because they may have taken effect.
-        everything = {same(self.initial)}.union(*(may_write(op) for op in history))
+        everything = {same(self.initial)}.union(*(values_attempted(op) for op in history))
         for op in history:
-            if op.known and not denied(op) and not seen(op) <= everything:
+            if op.known and not is_rejected(op) and not values_read(op) <= everything:
                 value = op.value[0] if op.f == "cas" else op.result
-                why = f"nobody wrote {text(value)}, and the initial value is {text(self.initial)}"
+                why = f"nobody wrote {format_value(value)}, and the initial value is {format_value(self.initial)}"
                 return why, (op,)
         return None
 
@@ -140,7 +140,7 @@ class VersionedKeyValue(KeyValue):
 
     def __init__(self, initial: Any = None) -> None:
         super().__init__(initial)
-        self.start = (same(initial), 0 if initial is None else Since(1))
+        self.start = (same(initial), 0 if initial is None else UnknownVersion(1))
 
     def step(self, operation: Operation) -> Step | None:
         """Return the step on the value, extended with the constraints on its version."""
@@ -152,7 +152,7 @@ class VersionedKeyValue(KeyValue):
     def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
         """Return the possible values, each with an unknown version."""
         values = {None, *(super().possible_states(operations) or ())}
-        return [(value, Since(int(value is not None))) for value in values]
+        return [(value, UnknownVersion(int(value is not None))) for value in values]
 
     def relevant_pending(
         self, pending: Sequence[Operation], completed: Sequence[Operation]
@@ -168,25 +168,25 @@ def _read_or_written(operation: Operation) -> tuple[Hashable | None, Hashable | 
     return None, (same(operation.value),)
 
 
-def denied(operation: Operation) -> bool:
+def is_rejected(operation: Operation) -> bool:
     """True if a conditional write failed its condition. An unconditional write of `false` may also return `false`."""
     conditional = operation.f == "cas" or operation.expects is not None
     return operation.known and operation.result is False and conditional
 
 
-def seen(operation: Operation) -> set[Any]:
+def values_read(operation: Operation) -> set[Any]:
     """Return the values that an operation must observe."""
     if operation.f in READS:
         return {same(operation.result)} if operation.known else set()
     return {same(operation.value[0])} if operation.f == "cas" else set()
 
 
-def written(operation: Operation) -> set[Any]:
+def values_written(operation: Operation) -> set[Any]:
     """Return the values that an operation writes if it takes effect."""
-    return set() if denied(operation) else may_write(operation)
+    return set() if is_rejected(operation) else values_attempted(operation)
 
 
-def may_write(operation: Operation) -> set[Any]:
+def values_attempted(operation: Operation) -> set[Any]:
     """Return the values that an operation tries to write, whatever its result."""
     if operation.f in READS:
         return set()
@@ -200,9 +200,9 @@ def _read(operation: Operation) -> Step:
 
 def _write(operation: Operation) -> Step:
     if operation.f == "delete":
-        nothing(operation, operation.value)
+        require_none(operation, operation.value)
     value = same(operation.value)
-    if denied(operation):
+    if is_rejected(operation):
         if operation.value is False:
             raise refused(
                 operation,
@@ -211,7 +211,7 @@ def _write(operation: Operation) -> Step:
                 "Return `true` if it took effect, or write a value other than `false`.",
             )
         return Step(lambda state: state, pure=True)  # version mismatch
-    echo(operation)
+    require_acknowledgement(operation)
     return Step(lambda state: value)
 
 
@@ -220,7 +220,7 @@ def _swap(operation: Operation) -> Step:
     if not isinstance(pair, list | tuple) or len(pair) != 2:
         raise refused(
             operation,
-            f"was called with {text(pair)}",
+            f"was called with {format_value(pair)}",
             "A compare-and-swap names the value that it expects, and the new one.",
             '"value": [1, 2]',
         )
@@ -229,9 +229,9 @@ def _swap(operation: Operation) -> Step:
             operation, "expects a value and a version", "It may expect only one of them.", "Use `put`."
         )
     old, new = same(pair[0]), same(pair[1])
-    if denied(operation):
+    if is_rejected(operation):
         return Step(lambda state: state if state != old else NO, pure=True)
-    echo(operation)
+    require_acknowledgement(operation)
     return Step(lambda state: new if state == old else NO)
 
 
@@ -240,9 +240,9 @@ def _swap(operation: Operation) -> Step:
 
 def _with_versions(operation: Operation, plain: Step) -> Apply:
     """Lift a step on values to a step on (value, version) pairs."""
-    change = _Answer(operation.version, operation.expects)
+    change = _VersionConstraint(operation.version, operation.expects)
     if plain.pure and operation.f in WRITES:
-        return _refused_for_version(operation.expects or 0, change)
+        return _version_mismatch(operation.expects or 0, change)
 
     def apply(state: State) -> State:
         value, version = state
@@ -263,21 +263,21 @@ def _with_versions(operation: Operation, plain: Step) -> Apply:
 
 
 @frozen
-class _Answer:
+class _VersionConstraint:
     """The version that an operation returned, and the version that it expected."""
 
-    given: int | None
+    returned: int | None
     expects: int | None
 
     def seen(self, value: Any, version: Version) -> Any:
         """Return the version after a read, which resolves it if the read returned one."""
-        if self.given is None:
+        if self.returned is None:
             return version
-        if value is None and self.given == 0:
+        if value is None and self.returned == 0:
             return version  # an absent key may be reported as version 0
-        if not may_be(version, self.given):
+        if not may_be(version, self.returned):
             return NO
-        return version if version == self.given else self.given
+        return version if version == self.returned else self.returned
 
     def written(self, value: Any, version: Version) -> Any:
         """Return the version after a write, or NO if the expected version does not match."""
@@ -287,19 +287,19 @@ class _Answer:
             if value is None or not may_be(version, self.expects):
                 return NO
             version = self.expects
-        return self._at_least(beyond(version))
+        return self._at_least(lowest_next(version))
 
     def still_nothing(self, value: Any, version: Version) -> Any:
         """Return the version after deleting an absent key, which some stores count as a write."""
         return NO if self.expects else self._at_least(lowest(version))
 
     def _at_least(self, least: int) -> Any:
-        if self.given is None:
-            return Since(least)
-        return self.given if self.given >= least else NO
+        if self.returned is None:
+            return UnknownVersion(least)
+        return self.returned if self.returned >= least else NO
 
 
-def _refused_for_version(expected: int, answer: _Answer) -> Apply:
+def _version_mismatch(expected: int, answer: _VersionConstraint) -> Apply:
     """Return the step of a write rejected for a version mismatch. Its response may give the actual version."""
 
     def apply(state: State) -> State:

@@ -26,16 +26,16 @@ from checker.history.objects import (
     State,
     Step,
     Undecided,
-    echo,
-    nothing,
-    unversioned,
+    require_acknowledgement,
+    require_none,
+    require_unversioned,
 )
 from checker.history.operations import Operation, refused, same
-from checker.history.wording import some, text
+from checker.history.wording import format_value, format_values
 
 if TYPE_CHECKING:
     from checker.history.budget import Meter
-    from checker.history.objects import Order, Task
+    from checker.history.objects import Order, SearchProblem
 
 Members = frozenset[Hashable]
 
@@ -63,14 +63,14 @@ class Set(SequentialObject):
 
     def step(self, operation: Operation) -> Step | None:
         """Return the step of an `add`, `remove` or `read`."""
-        unversioned(operation)
+        require_unversioned(operation)
         if operation.f == "read":
-            nothing(operation, operation.value or None)
+            require_none(operation, operation.value or None)
             if not operation.known:
                 return None
             observed = self.members(operation)
             return Step(lambda state: state if state == observed else NO, pure=True)
-        echo(operation)
+        require_acknowledgement(operation)
         value = same(operation.value)
         if operation.f == "add":
             return Step(lambda state: state if value in state else state | {value})
@@ -107,12 +107,12 @@ class Set(SequentialObject):
             return UNDECIDED
         growth = Growth.of(self, completed, pending)
         if isinstance(growth, Contradiction):
-            return self._plainer(growth, completed)
+            return self._simplify(growth, completed)
         meter.check_limits()
         reached: Reached = {}
-        return growth.placed(_in_real_time([*completed, *growth.needed(pending)], reached), reached)
+        return growth.schedule(_in_real_time([*completed, *growth.needed(pending)], reached), reached)
 
-    def _plainer(self, contradiction: Contradiction, completed: Sequence[Operation]) -> Contradiction:
+    def _simplify(self, contradiction: Contradiction, completed: Sequence[Operation]) -> Contradiction:
         """Simplify two incomparable reads to an add and a later read that misses it, if possible."""
         if len(contradiction.operations) == 2:
             one, other = contradiction.operations
@@ -123,7 +123,9 @@ class Set(SequentialObject):
                     return Contradiction((add, read))
         return contradiction
 
-    def arrange(self, problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
+    def arrange(
+        self, problem: SearchProblem, order: Order, meter: Meter
+    ) -> tuple[Operation, ...] | Undecided | None:
         """Derive the order of a grow-only set from its reads, under any `Order`."""
         if not self.grows:
             return UNDECIDED
@@ -138,7 +140,7 @@ class Set(SequentialObject):
         entries = [(index, each) for index, each in enumerate(problem.completed)]
         entries += [(~index, each) for index, each in enumerate(problem.pending) if id(each) in needed]
         entries.sort(key=lambda one: one[1].called)
-        result = growth.placed(((index, each, before[index]) for index, each in entries), {})
+        result = growth.schedule(((index, each, before[index]) for index, each in entries), {})
         return None if isinstance(result, Contradiction) else result
 
     def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
@@ -148,18 +150,24 @@ class Set(SequentialObject):
         reads = [op for op in history if op.f == "read" and op.known]
         for op in reads:
             if unexpected := self.members(op) - added:
-                return f"nobody added {some(as_answered(op, unexpected))}", (op,)
+                return f"nobody added {format_values(as_returned(op, unexpected))}", (op,)
         if not self.grows:
             return None
         for one, other in pairwise(sorted(reads, key=lambda op: len(self.members(op)))):
             if missed := self.members(one) - self.members(other):
-                return _apart(one, other, missed, self.members(other) - self.members(one)), (one, other)
+                return _describe_incomparable(one, other, missed, self.members(other) - self.members(one)), (
+                    one,
+                    other,
+                )
         return None
 
 
-def _apart(one: Operation, other: Operation, first: Members, second: Members) -> str:
+def _describe_incomparable(one: Operation, other: Operation, first: Members, second: Members) -> str:
     """Describe two reads that each contain a value that the other lacks."""
-    only_first, only_second = some(as_answered(one, first)), some(as_answered(other, second))
+    only_first, only_second = (
+        format_values(as_returned(one, first)),
+        format_values(as_returned(other, second)),
+    )
     return (
         f"a read of process {one.process} found {only_first} and not {only_second}, and one of process {other.process} found {only_second} "
         f"and not {only_first}: nothing is ever taken out, so neither can have come first"
@@ -174,7 +182,7 @@ def _members(read: Operation) -> Members:
     if not isinstance(result, list | tuple | set | frozenset):
         raise refused(
             read,
-            f"gives {text(result)}",
+            f"gives {format_value(result)}",
             "Its answer must be a list or a set of all members.",
             '"value": [1, 2]',
         )
@@ -183,7 +191,7 @@ def _members(read: Operation) -> Members:
     return frozenset(map(same, result))
 
 
-def as_answered(read: Operation, members: Members) -> list[Any]:
+def as_returned(read: Operation, members: Members) -> list[Any]:
     """Return `members` in the form in which the read returned them."""
     return list({same(each): each for each in read.result or () if same(each) in members}.values())
 
@@ -200,7 +208,7 @@ class Growth:
     """The order in which reads saw a set grow. Values have even ranks and reads have odd ranks."""
 
     spec: Set
-    places: Mapping[Hashable, int]
+    ranks: Mapping[Hashable, int]
     """The rank of each value that was read."""
     reads: Sequence[Operation]
     """One read for each odd rank."""
@@ -234,14 +242,14 @@ class Growth:
 
     def needed(self, pending: Iterable[Operation]) -> list[Operation]:
         """Return the pending adds whose value was read."""
-        return [op for op in pending if op.f == "add" and same(op.value) in self.places]
+        return [op for op in pending if op.f == "add" and same(op.value) in self.ranks]
 
-    def _place(self, operation: Operation) -> int:
+    def _rank(self, operation: Operation) -> int:
         if operation.f == "add":
-            return self.places.get(same(operation.value), 2 * len(self.reads))
+            return self.ranks.get(same(operation.value), 2 * len(self.reads))
         return 2 * bisect_left(self.sizes, len(self.spec.members(operation))) + 1
 
-    def placed(self, links: Iterable[Link], reached: Reached) -> tuple[Operation, ...] | Contradiction:
+    def schedule(self, links: Iterable[Link], reached: Reached) -> tuple[Operation, ...] | Contradiction:
         """Order all operations, each as early as possible. `links` must list predecessors first.
 
         Adding a value again has no effect, so only one add of each value needs to be at that value's rank.
@@ -250,7 +258,7 @@ class Growth:
         late: dict[Hashable, tuple[Operation, Operation]] = {}
         in_time: set[Hashable] = set()
         for name, op, before in links:
-            own = self._place(op)
+            own = self._rank(op)
             rank, witness = max(
                 [(own, op), *(reached[item] for item in before)],
                 key=lambda item: (item[0], item[1] is op),
@@ -274,7 +282,7 @@ class Growth:
         """Return the operations showing that an add was forced to come after the first read of its value."""
         if witness.f == "read":
             return Contradiction((witness,))
-        return Contradiction((witness, self.reads[self._place(add) // 2]))
+        return Contradiction((witness, self.reads[self._rank(add) // 2]))
 
 
 def _in_real_time(operations: Iterable[Operation], reached: Reached) -> Iterator[Link]:

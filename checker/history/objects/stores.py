@@ -19,10 +19,10 @@ from typing import Any, ClassVar
 from attrs import evolve, frozen
 
 from checker.history.objects import NO, Apply, Deferral, SequentialObject, State, Step
-from checker.history.objects.registers import READS, VersionedKeyValue, denied
+from checker.history.objects.registers import READS, VersionedKeyValue, is_rejected
 from checker.history.operations import Operation, Outcome, at_first, refused, same
-from checker.history.versions import Since, Version, lowest, may_be
-from checker.history.wording import text
+from checker.history.versions import UnknownVersion, Version, lowest, may_be
+from checker.history.wording import format_value
 
 FORM = '"value": {"if": [{"key": "a", "value": 1}], "put": {"a": 2}, "delete": ["b"], "get": ["c"]}'
 NAMES = ("if", "put", "delete", "get")
@@ -31,7 +31,7 @@ Found = tuple[Any, int | None]
 
 
 @frozen
-class Answer:
+class Response:
     """A transaction's response: the conditions that failed and the values read."""
 
     failed: frozenset[int]
@@ -74,14 +74,14 @@ class Store(SequentialObject):
             index, guards = self._indices[same(operation.key)], []
             if operation.expects and not step.pure:
                 guards = [Part(index, _has_version(operation.expects), read_only=True)]
-            return Step(_together([*guards, Part(index, step.apply, step.pure)], None), step.pure)
-        answer = _answered(operation)
+            return Step(_compose([*guards, Part(index, step.apply, step.pure)], None), step.pure)
+        answer = _parse_response(operation)
         steps = [*self._conditions(operation, answer), *self._reads(operation, answer)]
         writes = [] if answer and answer.failed else [*self._writes(operation)]
         if answer is None and not writes:
             return None
         name = operation.process, operation.called
-        return Step(_together([*steps, *writes], name), pure=not writes)
+        return Step(_compose([*steps, *writes], name), pure=not writes)
 
     def _at(self, key: Any, operation: Operation, f: str, **fields: Any) -> Part:
         """Build the part of a transaction that performs the single-key operation `f`."""
@@ -91,7 +91,7 @@ class Store(SequentialObject):
         assert step is not None, "it is known"
         return Part(self._indices[same(key)], step.apply, step.pure)
 
-    def _conditions(self, operation: Operation, answer: Answer | None) -> Iterator[Part]:
+    def _conditions(self, operation: Operation, answer: Response | None) -> Iterator[Part]:
         certain = evolve(operation, outcome=Outcome.OK, returned=operation.called)
         for index, condition in enumerate(operation.value.get("if", ()), 1):
             key, holds = condition["key"], answer is None or index not in answer.failed
@@ -113,7 +113,7 @@ class Store(SequentialObject):
             else:
                 yield self._at(key, certain, "put", value=True, expects=0, result=False)
 
-    def _reads(self, operation: Operation, answer: Answer | None) -> Iterator[Part]:
+    def _reads(self, operation: Operation, answer: Response | None) -> Iterator[Part]:
         for key in operation.value.get("get", ()) if answer else ():
             value, version = answer.found[same(key)]  # type: ignore[union-attr]
             yield self._at(key, operation, "get", result=value, version=version)
@@ -140,7 +140,7 @@ class Store(SequentialObject):
 
     def needs(self, operation: Operation) -> Hashable:
         """Return the key and expected value of a compare-and-swap."""
-        if operation.f != "cas" or denied(operation):
+        if operation.f != "cas" or is_rejected(operation):
             return None
         return self._indices[same(operation.key)], same(operation.value[0])
 
@@ -158,11 +158,11 @@ def keys_of(operation: Operation) -> Keys:
     """Return the keys that an operation writes if it takes effect, and the keys that it reads."""
     if operation.f != "txn":
         own, nothing = frozenset({same(operation.key)}), frozenset[Hashable]()
-        if operation.f in READS or denied(operation):
+        if operation.f in READS or is_rejected(operation):
             return Keys(nothing, own)
         return Keys(own, own if operation.f == "cas" or operation.expects is not None else nothing)
     value = operation.value
-    answer = _answered(operation)
+    answer = _parse_response(operation)
     written = [] if answer and answer.failed else [*value.get("put", {}), *value.get("delete", ())]
     seen = [*(each["key"] for each in value.get("if", ())), *(value.get("get", ()) if answer else ())]
     return Keys(frozenset(map(same, written)), frozenset(map(same, seen)))
@@ -177,7 +177,7 @@ class Part:
     read_only: bool
 
 
-def _together(parts: Sequence[Part], name: Hashable) -> Apply:
+def _compose(parts: Sequence[Part], name: Hashable) -> Apply:
     """Compose parts into one atomic step. Their writes share a version, even if it is unknown."""
     written = [part.index for part in parts if not part.read_only]
 
@@ -189,11 +189,11 @@ def _together(parts: Sequence[Part], name: Hashable) -> Apply:
             if new is NO:
                 return NO
             cells[part.index] = new
-            if new is not old and not _learn(cells, old[1], new[1], read_only=part.read_only):
+            if new is not old and not _propagate_version(cells, old[1], new[1], read_only=part.read_only):
                 return NO
         versions = [cells[index][1] for index in written]
-        if len(versions) > 1 and all(isinstance(version, Since) for version in versions):
-            shared = Since(max(map(lowest, versions)), shared=name)
+        if len(versions) > 1 and all(isinstance(version, UnknownVersion) for version in versions):
+            shared = UnknownVersion(max(map(lowest, versions)), shared=name)
             for index in written:
                 cells[index] = cells[index][0], shared
         after = tuple(cells)
@@ -202,9 +202,9 @@ def _together(parts: Sequence[Part], name: Hashable) -> Apply:
     return apply
 
 
-def _learn(cells: list[Any], old: Version, new: Version, *, read_only: bool) -> bool:
+def _propagate_version(cells: list[Any], old: Version, new: Version, *, read_only: bool) -> bool:
     """Propagate new information about a shared version to the other keys. Return False on a contradiction."""
-    if not isinstance(old, Since) or old.shared is None or old == new:
+    if not isinstance(old, UnknownVersion) or old.shared is None or old == new:
         return True
     if not read_only:  # a later version
         if not isinstance(new, int):
@@ -237,7 +237,7 @@ def _keys_of(operation: Operation, value: Any) -> list[Any]:
         return refused(operation, what, "A transaction says what it does to which keys.", FORM)
 
     if not isinstance(value, dict) or not value or not set(value) <= set(NAMES):
-        raise wrong(f"has the value {text(value)}")
+        raise wrong(f"has the value {format_value(value)}")
     puts, conditions = value.get("put", {}), value.get("if", [])
     lists = [conditions, value.get("delete", []), value.get("get", [])]
     if not isinstance(puts, dict) or not all(isinstance(each, list | tuple) for each in lists):
@@ -248,16 +248,16 @@ def _keys_of(operation: Operation, value: Any) -> list[Any]:
         named = {*each} - {"key"} if isinstance(each, dict) and "key" in each else set()
         version, exists = (each.get("version", 0), each.get("exists", True)) if named else (0, True)
         if len(named) != 1 or not named <= {"value", "version", "exists"}:
-            raise wrong(f"has the condition {text(each)}, which names no key, or no single fact")
+            raise wrong(f"has the condition {format_value(each)}, which names no key, or no single fact")
         if type(version) is not int or version < 0 or type(exists) is not bool:
-            raise wrong(f"has the condition {text(each)}")
+            raise wrong(f"has the condition {format_value(each)}")
     written = [*puts, *lists[1]]
     if len({*map(same, written)}) < len(written):
         raise wrong("writes a key twice")
     return [*(condition["key"] for condition in conditions), *written, *lists[2]]
 
 
-def _answered(operation: Operation) -> Answer | None:
+def _parse_response(operation: Operation) -> Response | None:
     """Parse a transaction's response, or return None if it is pending. Raise CallError if it does not match
     the request.
     """
@@ -280,10 +280,10 @@ def _answered(operation: Operation) -> Answer | None:
     if not fits:
         raise refused(
             operation,
-            f"answers {text(operation.result)}",
+            f"answers {format_value(operation.result)}",
             "The response must list the positions of the conditions that did not hold, and the value and version of each key that was read.",
             '"value": {"failed": [1], "get": {"c": ["x", 7]}}',
         )
-    return Answer(
+    return Response(
         frozenset(failed), {same(key): (value, version) for key, (value, version) in values.items()}
     )

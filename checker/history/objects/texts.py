@@ -11,13 +11,13 @@ from checker.history.objects import (
     SequentialObject,
     State,
     Step,
-    echo,
-    nothing,
-    unversioned,
+    require_acknowledgement,
+    require_none,
+    require_unversioned,
 )
 from checker.history.operations import Operation, refused
 from checker.history.pruning.texts import TextPruning
-from checker.history.wording import text
+from checker.history.wording import format_value
 
 
 class Text(SequentialObject):
@@ -32,15 +32,15 @@ class Text(SequentialObject):
 
     def step(self, operation: Operation) -> Step | None:
         """Return the step of a `get`, `put` or `append`."""
-        unversioned(operation)
+        require_unversioned(operation)
         if operation.f == "get":
-            nothing(operation, operation.value)
+            require_none(operation, operation.value)
             if not operation.known:
                 return None
             observed = _text(operation, operation.result or "", "its answer")
             return Step(lambda state: state if state == observed else NO, pure=True)
         new = _text(operation, operation.value, "its value")
-        echo(operation)
+        require_acknowledgement(operation)
         return Step((lambda state: new) if operation.f == "put" else (lambda state: state + new))
 
     def real_time_pruning(self, completed: Sequence[Operation], pending: Sequence[Operation]) -> TextPruning:
@@ -68,5 +68,5 @@ class Text(SequentialObject):
 
 def _text(operation: Operation, value: Any, what: str) -> str:
     if not isinstance(value, str):
-        raise refused(operation, f"has {text(value)} as {what}", "Write a string.")
+        raise refused(operation, f"has {format_value(value)} as {what}", "Write a string.")
     return value

@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from attrs import frozen
 
-from checker.history.dependencies import Touch, arrange, explain
-from checker.history.objects import NO, Deferral, SequentialObject, State, Step, unversioned
+from checker.history.dependencies import KeyAccess, arrange, explain
+from checker.history.objects import NO, Deferral, SequentialObject, State, Step, require_unversioned
 from checker.history.operations import Operation, at_first, refused, same
-from checker.history.wording import text
+from checker.history.wording import format_value
 
 if TYPE_CHECKING:
     from checker.history.budget import Meter
-    from checker.history.objects import Order, Task, Undecided
+    from checker.history.objects import Order, SearchProblem, Undecided
 
 FORM = '"value": [["r", "x", null], ["append", "y", 1]]'
 
@@ -55,7 +55,7 @@ class Transactions(SequentialObject):
         for key in self.lists & set(written):
             raise refused(
                 written[key],
-                f"writes to {text(key)}, to which others append",
+                f"writes to {format_value(key)}, to which others append",
                 "A key holds a value or a list.",
                 "Give lists keys of their own.",
             )
@@ -104,20 +104,20 @@ class Transactions(SequentialObject):
         if key in self.lists and not (value is None or isinstance(value, list | tuple)):
             raise refused(
                 operation,
-                f"reads {text(value)}, and others append there",
+                f"reads {format_value(value)}, and others append there",
                 "Such a read must answer with a list.",
             )
         if key not in self.lists and value == []:
             value = None  # the key has no appends, and an empty list may be written as [] or null
         return Access(f, key, self._value(key, value), answered=True)
 
-    def touched(self, operation: Operation) -> dict[Hashable, Touch] | None:
+    def touched(self, operation: Operation) -> dict[Hashable, KeyAccess] | None:
         """Return the transaction's reads and writes by key, or None if it is internally inconsistent."""
-        by_key: dict[Hashable, Touch] = {}
+        by_key: dict[Hashable, KeyAccess] = {}
         for each in self.accesses(operation):
-            before = by_key.get(each.key, Touch())
+            before = by_key.get(each.key, KeyAccess())
             if each.f != "r":
-                by_key[each.key] = Touch(before.saw, before.found, (*before.wrote, each.value))
+                by_key[each.key] = KeyAccess(before.saw, before.found, (*before.wrote, each.value))
             elif each.answered:
                 after = self._seen(each, before)
                 if after is None:
@@ -125,7 +125,7 @@ class Transactions(SequentialObject):
                 by_key[each.key] = after
         return by_key
 
-    def _seen(self, read: Access, before: Touch) -> Touch | None:
+    def _seen(self, read: Access, before: KeyAccess) -> KeyAccess | None:
         """Merge a read into the transaction's earlier accesses to its key. Return None if they are inconsistent."""
         observed: Any = read.value
         if read.key in self.lists:
@@ -137,11 +137,11 @@ class Transactions(SequentialObject):
             return before if observed == before.wrote[-1] else None
         if before.saw:
             return before if observed == before.found else None
-        return Touch(True, observed, before.wrote)
+        return KeyAccess(True, observed, before.wrote)
 
     def step(self, operation: Operation) -> Step | None:
         """Return one atomic step that applies the micro-operations in order."""
-        unversioned(operation)
+        require_unversioned(operation)
         accesses = self.accesses(operation)
         indices = [self._indices[each.key] for each in accesses]
 
@@ -187,12 +187,14 @@ class Transactions(SequentialObject):
             if any(f != "r" and (same(key), same(value)) in read for f, key, value in op.value)
         ]
 
-    def arrange(self, problem: Task, order: Order, meter: Meter) -> tuple[Operation, ...] | Undecided | None:
+    def arrange(
+        self, problem: SearchProblem, order: Order, meter: Meter
+    ) -> tuple[Operation, ...] | Undecided | None:
         """Order the transactions by their dependency graph, provided that no value was written twice."""
         return arrange(self, problem, order, meter)
 
     def explain(
-        self, problem: Task, order: Order, meter: Meter
+        self, problem: SearchProblem, order: Order, meter: Meter
     ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
         """Explain a violation by a dependency cycle or an impossible read."""
         return explain(self, problem, order, meter)
@@ -205,7 +207,7 @@ def _steps(operation: Operation, value: Any) -> list[tuple[str, Any, Any]]:
         if not isinstance(step, list | tuple) or len(step) != 3 or not isinstance(step[0], str):
             raise refused(
                 operation,
-                f"has the value {text(value)}",
+                f"has the value {format_value(value)}",
                 "It must be a list of three-element micro-operations.",
                 FORM,
             )

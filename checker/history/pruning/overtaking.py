@@ -18,7 +18,7 @@ from checker.history.objects import UNDECIDED, Contradiction, Undecided
 from checker.history.operations import Operation, same
 
 
-def overtaken(
+def find_overtaking(
     completed: Sequence[Operation], pending: Sequence[Operation], start: Iterable[Hashable]
 ) -> Contradiction | Undecided:
     """Find an enqueue and a dequeue that skipped its value, although that value must have been in the queue."""

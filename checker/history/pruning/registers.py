@@ -15,7 +15,7 @@ from attrs import field, frozen
 from checker.history.objects import State
 from checker.history.operations import Operation
 
-Place = tuple[int | None, Hashable]
+ComponentValue = tuple[int | None, Hashable]
 """A state component (None for the whole state) and a value of that component."""
 
 
@@ -32,7 +32,7 @@ class RegisterPruning:
     """Indexes the readers and writers of each value, for objects that define `touches`."""
 
     def __init__(self, spec: Any, completed: tuple[Operation, ...], pending: tuple[Operation, ...]) -> None:
-        self._values: defaultdict[Place, _Value] = defaultdict(_Value)
+        self._values: defaultdict[ComponentValue, _Value] = defaultdict(_Value)
         self._parts: list[int | None] = []
         touched = [spec.touches(op) for op in completed]
         pending_touched = [spec.touches(op) for op in pending]

@@ -31,7 +31,7 @@ class TextPruning:
         contradiction.
         """
         for index, text in self._answers:
-            values = parts(text, written)
+            values = split_uniquely(text, written)
             if "" in written or values is None or any(written[value] > 1 for value in values):
                 continue
             ends = [*accumulate(map(len, values))]
@@ -46,15 +46,15 @@ class TextPruning:
 
     def is_dead_end(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
         """True if taking this write now contradicts a read, or destroys a prefix that must still be read."""
-        return self._wrong(order, done, self._completed[index], state, new)
+        return self._is_dead_end(order, done, self._completed[index], state, new)
 
     def is_dead_end_pending(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
         """True if this pending write is a dead end, or if no remaining read can observe it."""
-        return self._wrong(order, done, self._pending[index], state, new) or not any(
+        return self._is_dead_end(order, done, self._pending[index], state, new) or not any(
             text.startswith(new) for read, text in self._answers if not order.has(done, read)
         )
 
-    def _wrong(self, order: Any, done: Any, left: set[str] | None, state: str, new: str) -> bool:
+    def _is_dead_end(self, order: Any, done: Any, left: set[str] | None, state: str, new: str) -> bool:
         if left is not None and left != {new}:
             return True
         return any(
@@ -66,7 +66,7 @@ class TextPruning:
         )
 
 
-def parts(text: str, values: Collection[str]) -> list[str] | None:
+def split_uniquely(text: str, values: Collection[str]) -> list[str] | None:
     """Split `text` into `values`. Return None unless there is exactly one way to do so."""
     lengths = sorted({len(value) for value in values} - {0})
     cuts = {0: 1}

@@ -33,7 +33,7 @@ class Guards(ctypes.Structure):
     _fields_ = [("count", c_uint64), ("begins", POINTER(c_uint64)), ("tests", POINTER(Test))]
 
 
-def tests_of(view: GraphView, edge: Edge, *, steps: bool) -> Tests | None:
+def encode_edge(view: GraphView, edge: Edge, *, steps: bool) -> Tests | None:
     """Return an edge's tests on the state label, or with `steps` on the step label. None if they contradict."""
     masks: dict[int, int] = {}
     wanted: dict[int, int] = {}
@@ -53,7 +53,7 @@ def tests_of(view: GraphView, edge: Edge, *, steps: bool) -> Tests | None:
     return tuple((word, masks[word], wanted[word]) for word in sorted(masks))
 
 
-def guards_of(tests: Iterable[Tests]) -> Guards:
+def pack_guards(tests: Iterable[Tests]) -> Guards:
     """Pack the tests of several guards into a `Guards` structure, in order."""
     begins, flat = [0], []
     for guard in tests:
@@ -62,7 +62,7 @@ def guards_of(tests: Iterable[Tests]) -> Guards:
     return Guards(len(begins) - 1, array(c_uint64, begins), array(Test, flat))
 
 
-def row_of(view: GraphView, fair: Iterable[Constraint], *strengths: Strength) -> Any:
+def pack_fairness(view: GraphView, fair: Iterable[Constraint], *strengths: Strength) -> Any:
     """Return the marks that have one of the given fairness strengths, as a C bit set."""
     words = (c_uint64 * max(1, view.mark_words))()
     for constraint in fair:

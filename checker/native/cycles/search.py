@@ -20,20 +20,20 @@ from checker.explore.system import OutOfBudget
 from checker.lang.errors import InternalError, SpecError
 from checker.native import cache as libraries
 from checker.native.compiler import find_compiler
-from checker.native.cycles.guards import Guards, Test, Tests, array, guards_of, row_of, tests_of
+from checker.native.cycles.guards import Guards, Test, Tests, array, encode_edge, pack_fairness, pack_guards
 from checker.native.cycles.view import GraphView
 from checker.native.loading import load
 from checker.native.static_asserts import static_asserts
 from checker.temporal.automaton import Automaton
 from checker.temporal.graph import Constraint, Path
 
-PARTS = File(__file__).parent
+SOURCES = File(__file__).parent
 """Folder of the C sources."""
 
-PATIENCE_S = 0.02
+POLL_S = 0.02
 """Polling interval while the search runs."""
 
-MOST_SETS = 64
+MAX_SETS = 64
 """Maximum number of acceptance sets, because an edge stores them in a 64-bit mask."""
 
 
@@ -72,7 +72,7 @@ class _Fairness(ctypes.Structure):
     _fields_ = [("weak", POINTER(c_uint64)), ("strong", POINTER(c_uint64))]
 
 
-class _Question(ctypes.Structure):
+class _Query(ctypes.Structure):
     _fields_ = [
         ("view", POINTER(GraphView)),
         ("automaton", _Automaton),
@@ -99,7 +99,7 @@ MIRRORED = {
     "Edge": _Edge,
     "Automaton": _Automaton,
     "Fairness": _Fairness,
-    "Question": _Question,
+    "Question": _Query,
     "Answer": _Answer,
 }
 """The ctypes mirror of each C structure used here."""
@@ -122,7 +122,7 @@ def find(
     """
     answer = _Answer()
     try:
-        found = _ask(view, automaton, fair, answer, memory_bytes, poll, limit_bytes, whether=False)
+        found = _search(view, automaton, fair, answer, memory_bytes, poll, limit_bytes, whether=False)
         return _path(answer, view) if found else None
     finally:
         _library().cycles_free(byref(answer))
@@ -138,10 +138,10 @@ def exists(
     limit_bytes: int | None = None,
 ) -> bool:
     """True if `find` would return a lasso. Faster, because the search stops at the first evidence of one."""
-    return _ask(view, automaton, fair, _Answer(), memory_bytes, poll, limit_bytes, whether=True)
+    return _search(view, automaton, fair, _Answer(), memory_bytes, poll, limit_bytes, whether=True)
 
 
-def _ask(
+def _search(
     view: GraphView,
     automaton: Automaton,
     fair: Sequence[Constraint],
@@ -154,10 +154,10 @@ def _ask(
 ) -> bool:
     """Run the C search, and return True if there is a lasso."""
     stop = c_int(0)
-    query = _question(view, automaton, fair, memory_bytes, stop, whether=whether)
+    query = _build_query(view, automaton, fair, memory_bytes, stop, whether=whether)
     library = _library()
     status = _run(lambda: library.cycles_find(byref(query), byref(answer)), stop, poll)
-    return _answered(Status(status), limit_bytes or memory_bytes)
+    return _decode_status(Status(status), limit_bytes or memory_bytes)
 
 
 @cache
@@ -167,9 +167,9 @@ def _library() -> Any:
     if compiler is None:
         raise InternalError("a compiled graph is searched where there is no compiler")
     text = '#include "cycles.c"\n' + static_asserts(MIRRORED, {"": Status})
-    loaded = load(libraries.library(text, "lassos", compiler, PARTS))
+    loaded = load(libraries.library(text, "lassos", compiler, SOURCES))
     loaded.cycles_find.restype = c_int
-    loaded.cycles_find.argtypes = (POINTER(_Question), POINTER(_Answer))
+    loaded.cycles_find.argtypes = (POINTER(_Query), POINTER(_Answer))
     loaded.cycles_free.restype = None
     loaded.cycles_free.argtypes = (POINTER(_Answer),)
     return loaded
@@ -182,7 +182,7 @@ def _run(search: Callable[[], int], stop: c_int, poll: Callable[[], None]) -> in
     try:
         thread.start()
         while thread.is_alive():
-            thread.join(PATIENCE_S)
+            thread.join(POLL_S)
             poll()
     except BaseException:
         stop.value = 1
@@ -202,7 +202,7 @@ def _wait_for(thread: threading.Thread) -> None:
             continue  # it is stopping already
 
 
-def _answered(status: Status, limit_bytes: int) -> bool:
+def _decode_status(status: Status, limit_bytes: int) -> bool:
     """Return True if the status means that there is a lasso. Raises OutOfBudget if memory ran out."""
     match status:
         case Status.NONE | Status.FOUND:
@@ -230,7 +230,7 @@ def _marks(view: GraphView, label: int) -> int:
 # -- the query ------------------------------------------------------------------------------------
 
 
-def _question(
+def _build_query(
     view: GraphView,
     automaton: Automaton,
     fair: Sequence[Constraint],
@@ -238,20 +238,20 @@ def _question(
     stop: c_int,
     *,
     whether: bool,
-) -> _Question:
-    if automaton.sets > MOST_SETS:
+) -> _Query:
+    if automaton.sets > MAX_SETS:
         raise SpecError(
             "temporal/too-large",
             f"the automaton of this formula has {automaton.sets} acceptance sets, one for each thing that is "
-            f"still to happen, and the native engine takes {MOST_SETS}",
+            f"still to happen, and the native engine takes {MAX_SETS}",
             why="A loop has to go through each of them.",
             instead="Split the property into several; give fairness with weakly_fair and strongly_fair at "
             "the top, which costs none.",
         )
-    return _Question(
+    return _Query(
         ctypes.pointer(view),
         _automaton(view, automaton),
-        _Fairness(row_of(view, fair, "weak"), row_of(view, fair, "strong")),
+        _Fairness(pack_fairness(view, fair, "weak"), pack_fairness(view, fair, "strong")),
         memory_bytes,
         int(whether),
         ctypes.pointer(stop),
@@ -265,7 +265,7 @@ def _automaton(view: GraphView, automaton: Automaton) -> _Automaton:
     begins, edges = [0], []
     for outgoing in automaton.edges:
         for edge in outgoing:
-            state, step = (tests_of(view, edge, steps=steps) for steps in (False, True))
+            state, step = (encode_edge(view, edge, steps=steps) for steps in (False, True))
             if state is not None and step is not None:
                 guards = (
                     state_guards.setdefault(state, len(state_guards)),
@@ -278,6 +278,6 @@ def _automaton(view: GraphView, automaton: Automaton) -> _Automaton:
         (1 << automaton.sets) - 1,
         array(c_uint64, begins),
         array(_Edge, edges),
-        guards_of(state_guards),
-        guards_of(step_guards),
+        pack_guards(state_guards),
+        pack_guards(step_guards),
     )

@@ -21,11 +21,11 @@ from checker.lang.values import order
 from checker.native.emit import value as v
 from checker.native.emit.value import Value
 from checker.native.layout.layouts import Layouts
-from checker.native.layout.names import snake
+from checker.native.layout.names import to_snake_case
 from checker.native.layout.shapes import storage_bits
 
 
-class Access:
+class TypeAccess:
     """The expression emitter's view of a program's type layouts."""
 
     boolean = BOOL
@@ -38,37 +38,39 @@ class Access:
         self.representation = layouts.representation
         self.operation = layouts.operation
         self.can_escape = layouts.can_escape
-        self.size = layouts.universe
+        self.universe_size = layouts.universe_size
 
-    def bits(self, type_: IntType) -> int:
+    def storage_bits(self, type_: IntType) -> int:
         """Return the width of the C integer that stores this type."""
         return storage_bits(type_)
 
-    def base_name(self, type_: FiniteType) -> str:
+    def temporary_name(self, type_: FiniteType) -> str:
         """Suggest a name for a temporary of this type."""
-        name = BASE_NAMES.get(type(type_))
-        return name or snake(self.name(type_))
+        name = TEMPORARY_NAMES.get(type(type_))
+        return name or to_snake_case(self.name(type_))
 
-    def most(self, type_: SetType) -> int:
+    def max_members(self, type_: SetType) -> int:
         """Return the maximum number of members that the C representation of a set type can hold."""
         return (
-            self.layouts.capacity(type_) if self.representation(type_) == "array" else self.size(type_.item)
+            self.layouts.capacity(type_)
+            if self.representation(type_) == "array"
+            else self.universe_size(type_.item)
         )
 
     def is_own_rank(self, type_: FiniteType) -> bool:
         """True if C represents each value of the type by its rank."""
         return isinstance(type_, SortType | EnumType | BoolType)
 
-    def stored(self, text: str, type_: FiniteType) -> Value:
+    def stored_value(self, text: str, type_: FiniteType) -> Value:
         """Wrap a struct field or array item as a `Value`. An integer gets the range of its storage type."""
         if not isinstance(type_, IntType):
             return Value(text, type_, wide=False)
-        bits = self.bits(type_)
+        bits = self.storage_bits(type_)
         return Value(text, type_, low=-(2 ** (bits - 1)), high=2 ** (bits - 1) - 1, wide=bits == 64)
 
     def interval(self, type_: FiniteType) -> tuple[int, int]:
         """Return the smallest and largest integer that the storage for this type can hold."""
-        value = self.stored("", type_)
+        value = self.stored_value("", type_)
         return value.low, value.high
 
     # -- struct members --
@@ -77,29 +79,29 @@ class Access:
         """Return a field of a record."""
         assert isinstance(record.type, RecordType)
         type_ = dict(record.type.fields)[name]
-        return self.stored(record.member(self.layouts.field(record.type, name)), type_)
+        return self.stored_value(record.member(self.layouts.field(record.type, name)), type_)
 
-    def item(self, value: Value, index: int) -> Value:
+    def tuple_item(self, value: Value, index: int) -> Value:
         """Return an item of a fixed-length tuple."""
         assert isinstance(value.type, TupleType)
-        return self.stored(value.member(f"item_{index}"), value.type.items[index])
+        return self.stored_value(value.member(f"item_{index}"), value.type.items[index])
 
-    def item_of(self, sequence: Value, index: str) -> Value:
+    def sequence_item(self, sequence: Value, index: str) -> Value:
         """Return an item of a sequence without a bounds check. The index must be valid."""
         assert isinstance(sequence.type, SeqType)
-        return self.stored(f"{sequence.member('item')}[{index}]", sequence.type.item)
+        return self.stored_value(f"{sequence.member('item')}[{index}]", sequence.type.item)
 
     def length(self, sequence: Value) -> Value:
         """Return the length of a sequence."""
-        return Value(sequence.member("length"), INT, low=0, high=v.INT32_HIGH - 1, wide=False)
+        return Value(sequence.member("length"), INT, low=0, high=v.INT32_MAX - 1, wide=False)
 
     def at_slot(self, mapping: Value, slot: str) -> Value:
         """Return the value that a map stores at a slot index."""
         assert isinstance(mapping.type, MapType)
-        return self.stored(f"{mapping.member('at')}[{slot}]", mapping.type.value)
+        return self.stored_value(f"{mapping.member('at')}[{slot}]", mapping.type.value)
 
 
-BASE_NAMES: dict[type, str] = {
+TEMPORARY_NAMES: dict[type, str] = {
     BoolType: "holds",
     IntType: "number",
     SetType: "members",

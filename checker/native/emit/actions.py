@@ -11,36 +11,42 @@ from collections.abc import Callable
 from checker.compiler.ir.nodes import Field, Local
 from checker.compiler.ir.program import Choice, Predicate, Program, PropertyKind, Transition
 from checker.lang.types import SetType
-from checker.native.emit import loops, ranges, subsets, temporal_atoms
+from checker.native.emit import iteration, loops, subsets, temporal_atoms
 from checker.native.emit.body import Body
-from checker.native.emit.once import kept_over
-from checker.native.emit.sinks import Return, SuccessorSink
-from checker.native.emit.table import ROWS
-from checker.native.emit.unit import Unit, described
-from checker.native.emit.value import Value, negated
-from checker.native.layout.bounds import sites
+from checker.native.emit.call_cache import cache_invariant_calls
+from checker.native.emit.handlers import HANDLERS
+from checker.native.emit.sinks import ReturnSink, SuccessorSink
+from checker.native.emit.unit import Unit, format_comment
+from checker.native.emit.value import Value, negate
+from checker.native.layout.bounds import list_bound_sites
 
 
-def transition(
+def _emit_transition(
     unit: Unit, action: Transition, call: str, before: Callable[[Body, Value], None] | None = None
 ) -> str:
     """Emit the C function for an action or an initial-state generator, and return its name.
 
     `before` emits code that runs on each successor before it is passed to the runtime function `call`.
     """
-    body = Body(unit, ROWS)
+    body = Body(unit, HANDLERS)
     parameters = []
     if action.state is not None:
         parameters.append(body.declare_parameter(action.state, unit.program.state))
     exit_statement = "continue;" if action.choices else "return;"
     sink = SuccessorSink(unit.program.state, exit_statement, call, before)
-    _choose(body, action, 0, lambda: body.deliver(action.body, sink))
+    _emit_choices(body, action, 0, lambda: body.emit_tail(action.body, sink))
     name = unit.c_name("action", action.name)
-    body.finish(name, "void", parameters, described(_signature(action), action.doc, action.at), worker=True)
+    body.finish(
+        name,
+        "void",
+        parameters,
+        format_comment(_format_signature(action), action.doc, action.at),
+        worker=True,
+    )
     return name
 
 
-def _signature(action: Transition) -> str:
+def _format_signature(action: Transition) -> str:
     """Format an action's signature as the spec declares it."""
     parameters = [f"{action.state}: State"] if action.state is not None else []
     parameters += [f"{choice.name}: {choice.type}" for choice in action.choices]
@@ -48,35 +54,35 @@ def _signature(action: Transition) -> str:
     return f"{keyword} {action.name}({', '.join(parameters)})"
 
 
-def _choose(body: Body, action: Transition, bound_count: int, emit_body: Callable[[], None]) -> None:
+def _emit_choices(body: Body, action: Transition, bound_count: int, emit_body: Callable[[], None]) -> None:
     """Emit the loops over the parameters from index `bound_count` on, testing each guard as early as possible."""
     leave = "continue;" if bound_count else "return;"
     for after, guard in action.guards:
         if after == bound_count:
-            test = negated(body.value(guard))
+            test = negate(body.emit_value(guard))
             body.write(f"if ({test.text}) {leave}")
             body.assume(guard, True)
     if bound_count == len(action.choices):
         emit_body()
         return
     choice = action.choices[bound_count]
-    with kept_over(body, action, bound_count):
-        _each(body, choice, lambda: _choose(body, action, bound_count + 1, emit_body))
+    with cache_invariant_calls(body, action, bound_count):
+        _emit_choice_loop(body, choice, lambda: _emit_choices(body, action, bound_count + 1, emit_body))
 
 
-def _each(body: Body, choice: Choice, emit_body: Callable[[], None]) -> None:
-    if choice.domain is not None and not _holds_only_valid(choice):
-        emit_body = _checked(body, choice, emit_body)
+def _emit_choice_loop(body: Body, choice: Choice, emit_body: Callable[[], None]) -> None:
+    if choice.domain is not None and not _is_valid_domain(choice):
+        emit_body = _with_type_check(body, choice, emit_body)
     if choice.domain is None:
-        loops.all_of(body, choice.name, choice.type, emit_body)
+        loops.loop_over_type(body, choice.name, choice.type, emit_body)
     elif choice.subsets:
         assert isinstance(choice.type, SetType)
-        subsets.each_subset(body, choice.name, choice.domain, choice.type, emit_body)
+        subsets.loop_over_subsets(body, choice.name, choice.domain, choice.type, emit_body)
     else:
-        ranges.each(body, choice.name, choice.domain, emit_body)
+        iteration.loop_over(body, choice.name, choice.domain, emit_body)
 
 
-def _holds_only_valid(choice: Choice) -> bool:
+def _is_valid_domain(choice: Choice) -> bool:
     """True if the domain is a state field whose items already have the parameter's type."""
     domain = choice.domain
     if not isinstance(domain, Field) or not isinstance(domain.record, Local) or choice.subsets:
@@ -84,87 +90,94 @@ def _holds_only_valid(choice: Choice) -> bool:
     return subsets.item_type(domain.type) == choice.type
 
 
-def _checked(body: Body, choice: Choice, emit_body: Callable[[], None]) -> Callable[[], None]:
+def _with_type_check(body: Body, choice: Choice, emit_body: Callable[[], None]) -> Callable[[], None]:
     """Wrap a loop body so that it first converts the domain's item to the parameter's type.
 
     An out-of-bounds item escapes, so that CPython reports the error.
     """
-    bounded = bool(sites(body.types.layouts, choice.type))
+    bounded = bool(list_bound_sites(body.types.layouts, choice.type))
 
     def check_first() -> None:
-        value = _held_as(body, body.known[choice.name], choice)
-        body.known[choice.name] = value
+        value = _convert_choice(body, body.bindings[choice.name], choice)
+        body.bindings[choice.name] = value
         if bounded:
-            body.write(f"if ({body.outside(value)}) {body.escape()}")
+            body.write(f"if ({body.test_out_of_bounds(value)}) {body.escape()}")
         emit_body()
 
     return check_first
 
 
-def _held_as(body: Body, value: Value, choice: Choice) -> Value:
+def _convert_choice(body: Body, value: Value, choice: Choice) -> Value:
     """Convert an item of a domain to the C type of the parameter."""
     if body.types.name(value.type) == body.types.name(choice.type):
-        return value.typed(choice.type)
-    value = body.materialised(value)
+        return value.with_type(choice.type)
+    value = body.materialise(value)
     argument = body.argument(value)
     types = (value.type, choice.type)
     if body.types.is_scalar(choice.type):
-        return body.named(Value(body.operation("coerce", types, argument), choice.type), choice.name)
-    dest = body.variable(choice.type, choice.name)
-    body.write(body.operation("coerce", types, dest.address, argument) + ";")
+        return body.to_variable(
+            Value(body.call_operation("coerce", types, argument), choice.type), choice.name
+        )
+    dest = body.declare(choice.type, choice.name)
+    body.write(body.call_operation("coerce", types, dest.address, argument) + ";")
     return dest
 
 
-def predicate(unit: Unit, property_: Predicate) -> str:
+def _emit_predicate(unit: Unit, property_: Predicate) -> str:
     """Emit the C function for a property, boundary or final-state predicate, and return its name."""
-    body = Body(unit, ROWS)
+    body = Body(unit, HANDLERS)
     parameters = [body.declare_parameter(state, unit.program.state) for state in property_.states]
-    body.deliver(property_.body, Return(property_.body.type, scalar=True))
+    body.emit_tail(property_.body, ReturnSink(property_.body.type, scalar=True))
     if body.escapes:
         unit.escapes = True
         body.writer.lines.insert(0, "    Worker *worker = asking;")
         body.escapes = False
     name = unit.c_name("property", property_.name)
     title = f"{property_.kind} {property_.name}"
-    body.finish(name, "bool", parameters, described(title, property_.doc, property_.at))
+    body.finish(name, "bool", parameters, format_comment(title, property_.doc, property_.at))
     return name
 
 
 # -- the runtime's interface -----------------------------------------------------------------------
 
 
-def interface(unit: Unit) -> str:
+def emit_interface(unit: Unit) -> str:
     """Emit the functions that model.h declares, which dispatch by number to the model's actions and properties."""
     program = unit.program
-    initial = [transition(unit, source, "found_initial") for source in program.initial]
+    initial = [_emit_transition(unit, source, "found_initial") for source in program.initial]
     actions = [
-        transition(unit, action, "found", temporal_atoms.before(unit, number))
+        _emit_transition(unit, action, "found", temporal_atoms.build_mark_hook(unit, number))
         for number, action in enumerate(program.actions)
     ]
     return "\n".join(
         [
-            _initial(initial),
-            _successors(actions),
-            *[_numbered(unit, kind, argument) for kind, argument in KINDS.items()],
-            *_either(unit, program),
-            *temporal_atoms.atoms(unit, [predicate(unit, atom) for atom in program.atoms]),
+            _format_initial(initial),
+            _format_successors(actions),
+            *[
+                _emit_property_dispatch(unit, kind, argument)
+                for kind, argument in PROPERTY_SIGNATURES.items()
+            ],
+            *_emit_boundary_and_final(unit, program),
+            *temporal_atoms.format_atom_dispatch(
+                unit, [_emit_predicate(unit, atom) for atom in program.atoms]
+            ),
         ]
     )
 
 
-KINDS: dict[PropertyKind, tuple[str, str]] = {
+PROPERTY_SIGNATURES: dict[PropertyKind, tuple[str, str]] = {
     "always": ("const State *s", "s"),
     "step": ("const State *before, const State *after", "before, after"),
     "sometimes": ("const State *s", "s"),
 }
 
 
-def _initial(functions: list[str]) -> str:
+def _format_initial(functions: list[str]) -> str:
     calls = "".join(f"    {name}(worker);\n" for name in functions)
     return f"static void model_initial(Worker *worker)\n{{\n{calls}}}\n"
 
 
-def _successors(functions: list[str]) -> str:
+def _format_successors(functions: list[str]) -> str:
     cases = "".join(
         f"    case {number}:\n        begin_action(worker, {number});\n        {name}(worker, s);\n"
         f"        /* fall through */\n"
@@ -178,9 +191,9 @@ def _successors(functions: list[str]) -> str:
     )
 
 
-def _numbered(unit: Unit, kind: PropertyKind, signature: tuple[str, str]) -> str:
+def _emit_property_dispatch(unit: Unit, kind: PropertyKind, signature: tuple[str, str]) -> str:
     parameters, arguments = signature
-    names = [predicate(unit, p) for p in unit.program.asked(kind)]
+    names = [_emit_predicate(unit, p) for p in unit.program.properties_of_kind(kind)]
     cases = "".join(f"    case {n}: return {name}({arguments});\n" for n, name in enumerate(names))
     unused = "" if names else "".join(f"    (void){name.strip()};\n" for name in arguments.split(","))
     return (
@@ -189,7 +202,7 @@ def _numbered(unit: Unit, kind: PropertyKind, signature: tuple[str, str]) -> str
     )
 
 
-def _either(unit: Unit, program: Program) -> list[str]:
+def _emit_boundary_and_final(unit: Unit, program: Program) -> list[str]:
     """Emit `model_inside`, the conjunction of the boundary predicates, and `model_final`, the disjunction of
     the final ones.
     """
@@ -199,6 +212,6 @@ def _either(unit: Unit, program: Program) -> list[str]:
         ("model_final", program.final, " || "),
     ):
         if predicates:
-            test = operator.join(f"{predicate(unit, p)}(s)" for p in predicates)
+            test = operator.join(f"{_emit_predicate(unit, p)}(s)" for p in predicates)
             functions.append(f"static bool {name}(const State *s)\n{{\n    return {test};\n}}\n")
     return functions

@@ -35,25 +35,39 @@ from checker.compiler.ir.nodes import (
     Or,
     SetOperation,
 )
-from checker.compiler.ir.walk import everything
+from checker.compiler.ir.traversal import iter_subexpressions
 from checker.lang.errors import InternalError
 from checker.lang.types import FiniteType, IntType, MapType, NoneType, SetType, UnionType
-from checker.native.emit.names import Names
+from checker.native.emit.names import LocalNames
 from checker.native.emit.unit import Unit
 from checker.native.emit.value import (
-    CHOICE,
+    CONDITIONAL,
     EQUALITY,
-    INT64_HIGH,
-    INT64_LOW,
+    INT64_MAX,
+    INT64_MIN,
     RELATION,
     SHIFT,
     SUM,
     Value,
-    at_pointer,
+    dereference,
 )
 from checker.native.emit.writer import Writer
 
-HARMLESS = (And, Constant, Equal, Every, Field, Is, Keys, Literal, Local, MakeSet, Not, Or, SetOperation)
+INFALLIBLE_NODES = (
+    And,
+    Constant,
+    Equal,
+    Every,
+    Field,
+    Is,
+    Keys,
+    Literal,
+    Local,
+    MakeSet,
+    Not,
+    Or,
+    SetOperation,
+)
 """IR nodes whose evaluation cannot fail unless an operand's does."""
 
 _PATH = re.compile(r"\w+((->|\.)\w+|\[\w+\])*")
@@ -67,10 +81,10 @@ class Sink:
     If `exits` is true, the sink's code ends with a jump, so the statements after it need no `else`.
     """
 
-    leaves = False
-    place: Value | None = None
+    exits = False
+    dest: Value | None = None
 
-    def takes(self, body: Body, node: Expr) -> bool:
+    def try_emit(self, body: Body, node: Expr) -> bool:
         """Emit a node in a way specific to this sink, if there is one. Returns True if the node was emitted."""
         return False
 
@@ -78,48 +92,48 @@ class Sink:
         """Emit the code that consumes a computed value."""
         raise NotImplementedError
 
-    def built(self, body: Body) -> None:
+    def finish(self, body: Body) -> None:
         """Emit the code that follows once an aggregate has been built in `dest`."""
 
 
-class Into(Sink):
+class AssignSink(Sink):
     """A sink that assigns to an lvalue. `stored` marks a field or item, where integers may be narrower than 64 bits."""
 
     def __init__(self, dest: Value, *, stored: bool = False) -> None:
         self.target = dest
-        self.place = dest
+        self.dest = dest
         self.stored = stored
 
     def accept(self, body: Body, value: Value) -> None:
         """Assign the value to the target, unless it is the target itself."""
         if value.text != self.target.text:
-            source = body.materialised(value)
-            text = body.narrowed(source, self.target.type) if self.stored else source.text
+            source = body.materialise(value)
+            text = body.narrow(source, self.target.type) if self.stored else source.text
             target = f"*{self.target.pointer}" if self.target.pointer else self.target.text
             text = f"*{source.pointer}" if source.pointer and text == source.text else text
             body.write(f"{target} = {text};")
 
 
 @frozen
-class Kept:
+class CachedCall:
     """The variable that caches the result of a loop-invariant call, and the flag that is set once it is computed."""
 
-    place: Value
+    variable: Value
     flag: Value
 
     def value(self, body: Body, node: Call) -> Value:
         """Emit code that evaluates the call on first use, and return the cached result."""
-        others = body.once
-        body.once = {call: cached for call, cached in others.items() if call != node}
+        others = body.cached_calls
+        body.cached_calls = {call: cached for call, cached in others.items() if call != node}
         with body.writer.block(f"if (!{self.flag.text})"):
-            body.deliver(node, Into(self.place))
+            body.emit_tail(node, AssignSink(self.variable))
             body.write(f"{self.flag.text} = true;")
-        body.once = others
-        return self.place
+        body.cached_calls = others
+        return self.variable
 
 
 @frozen
-class Rows:
+class Handlers:
     """The handler tables, keyed by IR node class.
 
     `values` emit a node as an expression, `builds` write it to an lvalue, and `tails` emit it in tail
@@ -134,62 +148,64 @@ class Rows:
 class Body:
     """Emits the body of one C function."""
 
-    def __init__(self, unit: Unit, handlers: Rows) -> None:
+    def __init__(self, unit: Unit, handlers: Handlers) -> None:
         self.unit = unit
         self.types = unit.types
-        self.rows = handlers
+        self.handlers = handlers
         self.writer = Writer()
-        self.names = Names(unit.reserved)
-        self.known: dict[str, Value] = {}
+        self.names = LocalNames(unit.reserved)
+        self.bindings: dict[str, Value] = {}
         self.facts: set[Fact] = set()
         self.escapes = False
-        self.result: tuple[int, int] | None = None
+        self.result_range: tuple[int, int] | None = None
         self.hint = ""
-        self.loops = 0
-        self.once: dict[Call, Kept] = {}
+        self.loop_depth = 0
+        self.cached_calls: dict[Call, CachedCall] = {}
 
     # -- nodes --
 
-    def value(self, node: Expr, hint: str = "") -> Value:
+    def emit_value(self, node: Expr, hint: str = "") -> Value:
         """Emit the statements that a node needs and return its value as a C expression. `hint` names any temporary."""
-        if isinstance(node, Call) and node in self.once:
-            return self.once[node].value(self, node)
+        if isinstance(node, Call) and node in self.cached_calls:
+            return self.cached_calls[node].value(self, node)
         constant = self.fold_constant(node)
         if constant is not None:
             return constant
-        handler = self.rows.values.get(type(node))
+        handler = self.handlers.values.get(type(node))
         self.hint = hint
         if handler is not None:
             return handler(self, node)
-        dest = self.variable(node.type, hint)
-        self.deliver(node, Into(dest))
+        dest = self.declare(node.type, hint)
+        self.emit_tail(node, AssignSink(dest))
         return dest
 
-    def deliver(self, node: Expr, sink: Sink) -> None:
+    def emit_tail(self, node: Expr, sink: Sink) -> None:
         """Emit a node in tail position, sending its value to a sink."""
-        if sink.takes(self, node):
+        if sink.try_emit(self, node):
             return
-        if isinstance(node, Call) and node in self.once:
-            sink.accept(self, self.value(node))
+        if isinstance(node, Call) and node in self.cached_calls:
+            sink.accept(self, self.emit_value(node))
             return
         node_class = type(node)
-        if sink.place is not None and self._holds_nothing(node, sink.place):
-            sink.built(self)
+        if sink.dest is not None and self._try_emit_empty(node, sink.dest):
+            sink.finish(self)
             return
         constant = self.fold_constant(node)
         if constant is not None:
             sink.accept(self, constant)
-        elif node_class in self.rows.tails:
-            self.rows.tails[node_class](self, node, sink)
+        elif node_class in self.handlers.tails:
+            self.handlers.tails[node_class](self, node, sink)
         elif (
-            sink.place is not None and node_class in self.rows.builds and not self.types.is_scalar(node.type)
+            sink.dest is not None
+            and node_class in self.handlers.builds
+            and not self.types.is_scalar(node.type)
         ):
-            self.rows.builds[node_class](self, node, sink.place)
-            sink.built(self)
+            self.handlers.builds[node_class](self, node, sink.dest)
+            sink.finish(self)
         else:
-            sink.accept(self, self.value(node))
+            sink.accept(self, self.emit_value(node))
 
-    def _holds_nothing(self, node: Expr, dest: Value) -> bool:
+    def _try_emit_empty(self, node: Expr, dest: Value) -> bool:
         """If the node is None or an empty collection, set only the tag or length of `dest` and return True.
 
         Copying the whole struct would usually cost more than the rest of the computation.
@@ -206,41 +222,41 @@ class Body:
             and isinstance(node.value, Sized)
             and len(node.value) == 0
         ):
-            self.write(self.operation("empty", (dest.type,), dest.address) + ";")
+            self.write(self.call_operation("empty", (dest.type,), dest.address) + ";")
         else:
             return False
         return True
 
-    def into(self, node: Expr, dest: Value, *, stored: bool = False) -> None:
+    def emit_into(self, node: Expr, dest: Value, *, stored: bool = False) -> None:
         """Emit code that writes the value of a node to an lvalue."""
-        self.deliver(node, Into(dest, stored=stored))
+        self.emit_tail(node, AssignSink(dest, stored=stored))
 
-    def aside(self, node: Expr, extra_depth: int = 0) -> tuple[Value, list[str]]:
+    def capture_value(self, node: Expr, extra_depth: int = 0) -> tuple[Value, list[str]]:
         """Compile a node without adding to the function. Returns its value and the statements that it needs."""
-        with self.writer.aside() as lines:
+        with self.writer.capture() as lines:
             self.writer.depth += extra_depth
-            value = self.value(node)
+            value = self.emit_value(node)
             self.writer.depth -= extra_depth
         return value, lines
 
     def needs_statements(self, node: Expr) -> bool:
         """True if a node cannot be compiled to a single C expression. Emits nothing."""
-        with self.trial():
-            _, lines = self.aside(node)
+        with self.speculate():
+            _, lines = self.capture_value(node)
         return bool(lines)
 
     @contextmanager
-    def trial(self) -> Iterator[None]:
+    def speculate(self) -> Iterator[None]:
         """Restore the names, bindings and escape flag on exit, so that code can be compiled speculatively."""
-        saved = self.names.copy(), dict(self.known), self.escapes
+        saved = self.names.copy(), dict(self.bindings), self.escapes
         try:
             yield
         finally:
-            self.names, self.known, self.escapes = saved
+            self.names, self.bindings, self.escapes = saved
 
-    def written(self, write: Callable[[], None], extra_depth: int = 1) -> list[str]:
+    def capture(self, write: Callable[[], None], extra_depth: int = 1) -> list[str]:
         """Run `write` and return the statements that it emits instead of adding them to the function."""
-        with self.writer.aside() as lines:
+        with self.writer.capture() as lines:
             self.writer.depth += extra_depth
             write()
             self.writer.depth -= extra_depth
@@ -261,29 +277,31 @@ class Body:
         """Append a statement to the function."""
         self.writer.write(line)
 
-    def variable(self, type_: FiniteType, hint: str = "", initial: str = "") -> Value:
+    def declare(self, type_: FiniteType, hint: str = "", initial: str = "") -> Value:
         """Declare a new local variable, initialised to `initial` if given."""
-        name = self.names.fresh(hint or self.types.base_name(type_))
+        name = self.names.fresh(hint or self.types.temporary_name(type_))
         self.write(f"{self.types.name(type_)} {name}{' = ' + initial if initial else ''};")
         return Value(name, type_)
 
     def declare_parameter(self, name: str, type_: FiniteType) -> str:
         """Bind an IR variable to a new C parameter and return the parameter's declaration."""
         c_name = self.names.fresh(name)
-        self.known[name] = Value(c_name, type_) if self.types.is_scalar(type_) else at_pointer(c_name, type_)
+        self.bindings[name] = (
+            Value(c_name, type_) if self.types.is_scalar(type_) else dereference(c_name, type_)
+        )
         return self.types.layouts.parameter(type_, c_name)
 
-    def flag(self, hint: str, initial: bool) -> Value:
+    def declare_flag(self, hint: str, initial: bool) -> Value:
         """Declare and initialise a new Boolean variable."""
         name = self.names.fresh(hint)
         self.write(f"bool {name} = {'true' if initial else 'false'};")
         return Value(name, self.types.boolean)
 
-    def bound(self, name: str, node: Expr) -> None:
+    def bind(self, name: str, node: Expr) -> None:
         """Evaluate a node and bind an IR variable to the result."""
-        self.known[name] = self.named(self.value(node, hint=name), name)
+        self.bindings[name] = self.to_variable(self.emit_value(node, hint=name), name)
 
-    def named(self, value: Value, hint: str) -> Value:
+    def to_variable(self, value: Value, hint: str) -> Value:
         """Store a value in a local variable, unless it is already trivial, so that it is evaluated only once."""
         value = value if value.parts else evolve(value, parts=())
         if value.is_name or value.parts:
@@ -297,28 +315,28 @@ class Body:
         self.write(f"{self.types.name(value.type)} {name} = {value.text};")
         return Value(name, value.type, low=value.low, high=value.high)
 
-    def kept(self, value: Value, hint: str) -> Value:
+    def evaluate_once(self, value: Value, hint: str) -> Value:
         """Store a value in a local variable unless it is a plain access path, which is cheap and never changes."""
-        return value if _PATH.fullmatch(value.text) else self.named(value, hint)
+        return value if _PATH.fullmatch(value.text) else self.to_variable(value, hint)
 
-    def materialised(self, value: Value) -> Value:
+    def materialise(self, value: Value) -> Value:
         """Return a value as a single C object, building the struct if it is a tuple held as separate items."""
         if not value.parts or value.text:
             return value
-        dest = self.variable(value.type)
+        dest = self.declare(value.type)
         for index, item in enumerate(value.parts):
-            Into(self.types.item(dest, index), stored=True).accept(self, item)
+            AssignSink(self.types.tuple_item(dest, index), stored=True).accept(self, item)
         return dest
 
     def store(self, value: Value, dest: Value) -> None:
         """Assign a value to a struct field or array item, narrowing an integer if necessary."""
-        Into(dest, stored=True).accept(self, value)
+        AssignSink(dest, stored=True).accept(self, value)
 
     # -- constants --
 
     def literal(self, type_: FiniteType, value: Any) -> Value:
         """Return a Python value as a C constant. An integer that does not fit in 64 bits emits an escape."""
-        if isinstance(type_, IntType) and not INT64_LOW <= value <= INT64_HIGH:
+        if isinstance(type_, IntType) and not INT64_MIN <= value <= INT64_MAX:
             self.write(self.escape())
             value = 0
         return self.unit.literal(type_, value)
@@ -342,30 +360,30 @@ class Body:
 
     # -- maps, arguments and bounds --
 
-    def slot(self, mapping: Value, key: Value) -> Value:
+    def look_up(self, mapping: Value, key: Value) -> Value:
         """Return the value of a map at a key. The emitted code escapes if the key is missing."""
         type_ = mapping.type
         assert isinstance(type_, MapType)
-        if key.place and (key.type == type_.key):
-            return self.types.at_slot(mapping, key.place)
+        if key.known_rank and (key.type == type_.key):
+            return self.types.at_slot(mapping, key.known_rank)
         if self.types.is_own_rank(type_.key):
             return self.types.at_slot(mapping, key.text)
         low, high = (type_.key.low, type_.key.high) if isinstance(type_.key, IntType) else (None, None)
         if low is not None and high is not None and low <= key.low and key.high <= high:
-            return self.types.at_slot(mapping, shifted(key, low))
-        text = self.operation("slot", (type_,), self.argument(key))
+            return self.types.at_slot(mapping, _key_index(key, low))
+        text = self.call_operation("slot", (type_,), self.argument(key))
         return self.types.at_slot(mapping, text)
 
     def argument(self, value: Value) -> str:
         """Return the C argument that passes a value: a scalar by value, an aggregate by address."""
-        return value.text if self.types.is_scalar(value.type) else self.materialised(value).address
+        return value.text if self.types.is_scalar(value.type) else self.materialise(value).address
 
-    def outside(self, value: Value) -> str:
+    def test_out_of_bounds(self, value: Value) -> str:
         """Return a C expression that is true if a value is outside the bounds of its type."""
         type_ = value.type
         if not isinstance(type_, IntType):
-            return self.operation("bound", (type_,), self.argument(value))
-        text = value.within(SHIFT)
+            return self.call_operation("bound", (type_,), self.argument(value))
+        text = value.as_operand(SHIFT)
         tests = [f"{text} < {type_.low}"] if type_.low is not None else []
         tests += [f"{text} > {type_.high}"] if type_.high is not None else []
         return " || ".join(tests)
@@ -375,30 +393,36 @@ class Body:
     def is_option(self, value: Value, option: FiniteType) -> Value:
         """Return a C test of whether a union holds the given option."""
         if self.types.representation(value.type) == "codes":
-            test = self._code_of_none(value, option)
+            test = self._test_none_code(value, option)
             if test is not None:
                 return test
-            return Value(self.operation("is", (value.type, option), value.text), BOOL)
+            return Value(self.call_operation("is", (value.type, option), value.text), BOOL)
         tag, constant = value.member("tag"), self.types.layouts.tag(option)
         return Value(
-            f"{tag} == {constant}", BOOL, EQUALITY, inverse=f"{tag} != {constant}", inverse_rank=EQUALITY
+            f"{tag} == {constant}",
+            BOOL,
+            EQUALITY,
+            inverse=f"{tag} != {constant}",
+            inverse_precedence=EQUALITY,
         )
 
-    def _code_of_none(self, value: Value, option: FiniteType) -> Value | None:
+    def _test_none_code(self, value: Value, option: FiniteType) -> Value | None:
         if not isinstance(option, NoneType):
             return None
         none = f"{self.types.layouts.literal(value.type, None)} /* None */"
-        text = value.within(RELATION)
-        return Value(f"{text} == {none}", BOOL, EQUALITY, inverse=f"{text} != {none}", inverse_rank=EQUALITY)
+        text = value.as_operand(RELATION)
+        return Value(
+            f"{text} == {none}", BOOL, EQUALITY, inverse=f"{text} != {none}", inverse_precedence=EQUALITY
+        )
 
     def as_option(self, value: Value, option: FiniteType) -> Value:
         """Return the payload of a union that is known to hold the given option."""
         if isinstance(option, NoneType):
             return Value("0", option)
         if self.types.representation(value.type) == "codes":
-            return Value(self.operation("as", (value.type, option), value.text), option)
+            return Value(self.call_operation("as", (value.type, option), value.text), option)
         payloads = Value(value.member("as"), value.type)
-        return self.types.stored(payloads.member(self.types.layouts.member(option)), option)
+        return self.types.stored_value(payloads.member(self.types.layouts.member(option)), option)
 
     def checked_option(self, value: Value, option: FiniteType) -> Value:
         """Return the payload of a union. The emitted code escapes if the union holds another option."""
@@ -408,7 +432,7 @@ class Body:
         if self.types.representation(value.type) != "codes":
             self.escape_unless(self.is_option(value, option).text)
             return self.as_option(value, option)
-        return Value(self.operation("as", (value.type, option), value.text), option)
+        return Value(self.call_operation("as", (value.type, option), value.text), option)
 
     def begin_option(self, dest: Value, option: FiniteType) -> Value | None:
         """Set the tag of a union and return the lvalue for its payload, or None if the option has no payload."""
@@ -416,7 +440,7 @@ class Body:
         if isinstance(option, NoneType):
             return None
         payloads = Value(dest.member("as"), dest.type)
-        return self.types.stored(payloads.member(self.types.layouts.member(option)), option)
+        return self.types.stored_value(payloads.member(self.types.layouts.member(option)), option)
 
     # -- escapes --
 
@@ -434,31 +458,31 @@ class Body:
         """Emit a check that escapes if a C condition is false."""
         self.write(f"if (!({test})) {self.escape()}")
 
-    def operation(self, operation: str, types: tuple[FiniteType, ...], *arguments: str) -> str:
+    def call_operation(self, operation: str, types: tuple[FiniteType, ...], *arguments: str) -> str:
         """Format a C call of a layout operation on values of the given types."""
         name = self.types.operation(operation, *types)
         worker = [self.worker()] if self.types.can_escape(operation, *types) else []
         return f"{name}({', '.join([*worker, *arguments])})"
 
-    def helper(self, name: str, *arguments: str) -> str:
+    def call_helper(self, name: str, *arguments: str) -> str:
         """Format a C call of a prelude function that can escape."""
         self.unit.prelude.add(name)
         return f"{name}({', '.join([self.worker(), *arguments])})"
 
-    def narrowed(self, value: Value, type_: FiniteType) -> str:
+    def narrow(self, value: Value, type_: FiniteType) -> str:
         """Return the C expression that stores a value in a field of this type, with a range check if it may not fit."""
         if not isinstance(type_, IntType):
             return value.text
-        bits = self.types.bits(type_)
+        bits = self.types.storage_bits(type_)
         low, high = -(2 ** (bits - 1)), 2 ** (bits - 1) - 1
         if bits == 64 or (low <= value.low and value.high <= high):
             return value.text
-        return self.helper(f"narrow_{bits}", value.text)
+        return self.call_helper(f"narrow_{bits}", value.text)
 
-    def note_result(self, value: Value) -> None:
+    def record_result(self, value: Value) -> None:
         """Widen the known range of the function's result to include a returned value."""
-        low, high = self.result or (INT64_HIGH, INT64_LOW)
-        self.result = min(low, value.low), max(high, value.high)
+        low, high = self.result_range or (INT64_MAX, INT64_MIN)
+        self.result_range = min(low, value.low), max(high, value.high)
 
     # -- facts implied by tests --
 
@@ -466,7 +490,7 @@ class Body:
     def assuming(self, test: Expr, truth: bool) -> Iterator[None]:
         """Assume within the `with` block that `test` evaluated to `truth`."""
         saved = self.facts
-        self.facts = saved | set(facts(test, truth))
+        self.facts = saved | set(_derive_facts(test, truth))
         try:
             yield
         finally:
@@ -474,7 +498,7 @@ class Body:
 
     def assume(self, test: Expr, truth: bool) -> None:
         """Assume for the rest of the current scope that `test` evaluated to `truth`."""
-        self.facts = self.facts | set(facts(test, truth))
+        self.facts = self.facts | set(_derive_facts(test, truth))
 
     @contextmanager
     def scope(self) -> Iterator[None]:
@@ -485,22 +509,22 @@ class Body:
         finally:
             self.facts = saved
 
-    def may_be_stuck(self, node: Expr) -> bool:
+    def may_fail(self, node: Expr) -> bool:
         """True if evaluating a node might fail. The answer is conservative."""
-        return any(not isinstance(inner, HARMLESS) for inner in everything(node))
+        return any(not isinstance(inner, INFALLIBLE_NODES) for inner in iter_subexpressions(node))
 
     def is_known(self, value: Expr, option: FiniteType) -> bool:
         """True if earlier tests imply that a union-typed expression holds the given option."""
         return (value, option) in self.facts
 
 
-def facts(test: Expr, truth: bool) -> Iterator[Fact]:
+def _derive_facts(test: Expr, truth: bool) -> Iterator[Fact]:
     """Yield the (expression, union option) pairs that are implied when `test` evaluates to `truth`."""
     if isinstance(test, Not):
-        yield from facts(test.operand, not truth)
+        yield from _derive_facts(test.operand, not truth)
     elif isinstance(test, And if truth else Or):
         for operand in test.operands:
-            yield from facts(operand, truth)
+            yield from _derive_facts(operand, truth)
     elif isinstance(test, Is):
         type_ = test.value.type
         if truth:
@@ -511,13 +535,13 @@ def facts(test: Expr, truth: bool) -> Iterator[Fact]:
                 yield test.value, rest[0]
 
 
-def chosen(test: Value, then: Value, other: Value) -> str:
+def format_conditional(test: Value, then: Value, other: Value) -> str:
     """Format a C conditional expression."""
-    return f"{test.within(CHOICE + 1)} ? {then.within(CHOICE)} : {other.within(CHOICE)}"
+    return f"{test.as_operand(CONDITIONAL + 1)} ? {then.as_operand(CONDITIONAL)} : {other.as_operand(CONDITIONAL)}"
 
 
-def shifted(key: Value, low: int) -> str:
+def _key_index(key: Value, low: int) -> str:
     """Return a C expression for the index of an integer key in a range that starts at `low`."""
     if low == 0:
         return key.text
-    return f"{key.within(SUM)} {'-' if low > 0 else '+'} {abs(low)}"
+    return f"{key.as_operand(SUM)} {'-' if low > 0 else '+'} {abs(low)}"

@@ -44,114 +44,114 @@ from checker.compiler.ir.nodes import (
     Total,
     Zip,
 )
-from checker.compiler.ir.typing import same
+from checker.compiler.ir.typing import same_type
 from checker.lang.types import FiniteType, MapType, SeqType, SetType
-from checker.native.emit import loops, ranges, records, set_operations, subsets
+from checker.native.emit import iteration, loops, records, set_operations, subsets
 from checker.native.emit import value as v
 from checker.native.emit.body import Body
-from checker.native.emit.building import add, append, empty
-from checker.native.emit.value import Value, at_pointer
+from checker.native.emit.builders import add, append, clear
+from checker.native.emit.value import Value, dereference
 
-RuntimeCall = tuple[str, tuple[FiniteType, ...], tuple[str, ...]]
+LayoutCall = tuple[str, tuple[FiniteType, ...], tuple[str, ...]]
 """A layout operation: its name, the types to request it for, and its C arguments."""
 
 
 def _operands(body: Body, *nodes: Expr) -> tuple[str, ...]:
-    return tuple(body.argument(body.value(node)) for node in nodes)
+    return tuple(body.argument(body.emit_value(node)) for node in nodes)
 
 
 def _concat(body: Body, node: Concat, dest: Value) -> None:
     """Build the first operand in `dest`, then append the items of the others."""
     first, *rest = node.parts
-    body.into(first, dest)
+    body.emit_into(first, dest)
     for part in rest:
         if isinstance(part, MakeSeq):
             _append(body, dest, part)
         else:
-            ranges.each(body, "item", part, lambda: _append_known(body, dest), ordered=True)
+            iteration.loop_over(body, "item", part, lambda: _append_loop_item(body, dest), ordered=True)
 
 
 def _append(body: Body, dest: Value, display: MakeSeq) -> None:
     for item in display.items:
-        append(body, dest, body.value(item))
+        append(body, dest, body.emit_value(item))
 
 
-def _append_known(body: Body, dest: Value) -> None:
-    append(body, dest, body.known["item"])
+def _append_loop_item(body: Body, dest: Value) -> None:
+    append(body, dest, body.bindings["item"])
 
 
 def _make_seq(body: Body, node: MakeSeq, dest: Value) -> None:
-    empty(body, dest)
+    clear(body, dest)
     _append(body, dest, node)
 
 
 def _make_set(body: Body, node: MakeSet, dest: Value) -> None:
-    empty(body, dest)
+    clear(body, dest)
     for item in node.items:
-        add(body, dest, body.value(item))
+        add(body, dest, body.emit_value(item))
 
 
-def _sequence_of(body: Body, node: Range | Zip | Enumerate, dest: Value) -> None:
+def _build_sequence(body: Body, node: Range | Zip | Enumerate, dest: Value) -> None:
     """Materialise a range, zip or enumerate, which is normally only iterated over."""
-    empty(body, dest)
-    ranges.each(body, "item", node, lambda: _append_known(body, dest), ordered=True)
+    clear(body, dest)
+    iteration.loop_over(body, "item", node, lambda: _append_loop_item(body, dest), ordered=True)
 
 
 def _fill(body: Body, node: Fill, dest: Value) -> None:
     assert isinstance(node.type, MapType)
-    value = body.value(node.value)
-    value = body.named(value, "value") if not value.parts else body.materialised(value)
+    value = body.emit_value(node.value)
+    value = body.to_variable(value, "value") if not value.parts else body.materialise(value)
 
     def store_at(slot: str) -> None:
         body.store(value, body.types.at_slot(dest, slot))
 
-    loops.counted(body, "slot", "0", str(body.types.size(node.type.key)), store_at)
+    loops.emit_counted_loop(body, "slot", "0", str(body.types.universe_size(node.type.key)), store_at)
 
 
 def _put(body: Body, node: Put, dest: Value) -> None:
-    body.into(node.map, dest)
-    records.change(body, node, node.map, dest)
+    body.emit_into(node.map, dest)
+    records.update_in_place(body, node, node.map, dest)
 
 
-def _changed_bag(body: Body, node: BagAdd | BagRemove, dest: Value) -> None:
-    body.into(node.bag, dest)
-    records.change(body, node, node.bag, dest)
+def _update_bag(body: Body, node: BagAdd | BagRemove, dest: Value) -> None:
+    body.emit_into(node.bag, dest)
+    records.update_in_place(body, node, node.bag, dest)
 
 
 def _index(body: Body, node: Index) -> Value:
-    sequence = body.materialised(body.value(node.sequence))
-    index = body.value(node.index)
+    sequence = body.materialise(body.emit_value(node.sequence))
+    index = body.emit_value(node.index)
     assert isinstance(sequence.type, SeqType)
-    pointer = body.operation("at", (sequence.type,), sequence.address, index.text)
+    pointer = body.call_operation("at", (sequence.type,), sequence.address, index.text)
     if body.types.is_scalar(node.type):
-        return body.types.stored(f"*{pointer}", sequence.type.item).typed(node.type)
-    return at_pointer(pointer, node.type)
+        return body.types.stored_value(f"*{pointer}", sequence.type.item).with_type(node.type)
+    return dereference(pointer, node.type)
 
 
 def _get(body: Body, node: Get) -> Value:
-    mapping = body.value(node.map)
-    return body.slot(mapping, body.value(node.key))
+    mapping = body.emit_value(node.map)
+    return body.look_up(mapping, body.emit_value(node.key))
 
 
-def _slice(body: Body, node: Slice) -> RuntimeCall:
+def _slice(body: Body, node: Slice) -> LayoutCall:
     sequence = _operands(body, node.sequence)
-    low = body.value(node.low).text if node.low is not None else "0"
-    high = body.value(node.high).text if node.high is not None else "INT64_MAX"
+    low = body.emit_value(node.low).text if node.low is not None else "0"
+    high = body.emit_value(node.high).text if node.high is not None else "INT64_MAX"
     return "slice", (node.type,), (*sequence, low, high)
 
 
 def _length(body: Body, node: Length) -> Value:
     type_ = node.collection.type
     if isinstance(type_, MapType):
-        body.value(node.collection)
-        return v.number(body.types.size(type_.key), INT)
+        body.emit_value(node.collection)
+        return v.int_literal(body.types.universe_size(type_.key), INT)
     if isinstance(node.collection, Every):
         assert isinstance(type_, SetType)
-        return v.number(body.types.size(type_.item), INT)
-    value = body.materialised(body.value(node.collection))
+        return v.int_literal(body.types.universe_size(type_.item), INT)
+    value = body.materialise(body.emit_value(node.collection))
     if isinstance(type_, SetType):
-        max_size = body.types.most(type_)
-        return Value(body.operation("size", (type_,), body.argument(value)), INT, low=0, high=max_size)
+        max_size = body.types.max_members(type_)
+        return Value(body.call_operation("size", (type_,), body.argument(value)), INT, low=0, high=max_size)
     return body.types.length(value)
 
 
@@ -159,28 +159,28 @@ def _length(body: Body, node: Length) -> Value:
 
 
 def _member(body: Body, node: Member) -> Value:
-    handler = _MEMBERS.get(type(node.collection))
+    handler = _MEMBERSHIP_HANDLERS.get(type(node.collection))
     if handler is not None:
         test = handler(body, node)
         if test is not None:
             return test
-    collection = body.value(node.collection)
-    item = body.argument(body.value(node.item))
+    collection = body.emit_value(node.collection)
+    item = body.argument(body.emit_value(node.item))
     values = body.argument(collection)
-    return Value(body.operation("has", (collection.type,), values, item), BOOL)
+    return Value(body.call_operation("has", (collection.type,), values, item), BOOL)
 
 
 def _in_display(body: Body, node: Member) -> Value | None:
     assert isinstance(node.collection, MakeSet | MakeSeq)
     items = node.collection.items
-    if not items or any(not same(item.type, node.item.type) for item in items):
+    if not items or any(not same_type(item.type, node.item.type) for item in items):
         return None
     if not isinstance(node.item, Local):
         name = body.names.fresh("item")
-        body.bound(name, node.item)
+        body.bind(name, node.item)
         node = Member(Local(name, type=node.item.type), node.collection, type=BOOL)
     tests = tuple(Equal(node.item, item, type=BOOL) for item in items)
-    return body.value(tests[0] if len(tests) == 1 else Or(tests, type=BOOL))
+    return body.emit_value(tests[0] if len(tests) == 1 else Or(tests, type=BOOL))
 
 
 def _in_literal(body: Body, node: Member) -> Value | None:
@@ -198,9 +198,9 @@ def _in_range(body: Body, node: Member) -> Value | None:
     assert isinstance(node.collection, Range)
     if node.collection.step != 1:
         return None
-    item = body.named(body.value(node.item), "item")
-    low, high = body.value(node.collection.low), body.value(node.collection.high)
-    text = f"{low.within(v.SHIFT)} <= {item.text} && {item.text} < {high.within(v.SHIFT)}"
+    item = body.to_variable(body.emit_value(node.item), "item")
+    low, high = body.emit_value(node.collection.low), body.emit_value(node.collection.high)
+    text = f"{low.as_operand(v.SHIFT)} <= {item.text} && {item.text} < {high.as_operand(v.SHIFT)}"
     return Value(text, BOOL, v.AND)
 
 
@@ -215,12 +215,12 @@ def _in_union(body: Body, node: Member) -> Value | None:
     if node.collection.operator != "|" or not isinstance(node.item, Local):
         return None
     sides = (node.collection.left, node.collection.right)
-    if body.types.is_scalar(node.collection.type) or any(body.may_be_stuck(side) for side in sides):
+    if body.types.is_scalar(node.collection.type) or any(body.may_fail(side) for side in sides):
         return None
-    return body.value(Or(tuple(Member(node.item, side, type=BOOL) for side in sides), type=BOOL))
+    return body.emit_value(Or(tuple(Member(node.item, side, type=BOOL) for side in sides), type=BOOL))
 
 
-_MEMBERS: dict[type[Any], Callable[[Body, Any], Value | None]] = {
+_MEMBERSHIP_HANDLERS: dict[type[Any], Callable[[Body, Any], Value | None]] = {
     MakeSet: _in_display,
     MakeSeq: _in_display,
     Literal: _in_literal,
@@ -235,22 +235,22 @@ _MEMBERS: dict[type[Any], Callable[[Body, Any], Value | None]] = {
 
 
 def _subset(body: Body, node: Subset) -> Value:
-    left, right = body.value(node.left), body.value(node.right)
+    left, right = body.emit_value(node.left), body.emit_value(node.right)
     type_ = node.left.type
     operands = [body.argument(left), body.argument(right)]
-    is_subset = Value(body.operation("subset", (type_,), *operands), BOOL)
+    is_subset = Value(body.call_operation("subset", (type_,), *operands), BOOL)
     if not node.strict:
         return is_subset
-    is_superset = body.operation("subset", (type_,), *reversed(operands))
+    is_superset = body.call_operation("subset", (type_,), *reversed(operands))
     return Value(f"{is_subset.text} && !{is_superset}", BOOL, v.AND)
 
 
-def _bag_operation(body: Body, node: BagOperation) -> RuntimeCall:
+def _bag_operation(body: Body, node: BagOperation) -> LayoutCall:
     operation = "plus" if node.operator == "+" else "minus"
     return operation, (node.type,), _operands(body, node.left, node.right)
 
 
-RUNTIME_CALLS: dict[type[Any], Callable[[Body, Any], RuntimeCall]] = {
+LAYOUT_CALLS: dict[type[Any], Callable[[Body, Any], LayoutCall]] = {
     Slice: _slice,
     Every: lambda body, node: ("every", (node.type,), ()),
     CountOf: lambda body, node: ("count", (node.bag.type,), _operands(body, node.bag, node.item)),
@@ -262,37 +262,37 @@ RUNTIME_CALLS: dict[type[Any], Callable[[Body, Any], RuntimeCall]] = {
 """IR nodes that compile to a single layout operation."""
 
 
-def runtime_call(body: Body, node: Expr) -> Value:
+def _layout_call(body: Body, node: Expr) -> Value:
     """Emit a node listed in `LAYOUT_CALLS` and return its value."""
     hint = body.hint
     if not body.types.is_scalar(node.type):
-        dest = body.variable(node.type, hint)
-        runtime_call_into(body, node, dest)
+        dest = body.declare(node.type, hint)
+        _layout_call_into(body, node, dest)
         return dest
-    operation, types, operands = RUNTIME_CALLS[type(node)](body, node)
-    low = 0 if isinstance(node, CountOf | Total) else v.INT64_LOW
-    return Value(body.operation(operation, types, *operands), node.type, low=low)
+    operation, types, operands = LAYOUT_CALLS[type(node)](body, node)
+    low = 0 if isinstance(node, CountOf | Total) else v.INT64_MIN
+    return Value(body.call_operation(operation, types, *operands), node.type, low=low)
 
 
-def runtime_call_into(body: Body, node: Expr, dest: Value) -> None:
+def _layout_call_into(body: Body, node: Expr, dest: Value) -> None:
     """Emit a node listed in `LAYOUT_CALLS`, writing its result to `dest`."""
-    operation, types, operands = RUNTIME_CALLS[type(node)](body, node)
-    body.write(body.operation(operation, types, dest.address, *operands) + ";")
+    operation, types, operands = LAYOUT_CALLS[type(node)](body, node)
+    body.write(body.call_operation(operation, types, dest.address, *operands) + ";")
 
 
 def _keys_as_set(body: Body, node: Keys, dest: Value) -> None:
-    runtime_call_into(body, Every(type=node.type), dest)
+    _layout_call_into(body, Every(type=node.type), dest)
 
 
-def scalar_set(body: Body, node: Expr) -> Value:
+def _build_set(body: Body, node: Expr) -> Value:
     """Build a set member by member in a new variable, even if it fits in one word."""
-    dest = body.variable(node.type, body.hint)
+    dest = body.declare(node.type, body.hint)
     BUILDS[type(node)](body, node, dest)
     return dest
 
 
 def _keys(body: Body, node: Keys) -> Value:
-    return runtime_call(body, Every(type=node.type))
+    return _layout_call(body, Every(type=node.type))
 
 
 VALUES: dict[type[Any], Callable[[Body, Any], Value]] = {
@@ -300,26 +300,26 @@ VALUES: dict[type[Any], Callable[[Body, Any], Value]] = {
     Get: _get,
     Length: _length,
     Member: _member,
-    SetOperation: set_operations.set_operation,
+    SetOperation: set_operations.emit_set_operation,
     Subset: _subset,
-    MakeSet: scalar_set,
-    Subsets: scalar_set,
+    MakeSet: _build_set,
+    Subsets: _build_set,
     Keys: _keys,
-    **dict.fromkeys(RUNTIME_CALLS, runtime_call),
+    **dict.fromkeys(LAYOUT_CALLS, _layout_call),
 }
 BUILDS: dict[type[Any], Callable[[Body, Any, Value], None]] = {
     MakeSeq: _make_seq,
     MakeSet: _make_set,
     Concat: _concat,
-    Range: _sequence_of,
-    Zip: _sequence_of,
-    Enumerate: _sequence_of,
+    Range: _build_sequence,
+    Zip: _build_sequence,
+    Enumerate: _build_sequence,
     Fill: _fill,
     Put: _put,
-    BagAdd: _changed_bag,
-    BagRemove: _changed_bag,
-    SetOperation: set_operations.set_operation_into,
+    BagAdd: _update_bag,
+    BagRemove: _update_bag,
+    SetOperation: set_operations.emit_set_operation_into,
     Keys: _keys_as_set,
-    Subsets: subsets.subsets_into,
-    **dict.fromkeys(RUNTIME_CALLS, runtime_call_into),
+    Subsets: subsets.emit_subsets_into,
+    **dict.fromkeys(LAYOUT_CALLS, _layout_call_into),
 }

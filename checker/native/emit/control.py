@@ -22,20 +22,20 @@ from checker.compiler.ir.nodes import (
     MakeTuple,
     Stuck,
 )
-from checker.compiler.ir.program import RUNNING
-from checker.compiler.ir.scopes import free
+from checker.compiler.ir.program import RUNNING_MUTANT
+from checker.compiler.ir.scopes import free_variables
 from checker.lang.types import TupleType
-from checker.native.emit import ranges
+from checker.native.emit import iteration
 from checker.native.emit import value as v
-from checker.native.emit.body import Body, Into, Rows, Sink, chosen
-from checker.native.emit.in_place import changed_in_place
-from checker.native.emit.sinks import Return, SuccessorSink, is_nothing
-from checker.native.emit.unit import Made, Unit, described
-from checker.native.emit.value import Value, negated
+from checker.native.emit.body import AssignSink, Body, Handlers, Sink, format_conditional
+from checker.native.emit.in_place import try_update_in_place
+from checker.native.emit.sinks import ReturnSink, SuccessorSink, is_none_literal
+from checker.native.emit.unit import EmittedFunction, Unit, format_comment
+from checker.native.emit.value import Value, negate
 
 
 def _local(body: Body, node: Local) -> Value:
-    return body.known[node.name]
+    return body.bindings[node.name]
 
 
 def _literal(body: Body, node: Literal) -> Value:
@@ -44,9 +44,9 @@ def _literal(body: Body, node: Literal) -> Value:
 
 def _constant(body: Body, node: Constant) -> Value:
     type_, value = body.unit.constants[node.name]
-    if node.name == RUNNING:
-        body.unit.data_text[RUNNING] = f"int {RUNNING} = 0;\n"
-        return Value(RUNNING, type_, low=0, wide=False)
+    if node.name == RUNNING_MUTANT:
+        body.unit.data_text[RUNNING_MUTANT] = f"int {RUNNING_MUTANT} = 0;\n"
+        return Value(RUNNING_MUTANT, type_, low=0, wide=False)
     if body.types.is_scalar(type_):
         return body.literal(type_, value)
     return body.unit.static_value(type_, value, node.name)
@@ -54,28 +54,28 @@ def _constant(body: Body, node: Constant) -> Value:
 
 def _let(body: Body, node: Let) -> Value:
     hint = body.hint
-    body.bound(node.name, node.value)
-    return body.value(node.body, hint)
+    body.bind(node.name, node.value)
+    return body.emit_value(node.body, hint)
 
 
 def _let_in_tail(body: Body, node: Let, sink: Sink) -> None:
-    body.bound(node.name, node.value)
-    body.deliver(node.body, sink)
+    body.bind(node.name, node.value)
+    body.emit_tail(node.body, sink)
 
 
-def if_(body: Body, node: If) -> Value:
+def _if(body: Body, node: If) -> Value:
     """Emit an `If` as a conditional expression if neither branch needs statements, otherwise through a temporary."""
     hint = body.hint
     if not _branches_need_statements(body, node):
-        test = body.value(node.test)
+        test = body.emit_value(node.test)
         with body.assuming(node.test, True):
-            then = body.value(node.then)
+            then = body.emit_value(node.then)
         with body.assuming(node.test, False):
-            other = body.value(node.other)
+            other = body.emit_value(node.other)
         if not then.parts and not other.parts:
-            return _choice(body, node, test, then, other)
-    dest = body.variable(node.type, hint)
-    _if_in_tail(body, node, Into(dest))
+            return _conditional(body, node, test, then, other)
+    dest = body.declare(node.type, hint)
+    _if_in_tail(body, node, AssignSink(dest))
     return dest
 
 
@@ -86,42 +86,49 @@ def _branches_need_statements(body: Body, node: If) -> bool:
         return then or body.needs_statements(node.other)
 
 
-def _choice(body: Body, node: If, test: Value, then: Value, other: Value) -> Value:
+def _conditional(body: Body, node: If, test: Value, then: Value, other: Value) -> Value:
     if body.types.is_scalar(node.type):
         low, high = min(then.low, other.low), max(then.high, other.high)
-        return Value(chosen(test, then, other), node.type, v.CHOICE, low, high, then.wide or other.wide)
-    pointer = f"({test.within(v.CHOICE + 1)} ? {then.address} : {other.address})"
-    return v.at_pointer(pointer, node.type)
+        return Value(
+            format_conditional(test, then, other),
+            node.type,
+            v.CONDITIONAL,
+            low,
+            high,
+            then.wide or other.wide,
+        )
+    pointer = f"({test.as_operand(v.CONDITIONAL + 1)} ? {then.address} : {other.address})"
+    return v.dereference(pointer, node.type)
 
 
 def _if_in_tail(body: Body, node: If, sink: Sink) -> None:
-    test = body.value(node.test)
-    if sink.leaves:
+    test = body.emit_value(node.test)
+    if sink.exits:
         first_is_short = not (
-            isinstance(sink, SuccessorSink) and is_nothing(node.other) and not is_nothing(node.then)
+            isinstance(sink, SuccessorSink) and is_none_literal(node.other) and not is_none_literal(node.then)
         )
         condition, short, long = (test, node.then, node.other)
         if not first_is_short:
-            condition, short, long = (negated(test), node.other, node.then)
+            condition, short, long = (negate(test), node.other, node.then)
         with body.assuming(node.test, short is node.then), body.writer.block(f"if ({condition.text})"):
-            body.deliver(short, sink)
+            body.emit_tail(short, sink)
         with body.scope():
             body.assume(node.test, long is node.then)
-            body.deliver(long, sink)
+            body.emit_tail(long, sink)
         return
     with body.assuming(node.test, True):
-        then = body.written(lambda: body.deliver(node.then, sink))
+        then = body.capture(lambda: body.emit_tail(node.then, sink))
     with body.assuming(node.test, False):
-        other = body.written(lambda: body.deliver(node.other, sink))
+        other = body.capture(lambda: body.emit_tail(node.other, sink))
     if then:
-        body.writer.branches(test.text, then, other)
+        body.writer.write_if(test.text, then, other)
     elif other:
-        body.writer.branches(negated(test).text, other, [])
+        body.writer.write_if(negate(test).text, other, [])
 
 
-def stuck(body: Body, node: Stuck) -> Value:
+def _stuck(body: Body, node: Stuck) -> Value:
     """Emit an escape outside tail position, and return a dummy variable that is never read."""
-    dest = body.variable(node.type, initial="0" if body.types.is_scalar(node.type) else "")
+    dest = body.declare(node.type, initial="0" if body.types.is_scalar(node.type) else "")
     body.write(body.escape())
     return dest
 
@@ -130,7 +137,7 @@ def _stuck_in_tail(body: Body, node: Stuck, sink: Sink) -> None:
     body.write(f"{body.escape()} /* {' '.join(node.reason.split())} */".replace(" /*  */", ""))
 
 
-def emit_function(unit: Unit, rows: Rows, name: str) -> Made:
+def emit_function(unit: Unit, rows: Handlers, name: str) -> EmittedFunction:
     """Emit the C function for an IR function, unless the unit already contains it."""
     if name in unit.emitted:
         return unit.emitted[name]
@@ -138,156 +145,164 @@ def emit_function(unit: Unit, rows: Rows, name: str) -> Made:
     parameters = [body.declare_parameter(variable.name, variable.type) for variable in function.parameters]
     type_ = function.body.type
     scalar = unit.types.is_scalar(type_)
-    body.deliver(function.body, Return(type_, scalar=scalar))
+    body.emit_tail(function.body, ReturnSink(type_, scalar=scalar))
     if not scalar:
         parameters.insert(0, f"{unit.types.name(type_)} *result")
     result = unit.types.name(type_) if scalar else "void"
     c_name = unit.c_name("function", name)
-    body.finish(c_name, result, parameters, described(function.title, function.doc, function.at))
-    unit.emitted[name] = Made(c_name, body.escapes, body.result or (v.INT64_LOW, v.INT64_HIGH))
+    body.finish(c_name, result, parameters, format_comment(function.title, function.doc, function.at))
+    unit.emitted[name] = EmittedFunction(
+        c_name, body.escapes, body.result_range or (v.INT64_MIN, v.INT64_MAX)
+    )
     return unit.emitted[name]
 
 
-def call(body: Body, node: Call) -> Value:
+def _call(body: Body, node: Call) -> Value:
     """Emit a call. A scalar result is an expression, and an aggregate is written to a new variable."""
-    callee = emit_function(body.unit, body.rows, node.function)
+    callee = emit_function(body.unit, body.handlers, node.function)
     if not body.types.is_scalar(node.type):
-        dest = body.variable(node.type, body.hint or node.function)
+        dest = body.declare(node.type, body.hint or node.function)
         _call_into(body, node, dest)
         return dest
     text = f"{callee.name}({', '.join(_arguments(body, node))})"
-    low, high = callee.interval
+    low, high = callee.result_range
     return Value(text, node.type, low=low, high=high)
 
 
 def _call_into(body: Body, node: Call, dest: Value) -> None:
-    callee = emit_function(body.unit, body.rows, node.function)
+    callee = emit_function(body.unit, body.handlers, node.function)
     arguments = _arguments(body, node)
     arguments.insert(1 if callee.escapes else 0, dest.address)
     body.write(f"{callee.name}({', '.join(arguments)});")
 
 
 def _arguments(body: Body, node: Call) -> list[str]:
-    worker = [body.worker()] if emit_function(body.unit, body.rows, node.function).escapes else []
-    values = [body.materialised(body.value(argument)) for argument in node.arguments]
+    worker = [body.worker()] if emit_function(body.unit, body.handlers, node.function).escapes else []
+    values = [body.materialise(body.emit_value(argument)) for argument in node.arguments]
     return worker + [value.text if body.types.is_scalar(value.type) else value.address for value in values]
 
 
-def fold(body: Body, node: Fold) -> Value:
+def _fold(body: Body, node: Fold) -> Value:
     """Emit a fold as a loop with one variable per accumulator. The result is a tuple held as separate items."""
     variables = []
     for name, initial in zip(node.accumulators, node.initial, strict=True):
-        dest = body.variable(initial.type, name)
-        body.into(initial, dest)
-        body.known[name] = dest
+        dest = body.declare(initial.type, name)
+        body.emit_into(initial, dest)
+        body.bindings[name] = dest
         variables.append(dest)
 
     def emit_iteration() -> None:
         if node.until is not None:
-            test = body.value(node.until)
+            test = body.emit_value(node.until)
             body.write(f"if ({test.text}) break;")
-        body.deliver(node.body, Accumulators(node.accumulators, tuple(variables)))
+        body.emit_tail(node.body, AccumulatorSink(node.accumulators, tuple(variables)))
 
     with body.scope():
-        ranges.each(body, node.name, node.domain, emit_iteration, ordered=True)
+        iteration.loop_over(body, node.name, node.domain, emit_iteration, ordered=True)
     return Value("", node.type, parts=tuple(variables))
 
 
-class Accumulators(Sink):
+class AccumulatorSink(Sink):
     """A sink that updates the accumulators of a fold: unchanged ones are skipped, the rest assigned simultaneously."""
 
     def __init__(self, names: tuple[str, ...], variables: tuple[Value, ...]) -> None:
         self.names = names
-        self.places = variables
+        self.variables = variables
 
-    def takes(self, body: Body, node: Expr) -> bool:
+    def try_emit(self, body: Body, node: Expr) -> bool:
         """Assign the items of a tuple display directly to the accumulators, without building the tuple."""
-        if isinstance(node, Let) and isinstance(node.value, If) and _takes_apart(node):
-            body.deliver(node.value, TakenApart(node, self))
+        if isinstance(node, Let) and isinstance(node.value, If) and _only_unpacks(node):
+            body.emit_tail(node.value, UnpackSink(node, self))
             return True
         if isinstance(node, Let):
-            return self.added_to_by_let(body, node, free(node.body), self)
+            return self.try_update_in_let(body, node, free_variables(node.body), self)
         if not isinstance(node, MakeTuple):
             return False
         changed = [
             (dest, item)
-            for name, dest, item in zip(self.names, self.places, node.items, strict=True)
+            for name, dest, item in zip(self.names, self.variables, node.items, strict=True)
             if not (isinstance(item, Local) and item.name == name)
         ]
         if len(changed) == 1:
             dest, item = changed[0]
-            others = (name for name, other in zip(self.names, self.places, strict=True) if other is not dest)
-            if self.added_to(body, item, frozenset(others)) is not None:
+            others = (
+                name for name, other in zip(self.names, self.variables, strict=True) if other is not dest
+            )
+            if self.try_update(body, item, frozenset(others)) is not None:
                 return True
-        values = [self._next(body, dest, item) for dest, item in changed]
+        values = [self._next_value(body, dest, item) for dest, item in changed]
         for (dest, _), value in zip(changed, values, strict=True):
-            Into(dest).accept(body, value)  # emits nothing for a self-assignment
+            AssignSink(dest).accept(body, value)  # emits nothing for a self-assignment
         return True
 
-    def added_to_by_let(self, body: Body, node: Let, needed: frozenset[str], rest: Sink) -> bool:
+    def try_update_in_let(self, body: Body, node: Let, needed: frozenset[str], rest: Sink) -> bool:
         """If a `Let` binds an accumulator's in-place update, emit the update and the `Let` body, and return True."""
-        dest = self.added_to(body, node.value, needed)
+        dest = self.try_update(body, node.value, needed)
         if dest is None:
             return False
-        body.known[node.name] = dest
-        body.deliver(node.body, rest)
+        body.bindings[node.name] = dest
+        body.emit_tail(node.body, rest)
         return True
 
-    def added_to(self, body: Body, node: Expr, needed: frozenset[str]) -> Value | None:
+    def try_update(self, body: Body, node: Expr, needed: frozenset[str]) -> Value | None:
         """Emit a call as an in-place update of an accumulator, and return that accumulator.
 
         Returns None if the call is not such an update, or if the accumulator's old value is in `needed`.
         """
-        for name, dest in zip(self.names, self.places, strict=True):
-            if name not in needed and changed_in_place(body, name, dest, node):
+        for name, dest in zip(self.names, self.variables, strict=True):
+            if name not in needed and try_update_in_place(body, name, dest, node):
                 return dest
         return None
 
-    def _next(self, body: Body, dest: Value, item: Any) -> Value:
+    def _next_value(self, body: Body, dest: Value, item: Any) -> Value:
         """Evaluate an accumulator's next value, copying it if assigning to another accumulator could change it."""
-        value = body.value(item, hint=f"next_{dest.text}")
-        if value.text == dest.text or self._is_its_own(value) or len(self.places) == 1:
+        value = body.emit_value(item, hint=f"next_{dest.text}")
+        if value.text == dest.text or self._is_independent(value) or len(self.variables) == 1:
             return value
-        copy = body.variable(item.type, f"next_{dest.text}")
-        Into(copy).accept(body, value)
+        copy = body.declare(item.type, f"next_{dest.text}")
+        AssignSink(copy).accept(body, value)
         return copy
 
-    def _is_its_own(self, value: Value) -> bool:
+    def _is_independent(self, value: Value) -> bool:
         """True if a value is a literal or a variable other than the accumulators."""
-        return value.is_name and value.text not in [dest.text for dest in self.places]
+        return value.is_name and value.text not in [dest.text for dest in self.variables]
 
     def accept(self, body: Body, value: Value) -> None:
         """Unpack a tuple into the accumulators."""
-        parts = value.parts or tuple(body.types.item(value, index) for index in range(len(self.places)))
-        for dest, part in zip(self.places, parts, strict=True):
-            Into(dest).accept(body, part)
+        parts = value.parts or tuple(
+            body.types.tuple_item(value, index) for index in range(len(self.variables))
+        )
+        for dest, part in zip(self.variables, parts, strict=True):
+            AssignSink(dest).accept(body, part)
 
 
-class TakenApart(Sink):
+class UnpackSink(Sink):
     """A sink for the value of a `Let` whose body only unpacks a tuple. It avoids building tuple displays."""
 
     def __init__(self, let: Let, rest: Sink) -> None:
         self.let = let
         self.rest = rest
-        self.leaves = rest.leaves
+        self.exits = rest.exits
 
-    def takes(self, body: Body, node: Expr) -> bool:
+    def try_emit(self, body: Body, node: Expr) -> bool:
         """Evaluate the items of a tuple display separately."""
-        if isinstance(node, Let) and isinstance(self.rest, Accumulators):
-            return self.rest.added_to_by_let(body, node, free(node.body) | free(self.let.body), self)
+        if isinstance(node, Let) and isinstance(self.rest, AccumulatorSink):
+            return self.rest.try_update_in_let(
+                body, node, free_variables(node.body) | free_variables(self.let.body), self
+            )
         if not isinstance(node, MakeTuple):
             return False
-        parts = tuple(body.value(item) for item in node.items)
+        parts = tuple(body.emit_value(item) for item in node.items)
         self.accept(body, Value("", node.type, parts=parts))
         return True
 
     def accept(self, body: Body, value: Value) -> None:
         """Bind the `Let` variable to the value and emit the `Let` body."""
-        body.known[self.let.name] = value
-        body.deliver(self.let.body, self.rest)
+        body.bindings[self.let.name] = value
+        body.emit_tail(self.let.body, self.rest)
 
 
-def _takes_apart(node: Let) -> bool:
+def _only_unpacks(node: Let) -> bool:
     """True if the body of a `Let` only unpacks the bound tuple and builds a new tuple from variables and items."""
     rest = node.body
     while isinstance(rest, Let) and isinstance(rest.value, Item) and isinstance(rest.value.tuple, Local):
@@ -304,10 +319,10 @@ VALUES: dict[type[Any], Callable[[Body, Any], Value]] = {
     Literal: _literal,
     Constant: _constant,
     Let: _let,
-    If: if_,
-    Stuck: stuck,
-    Call: call,
-    Fold: fold,
+    If: _if,
+    Stuck: _stuck,
+    Call: _call,
+    Fold: _fold,
 }
 BUILDS: dict[type[Any], Callable[[Body, Any, Value], None]] = {Call: _call_into}
 TAILS: dict[type[Any], Callable[[Body, Any, Sink], None]] = {

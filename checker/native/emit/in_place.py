@@ -12,18 +12,18 @@ from __future__ import annotations
 
 from checker.compiler.ir.nodes import BagAdd, Call, Expr, Field, Local, MakeRecord, Update
 from checker.compiler.ir.program import Function
-from checker.compiler.ir.scopes import free
+from checker.compiler.ir.scopes import free_variables
 from checker.native.emit import records
 from checker.native.emit.body import Body
 from checker.native.emit.value import Value
 
 
-def changed_in_place(body: Body, name: str, dest: Value, node: Expr) -> bool:
+def try_update_in_place(body: Body, name: str, dest: Value, node: Expr) -> bool:
     """Emit `name = call(name, ...)` as an in-place update. Returns False and emits nothing if that is not possible."""
     if not isinstance(node, Call):
         return False
     function = body.unit.definition(node.function)
-    updated = _added_to(function)
+    updated = _find_updated_parameter(function)
     arguments = {
         variable.name: value for variable, value in zip(function.parameters, node.arguments, strict=True)
     }
@@ -32,17 +32,17 @@ def changed_in_place(body: Body, name: str, dest: Value, node: Expr) -> bool:
     unaliased = (
         isinstance(value, MakeRecord) or body.types.is_scalar(value.type) for value in arguments.values()
     )
-    if not all(unaliased) or any(name in free(value) for value in arguments.values()):
+    if not all(unaliased) or any(name in free_variables(value) for value in arguments.values()):
         return False
-    values = {parameter: body.materialised(body.value(value)) for parameter, value in arguments.items()}
-    bindings, facts = body.known, body.facts
-    body.known, body.facts = {**values, updated: dest}, set()
-    records.change(body, function.body, Local(updated, type=dest.type), dest)
-    body.known, body.facts = bindings, facts
+    values = {parameter: body.materialise(body.emit_value(value)) for parameter, value in arguments.items()}
+    bindings, facts = body.bindings, body.facts
+    body.bindings, body.facts = {**values, updated: dest}, set()
+    records.update_in_place(body, function.body, Local(updated, type=dest.type), dest)
+    body.bindings, body.facts = bindings, facts
     return True
 
 
-def _added_to(function: Function) -> str | None:
+def _find_updated_parameter(function: Function) -> str | None:
     """Return the parameter that a function returns unchanged except for an addition to one of its bags, if any."""
     update = function.body
     if not isinstance(update, Update) or not isinstance(update.record, Local) or len(update.changes) != 1:
@@ -50,8 +50,8 @@ def _added_to(function: Function) -> str | None:
     (field, value), updated = update.changes[0], update.record
     if not isinstance(value, BagAdd) or not isinstance(value.bag, Field):
         return None
-    if (value.bag.record, value.bag.name) != (updated, field) or updated.name in free(value.item) | free(
-        value.copies
-    ):
+    if (value.bag.record, value.bag.name) != (updated, field) or updated.name in free_variables(
+        value.item
+    ) | free_variables(value.copies):
         return None
     return updated.name

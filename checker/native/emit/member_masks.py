@@ -17,27 +17,27 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.compiler.interpreter.machine import Machine
+from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import BOOL, Equal, Expr, Local, Qualifier, Where
-from checker.compiler.ir.printer import printed_expression
-from checker.compiler.ir.scopes import free
-from checker.compiler.ir.walk import everything, operands, rebuilt
+from checker.compiler.ir.printer import format_expression
+from checker.compiler.ir.scopes import free_variables
+from checker.compiler.ir.traversal import iter_subexpressions, map_operands, operands
 from checker.lang.types import FiniteType, IntType, RecordType, SetType
 from checker.native.emit import value as v
-from checker.native.emit.body import Body, Into
+from checker.native.emit.body import AssignSink, Body
 from checker.native.emit.value import Value
-from checker.native.layout.shapes import ATOMS, SMALL_UNIVERSE, size, universe
+from checker.native.layout.shapes import ATOMIC_TYPES, SMALL_UNIVERSE, count_values, universe
 
-PLAIN = (
+MASKABLE_NODES = (
     nodes.And, nodes.As, nodes.Coerce, nodes.Constant, nodes.Equal, nodes.Field, nodes.Is, nodes.Item, nodes.Less,
     nodes.Literal, nodes.Local, nodes.Member, nodes.Not, nodes.Or,
 )  # fmt: skip
 """The IR nodes that a condition may contain if it is to become a mask."""
 
-MOST_ROWS = 64
-OTHER = "the other"
+MAX_TABLE_ROWS = 64
+SELECTOR = "the other"
 """The variable that replaces the selector while a mask is computed."""
 
 
@@ -50,51 +50,55 @@ class MemberMask:
     """
 
     condition: Expr
-    other: Expr | None
+    selector: Expr | None
     masks: tuple[int, ...]
     low: int | None = None
 
 
-def masks_for(body: Body, domain: Expr, name: str, conditions: list[Expr]) -> list[MemberMask]:
+def compute_masks(body: Body, domain: Expr, name: str, conditions: list[Expr]) -> list[MemberMask]:
     """Compute masks for the longest possible prefix of the conditions on a set's members."""
     type_ = domain.type
     if not isinstance(type_, SetType) or body.types.representation(type_) not in ("bits", "words"):
         return []
-    if (size(type_.item) or SMALL_UNIVERSE + 1) > SMALL_UNIVERSE:
+    if (count_values(type_.item) or SMALL_UNIVERSE + 1) > SMALL_UNIVERSE:
         return []
     masks: list[MemberMask] = []
     for condition in conditions:
-        mask = _mask_of(body, type_, name, condition, _passed(masks, type_))
+        mask = _try_compute_mask(body, type_, name, condition, _constant_mask(masks, type_))
         if mask is None:
             break
         masks.append(mask)
     return masks
 
 
-def _passed(member_masks: list[MemberMask], type_: SetType) -> int:
+def _constant_mask(member_masks: list[MemberMask], type_: SetType) -> int:
     """Return the mask of the members that pass all masks without a selector."""
     mask: int = 2 ** len(universe(type_.item)) - 1
     for member_mask in member_masks:
-        if member_mask.other is None:
+        if member_mask.selector is None:
             mask &= member_mask.masks[0]
     return mask
 
 
-def _mask_of(body: Body, type_: SetType, name: str, condition: Expr, passed: int) -> MemberMask | None:
-    names = free(condition)
-    if name not in names or not all(isinstance(node, PLAIN) for node in everything(condition)):
+def _try_compute_mask(
+    body: Body, type_: SetType, name: str, condition: Expr, passed: int
+) -> MemberMask | None:
+    names = free_variables(condition)
+    if name not in names or not all(
+        isinstance(node, MASKABLE_NODES) for node in iter_subexpressions(condition)
+    ):
         return None
-    selectors = list(dict.fromkeys(_others(condition, name)))
+    selectors = list(dict.fromkeys(_find_selectors(condition, name)))
     if len(selectors) > 1:
         return None
     selector = selectors[0] if selectors else None
-    selector_values = [None] if selector is None else _rows(body, condition, selector, name)
-    if selector_values is None or not _is_harmless(body, selector):
+    selector_values = [None] if selector is None else _selector_values(body, condition, selector, name)
+    if selector_values is None or not _can_hoist(body, selector):
         return None
-    test = condition if selector is None else _replaced(condition, selector)
+    test = condition if selector is None else _replace_selector(condition, selector)
     try:
         masks = tuple(
-            _mask(body.unit.machine, type_, name, test, selector_value, passed)
+            _evaluate_mask(body.unit.machine, type_, name, test, selector_value, passed)
             for selector_value in selector_values
         )
     except Stuck:
@@ -104,17 +108,17 @@ def _mask_of(body: Body, type_: SetType, name: str, condition: Expr, passed: int
     )
 
 
-def _others(node: Expr, name: str) -> Iterator[Expr]:
+def _find_selectors(node: Expr, name: str) -> Iterator[Expr]:
     """Yield the largest subexpressions of a condition that are neither constant nor dependent on the member."""
-    names = free(node)
+    names = free_variables(node)
     if name in names:
         for operand in operands(node):
-            yield from _others(operand, name)
+            yield from _find_selectors(operand, name)
     elif names:
         yield node
 
 
-def _rows(body: Body, condition: Expr, selector: Expr, name: str) -> list[Any] | None:
+def _selector_values(body: Body, condition: Expr, selector: Expr, name: str) -> list[Any] | None:
     """List the selector values that need a mask. Returns None if there are too many, or if the list could be
     incomplete.
     """
@@ -125,40 +129,40 @@ def _rows(body: Body, condition: Expr, selector: Expr, name: str) -> list[Any] |
         type_ = condition.left.type if selector == condition.right else condition.right.type
     elif isinstance(type_, SetType) and body.types.representation(type_) == "bits":
         items = universe(type_.item)
-        if 2 ** len(items) > MOST_ROWS:
+        if 2 ** len(items) > MAX_TABLE_ROWS:
             return None
         return [
             frozenset(item for index, item in enumerate(items) if mask >> index & 1)
             for mask in range(2 ** len(items))
         ]
-    elif not isinstance(type_, ATOMS) and body.types.representation(type_) != "codes":
+    elif not isinstance(type_, ATOMIC_TYPES) and body.types.representation(type_) != "codes":
         return None
-    return list(universe(type_)) if size(type_, MOST_ROWS) else None
+    return list(universe(type_)) if count_values(type_, MAX_TABLE_ROWS) else None
 
 
-def _is_harmless(body: Body, selector: Expr | None) -> bool:
+def _can_hoist(body: Body, selector: Expr | None) -> bool:
     """True if the selector can be evaluated early: it is a single C expression that cannot escape."""
     if selector is None:
         return True
-    with body.trial():
+    with body.speculate():
         body.escapes = False
-        _, lines = body.aside(selector)
+        _, lines = body.capture_value(selector)
         return not lines and not body.escapes
 
 
-def _replaced(node: Expr, selector: Expr) -> Expr:
+def _replace_selector(node: Expr, selector: Expr) -> Expr:
     if node == selector:
-        return Local(OTHER, type=selector.type)
-    return rebuilt(node, lambda operand: _replaced(operand, selector))
+        return Local(SELECTOR, type=selector.type)
+    return map_operands(node, lambda operand: _replace_selector(operand, selector))
 
 
-def _mask(
-    machine: Machine, type_: SetType, name: str, condition: Expr, selector_value: Any, passed: int
+def _evaluate_mask(
+    machine: Evaluator, type_: SetType, name: str, condition: Expr, selector_value: Any, passed: int
 ) -> int:
     """Return the mask of the members in `passed` that satisfy a condition for one selector value."""
-    holds, mask = machine.code(condition), 0
+    holds, mask = machine.compile(condition), 0
     for rank, member in enumerate(universe(type_.item)):
-        if passed >> rank & 1 and holds({name: member, OTHER: selector_value}):
+        if passed >> rank & 1 and holds({name: member, SELECTOR: selector_value}):
             mask |= 1 << rank
     return mask
 
@@ -166,11 +170,11 @@ def _mask(
 # -- code generation------------------------------------------------------------------------------
 
 
-def combined(member_masks: list[MemberMask], type_: SetType) -> list[MemberMask]:
+def _merge_masks(member_masks: list[MemberMask], type_: SetType) -> list[MemberMask]:
     """Minimise the number of masks by merging those without a selector into each of the others, or into one."""
-    passed = _passed(member_masks, type_)
+    passed = _constant_mask(member_masks, type_)
     constant_conditions = tuple(
-        member_mask.condition for member_mask in member_masks if member_mask.other is None
+        member_mask.condition for member_mask in member_masks if member_mask.selector is None
     )
 
     def conjoin(*conditions: Expr) -> Expr:
@@ -183,105 +187,103 @@ def combined(member_masks: list[MemberMask], type_: SetType) -> list[MemberMask]
             condition=conjoin(*constant_conditions, entry.condition),
         )
         for entry in member_masks
-        if entry.other is not None
+        if entry.selector is not None
     ]
     return selected or [MemberMask(conjoin(*constant_conditions), None, (passed,))]
 
 
-def through(
+def apply_masks(
     body: Body, members: Value, name: str, member_masks: list[MemberMask], dest: Value | None = None
 ) -> Value:
     """Emit the intersection of a set with some masks, into `dest` if given and otherwise into a new variable."""
     type_ = members.type
     assert isinstance(type_, SetType)
-    *before, last = combined(member_masks, type_)
+    *before, last = _merge_masks(member_masks, type_)
     for member_mask in before:
-        members = _intersection(body, members, name, member_mask, None)
-    return _intersection(body, members, name, last, dest)
+        members = _intersect(body, members, name, member_mask, None)
+    return _intersect(body, members, name, last, dest)
 
 
-def _intersection(
-    body: Body, members: Value, name: str, member_mask: MemberMask, dest: Value | None
-) -> Value:
-    mask = _in_c(body, members.type, name, member_mask)
+def _intersect(body: Body, members: Value, name: str, member_mask: MemberMask, dest: Value | None) -> Value:
+    mask = _emit_mask(body, members.type, name, member_mask)
     if not body.types.is_scalar(members.type):
-        dest = dest or body.variable(members.type, f"{name}_candidates")
+        dest = dest or body.declare(members.type, f"{name}_candidates")
         arguments = dest.address, members.address, mask.address
-        body.write(body.operation("intersection", (members.type,), *arguments) + ";")
+        body.write(body.call_operation("intersection", (members.type,), *arguments) + ";")
         return dest
-    passing = Value(f"{members.within(v.AND + 1)} & {mask.within(v.AND + 1)}", members.type, v.AND)
+    passing = Value(f"{members.as_operand(v.AND + 1)} & {mask.as_operand(v.AND + 1)}", members.type, v.AND)
     if dest is None:
-        return body.named(passing, f"{name}_candidates")
-    Into(dest).accept(body, passing)
+        return body.to_variable(passing, f"{name}_candidates")
+    AssignSink(dest).accept(body, passing)
     return dest
 
 
-def meets(body: Body, members: Value, name: str, member_masks: list[MemberMask]) -> Value:
+def test_any_passes(body: Body, members: Value, name: str, member_masks: list[MemberMask]) -> Value:
     """Return a C test of whether any member of a set passes all the masks."""
     assert isinstance(members.type, SetType)
-    *before, last = combined(member_masks, members.type)
+    *before, last = _merge_masks(member_masks, members.type)
     for member_mask in before:
-        members = _intersection(body, members, name, member_mask, None)
-    mask = _in_c(body, members.type, name, last)
+        members = _intersect(body, members, name, member_mask, None)
+    mask = _emit_mask(body, members.type, name, last)
     arguments = body.argument(members), body.argument(mask)
-    return Value(body.operation("meets", (members.type,), *arguments), BOOL)
+    return Value(body.call_operation("meets", (members.type,), *arguments), BOOL)
 
 
-def _in_c(body: Body, type_: FiniteType, name: str, member_mask: MemberMask) -> Value:
+def _emit_mask(body: Body, type_: FiniteType, name: str, member_mask: MemberMask) -> Value:
     """Return a mask as a C constant, or as a table lookup by the selector's value."""
     assert isinstance(type_, SetType)
-    table = body.unit.table_of_sets(
-        type_, member_mask.masks, _title(member_mask, name), _wanted(member_mask, type_, name)
+    table = body.unit.define_mask_table(
+        type_, member_mask.masks, _table_comment(member_mask, name), _table_name(member_mask, type_, name)
     )
-    if member_mask.other is None:
+    if member_mask.selector is None:
         return Value(table, type_)
-    index = body.value(member_mask.other)
+    index = body.emit_value(member_mask.selector)
     if member_mask.low is None:
-        return Value(_row(table, member_mask, index.text), type_)
+        return Value(_table_row(table, member_mask, index.text), type_)
     high = member_mask.low + len(member_mask.masks) - 1
-    row = index.text if member_mask.low == 0 else f"{index.within(v.SUM)} - ({member_mask.low})"
+    row = index.text if member_mask.low == 0 else f"{index.as_operand(v.SUM)} - ({member_mask.low})"
     if member_mask.low <= index.low and index.high <= high:
-        return Value(_row(table, member_mask, row), type_)
-    in_range = f"{member_mask.low} <= {index.within(v.SHIFT)} && {index.within(v.SHIFT)} <= {high}"
-    empty_mask = body.unit.table_of_sets(type_, (0,), "No member", "NO_MEMBER")
+        return Value(_table_row(table, member_mask, row), type_)
+    in_range = f"{member_mask.low} <= {index.as_operand(v.SHIFT)} && {index.as_operand(v.SHIFT)} <= {high}"
+    empty_mask = body.unit.define_mask_table(type_, (0,), "No member", "NO_MEMBER")
     if body.types.is_scalar(type_):
-        return Value(f"({in_range} ? {_row(table, member_mask, row)} : 0)", type_)
+        return Value(f"({in_range} ? {_table_row(table, member_mask, row)} : 0)", type_)
     pointer = body.names.fresh(f"{name}_mask")
     body.write(
-        f"const {body.types.name(type_)} *{pointer} = {in_range} ? &{_row(table, member_mask, row)} : &{empty_mask};"
+        f"const {body.types.name(type_)} *{pointer} = {in_range} ? &{_table_row(table, member_mask, row)} : &{empty_mask};"
     )
     return Value(f"(*{pointer})", type_, pointer=pointer)
 
 
-def _row(table: str, member_mask: MemberMask, index: str) -> str:
+def _table_row(table: str, member_mask: MemberMask, index: str) -> str:
     """Return the C expression for one mask of a table. A table with a single mask is not an array."""
     return f"{table}[{index}]" if len(member_mask.masks) > 1 else table
 
 
-def _title(member_mask: MemberMask, name: str) -> str:
+def _table_comment(member_mask: MemberMask, name: str) -> str:
     """Build the C comment that describes a mask table."""
-    condition = " ".join(printed_expression(member_mask.condition).split())
+    condition = " ".join(format_expression(member_mask.condition).split())
     suffix = (
         ""
-        if member_mask.other is None
-        else f", for each {' '.join(printed_expression(member_mask.other).split())}"
+        if member_mask.selector is None
+        else f", for each {' '.join(format_expression(member_mask.selector).split())}"
     )
     return f"The members {name} with {condition}{suffix}"
 
 
-def _wanted(member_mask: MemberMask, type_: SetType, name: str) -> str:
+def _table_name(member_mask: MemberMask, type_: SetType, name: str) -> str:
     """Suggest a name for a mask table, based on the fields that its condition reads."""
-    subexpressions = list(everything(member_mask.condition))
-    fields = [n.name for n in subexpressions if isinstance(n, nodes.Field) and name in free(n)]
+    subexpressions = list(iter_subexpressions(member_mask.condition))
+    fields = [n.name for n in subexpressions if isinstance(n, nodes.Field) and name in free_variables(n)]
     options = [n.option for n in subexpressions if isinstance(n, nodes.Is)]
-    options += [n.type for n in subexpressions if isinstance(n, nodes.As) and name in free(n)]
+    options += [n.type for n in subexpressions if isinstance(n, nodes.As) and name in free_variables(n)]
     subject = [
         str(type_.item) if isinstance(type_.item, RecordType) else str(options[0]) if options else name
     ]
     return "_".join([*subject, *(["by"] if fields else []), *fields])
 
 
-def split(qualifiers: tuple[Qualifier, ...]) -> tuple[list[Expr], tuple[Qualifier, ...]]:
+def split_conditions(qualifiers: tuple[Qualifier, ...]) -> tuple[list[Expr], tuple[Qualifier, ...]]:
     """Split qualifiers into the tests of the leading `Where` clauses and the remaining qualifiers."""
     count = next((n for n, q in enumerate(qualifiers) if not isinstance(q, Where)), len(qualifiers))
     return [q.test for q in qualifiers[:count] if isinstance(q, Where)], qualifiers[count:]

@@ -16,7 +16,7 @@ KEYWORDS = frozenset(
     linux unix errno stdin stdout stderr NULL EOF INT64_MIN INT64_MAX assert offsetof main""".split()  # noqa: SIM905 -- a list of words reads better
 )
 
-LIBRARY = frozenset(
+LIBRARY_FUNCTIONS = frozenset(
     """abort abs accept access acos adjtime alarm alloca asin atan atexit atof atoi atol bcmp bcopy bind brk bsearch
     bzero cabs calloc carg ccos ceil cexp chdir chmod chown chroot clock clog clone close confstr conj connect
     copysign cos cosh cpow creal crypt csin csqrt ctime difftime div drand dup erf erfc execl execle execv exit
@@ -37,19 +37,19 @@ LIBRARY = frozenset(
 )
 """Functions that the runtime's headers declare or that compilers treat as built-ins."""
 
-OWN = frozenset({"worker", "result", "w"})
+RESERVED_PARAMETERS = frozenset({"worker", "result", "w"})
 """Parameter names that the generated functions use themselves."""
 
 
-class Names:
+class LocalNames:
     """The identifiers in use in one C function, including those of the enclosing scope."""
 
     def __init__(self, outer: Iterable[str] = ()) -> None:
         self._taken = set(outer)
 
-    def copy(self) -> Names:
+    def copy(self) -> LocalNames:
         """Return an independent copy of this set of names."""
-        return Names(self._taken)
+        return LocalNames(self._taken)
 
     def fresh(self, preferred: str) -> str:
         """Reserve and return an unused identifier that is as close to `preferred` as possible."""
@@ -60,7 +60,7 @@ class Names:
             name = f"{name}_"  # all-capital names are reserved for constants
         if name in self._taken and not re.search(r"_\d+$", name):
             suffixed = f"{name}_"
-            name = name if name not in KEYWORDS | LIBRARY | OWN else suffixed
+            name = name if name not in KEYWORDS | LIBRARY_FUNCTIONS | RESERVED_PARAMETERS else suffixed
         number = 2
         base = name
         while name in self._taken:

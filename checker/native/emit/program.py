@@ -4,15 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from checker.compiler.ir.program import RUNNING, Program
+from checker.compiler.ir.program import RUNNING_MUTANT, Program
 from checker.lang.types import SortType
-from checker.native.emit.actions import interface
+from checker.native.emit.actions import emit_interface
 from checker.native.emit.unit import Unit
 from checker.native.layout.layouts import Layouts
-from checker.native.layout.state import PackedState, packed_state
-from checker.native.symmetry.unit import Part, symmetry_part
+from checker.native.layout.state import PackedState, build_packed_state
+from checker.native.symmetry.unit import SymmetryCode, emit_symmetry
 
-QUIET = """\
+WARNING_PRAGMAS = """\
 /* Items of an array beyond its length are never read, which compilers cannot know. */
 #if defined(__GNUC__) && !defined(__clang__)
 #pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
@@ -24,13 +24,13 @@ def emit(program: Program, layouts: Layouts, sorts: Sequence[SortType] = ()) -> 
     """Generate the C source of a model, with symmetry reduction over `sorts` if any are given."""
     unit = Unit(program, layouts)
     layouts.name(program.state)
-    entry_points = interface(unit)
-    packed = packed_state(layouts, program.state)
-    symmetry = symmetry_part(layouts, program.state, sorts)
+    entry_points = emit_interface(unit)
+    packed = build_packed_state(layouts, program.state)
+    symmetry = emit_symmetry(layouts, program.state, sorts)
     parts = [
-        _head(program),
-        _defines(unit, packed, symmetry),
-        QUIET,
+        _format_header(program),
+        _format_defines(unit, packed, symmetry),
+        WARNING_PRAGMAS,
         '#include "model.h"\n',
         unit.text(),
         packed.text,
@@ -42,9 +42,11 @@ def emit(program: Program, layouts: Layouts, sorts: Sequence[SortType] = ()) -> 
     return "\n".join(part for part in parts if part)
 
 
-def _head(program: Program) -> str:
+def _format_header(program: Program) -> str:
     """Format the comment at the top of the generated file."""
-    constants = ", ".join(f"{name}={value!r}" for name, _, value in program.constants if name != RUNNING)
+    constants = ", ".join(
+        f"{name}={value!r}" for name, _, value in program.constants if name != RUNNING_MUTANT
+    )
     return (
         f"/* {program.name}({constants}): generated from the spec.\n"
         " *\n"
@@ -53,18 +55,20 @@ def _head(program: Program) -> str:
     )
 
 
-def _letters(program: Program) -> dict[str, int]:
+def _temporal_defines(program: Program) -> dict[str, int]:
     if program.marks is None:
         return {}
     return {"LETTERS": 1, "ATOMS": len(program.atoms), "MARKS": program.marks}
 
 
-def _refinements(program: Program) -> dict[str, str]:
-    mask = sum(1 << number for number, step in enumerate(program.asked("step")) if step.is_refinement)
+def _refinement_defines(program: Program) -> dict[str, str]:
+    mask = sum(
+        1 << number for number, step in enumerate(program.properties_of_kind("step")) if step.is_refinement
+    )
     return {"REFINEMENTS": f"UINT64_C({mask})"} if mask else {}
 
 
-def _defines(unit: Unit, packed: PackedState, symmetry: Part | None) -> str:
+def _format_defines(unit: Unit, packed: PackedState, symmetry: SymmetryCode | None) -> str:
     """Format the `#define`s that configure the runtime for this model. They must precede its includes."""
     program = unit.program
     values = {
@@ -72,15 +76,15 @@ def _defines(unit: Unit, packed: PackedState, symmetry: Part | None) -> str:
         "STATE_BITS": packed.bits,
         "ACTIONS": len(program.actions),
         "BOUNDS": len(packed.bounds),
-        "ALWAYS": len(program.asked("always")),
-        "STEPS": len(program.asked("step")),
-        "SOMETIMES": len(program.asked("sometimes")),
+        "ALWAYS": len(program.properties_of_kind("always")),
+        "STEPS": len(program.properties_of_kind("step")),
+        "SOMETIMES": len(program.properties_of_kind("sometimes")),
         "HAS_BOUNDARY": int(bool(program.boundary)),
         "HAS_FINAL": int(bool(program.final)),
         "CAN_ESCAPE": int(unit.escapes),
         "SYMMETRY": int(symmetry is not None),
         **(symmetry.defines if symmetry else {}),
-        **_letters(program),
-        **_refinements(program),
+        **_temporal_defines(program),
+        **_refinement_defines(program),
     }
     return "".join(f"#define {name} {value}\n" for name, value in values.items())

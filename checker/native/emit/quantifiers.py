@@ -23,38 +23,38 @@ from checker.compiler.ir.nodes import (
     Quantifier,
     Where,
 )
-from checker.compiler.ir.passes.bodies import negated as opposite
 from checker.compiler.ir.passes.conditions import conjuncts
+from checker.compiler.ir.passes.rewriting import negate as opposite
 from checker.lang.types import IntType, MapType, SeqType, SetType
-from checker.native.emit import building, loops, member_masks, ranges
+from checker.native.emit import builders, iteration, loops, member_masks
 from checker.native.emit import value as v
-from checker.native.emit.body import Body, Into, Sink
-from checker.native.emit.sinks import Return
-from checker.native.emit.value import Value, negated
+from checker.native.emit.body import AssignSink, Body, Sink
+from checker.native.emit.sinks import ReturnSink
+from checker.native.emit.value import Value, negate
 
 
-def decisive(node: Quantifier) -> tuple[Qualifier, ...]:
+def _witness_qualifiers(node: Quantifier) -> tuple[Qualifier, ...]:
     """Return qualifiers that match exactly the witnesses of an `any`, or the counterexamples of an `all`."""
     body = node.body if node.kind == "any" else opposite(node.body)
     return (*node.qualifiers, *map(Where, conjuncts(body)))
 
 
 def _quantifier(body: Body, node: Quantifier) -> Value:
-    is_all, qualifiers = node.kind == "all", decisive(node)
-    mask_test = ranges.met(body, qualifiers)
+    is_all, qualifiers = node.kind == "all", _witness_qualifiers(node)
+    mask_test = iteration.test_match_by_masks(body, qualifiers)
     if mask_test is not None:
-        return negated(mask_test) if is_all else mask_test
-    result = body.flag(body.hint or ("all_hold" if is_all else "any_holds"), is_all)
-    outer_depth = body.loops
+        return negate(mask_test) if is_all else mask_test
+    result = body.declare_flag(body.hint or ("all_hold" if is_all else "any_holds"), is_all)
+    outer_depth = body.loop_depth
     label = body.names.fresh("decided")
     jumps = False
 
     def decide() -> None:
         nonlocal jumps
         body.write(f"{result.text} = {'false' if is_all else 'true'};")
-        if body.loops == outer_depth + 1:
+        if body.loop_depth == outer_depth + 1:
             body.write("break;")
-        elif body.loops > outer_depth + 1:
+        elif body.loop_depth > outer_depth + 1:
             jumps = True
             body.write(f"goto {label};")
 
@@ -62,35 +62,35 @@ def _quantifier(body: Body, node: Quantifier) -> Value:
         with body.writer.block(f"if ({test.text})"):
             decide()
 
-    ranges.qualified(body, qualifiers, decide, repeats=True, if_met=decide_if)
+    iteration.emit_qualifiers(body, qualifiers, decide, repeats=True, if_met=decide_if)
     if jumps:
         body.write(f"{label}:;")
     return result
 
 
 def _quantifier_in_tail(body: Body, node: Quantifier, sink: Sink) -> None:
-    if isinstance(sink, Return):
-        _returned(body, node, holds=True)
+    if isinstance(sink, ReturnSink):
+        _return_quantifier(body, node, holds=True)
     else:
         sink.accept(body, _quantifier(body, node))
 
 
 def _negation_in_tail(body: Body, node: Not, sink: Sink) -> None:
     """Emit a `Not` in tail position. A negated quantifier also returns from inside its loops."""
-    if isinstance(sink, Return) and isinstance(node.operand, Quantifier):
-        _returned(body, node.operand, holds=False)
+    if isinstance(sink, ReturnSink) and isinstance(node.operand, Quantifier):
+        _return_quantifier(body, node.operand, holds=False)
     else:
-        sink.accept(body, body.value(node))
+        sink.accept(body, body.emit_value(node))
 
 
-def _returned(body: Body, node: Quantifier, *, holds: bool) -> None:
+def _return_quantifier(body: Body, node: Quantifier, *, holds: bool) -> None:
     early, late = ("true", "false") if (node.kind == "all") != holds else ("false", "true")
-    qualifiers = decisive(node)
-    mask_test = ranges.met(body, qualifiers)
+    qualifiers = _witness_qualifiers(node)
+    mask_test = iteration.test_match_by_masks(body, qualifiers)
     if mask_test is not None:
-        body.write(f"return {(mask_test if early == 'true' else negated(mask_test)).text};")
+        body.write(f"return {(mask_test if early == 'true' else negate(mask_test)).text};")
         return
-    ranges.qualified(
+    iteration.emit_qualifiers(
         body,
         qualifiers,
         lambda: body.write(f"return {early};"),
@@ -100,9 +100,9 @@ def _returned(body: Body, node: Quantifier, *, holds: bool) -> None:
     body.write(f"return {late};")
 
 
-def _passed_on(body: Body, node: Comprehension, dest: Value) -> bool:
+def _try_mask_filter(body: Body, node: Comprehension, dest: Value) -> bool:
     """Emit a set comprehension that only filters by masks as an intersection. Returns False for any other."""
-    match = ranges.masks_alone(body, node.qualifiers)
+    match = iteration.match_mask_filter(body, node.qualifiers)
     if match is None:
         return False
     generator, masks = match
@@ -110,59 +110,59 @@ def _passed_on(body: Body, node: Comprehension, dest: Value) -> bool:
         return False
     if body.types.name(node.type) != body.types.name(generator.domain.type):
         return False
-    member_masks.through(body, body.value(generator.domain), generator.name, masks, dest)
+    member_masks.apply_masks(body, body.emit_value(generator.domain), generator.name, masks, dest)
     return True
 
 
 def _comprehension_into(body: Body, node: Comprehension, dest: Value) -> None:
-    if isinstance(node.type, SetType) and _passed_on(body, node, dest):
+    if isinstance(node.type, SetType) and _try_mask_filter(body, node, dest):
         return
-    building.empty(body, dest)
+    builders.clear(body, dest)
     sequence = isinstance(node.type, SeqType)
 
     def add() -> None:
-        element = body.value(node.element)
+        element = body.emit_value(node.element)
         if sequence:
-            building.append(body, dest, element)
+            builders.append(body, dest, element)
         else:
-            building.add(body, dest, element)
+            builders.add(body, dest, element)
 
-    ranges.qualified(body, node.qualifiers, add, repeats=isinstance(node.type, SetType))
+    iteration.emit_qualifiers(body, node.qualifiers, add, repeats=isinstance(node.type, SetType))
 
 
 def _comprehension(body: Body, node: Comprehension) -> Value:
-    dest = body.variable(node.type, body.hint)
+    dest = body.declare(node.type, body.hint)
     _comprehension_into(body, node, dest)
     return dest
 
 
-def map_comprehension_into(body: Body, node: MapComprehension, dest: Value) -> None:
+def _map_comprehension_into(body: Body, node: MapComprehension, dest: Value) -> None:
     """Build a map in `dest`, escaping if a key is never assigned. A single loop over all keys needs no check."""
     type_ = node.type
     assert isinstance(type_, MapType)
-    keys = body.types.size(type_.key)
-    seen = "" if _takes_every_key(node) else body.names.fresh("seen")
+    keys = body.types.universe_size(type_.key)
+    seen = "" if _covers_all_keys(node) else body.names.fresh("seen")
     if seen:
         body.write(f"bool {seen}[{max(keys, 1)}] = {{ false }};")
 
     def put() -> None:
-        slot = body.slot(dest, body.value(node.key))
+        slot = body.look_up(dest, body.emit_value(node.key))
         if seen:
             index = body.names.fresh("slot")
             slot_text = slot.text[len(dest.member("at")) + 1 : -1]
             body.write(f"int {index} = {slot_text};")
             body.write(f"{seen}[{index}] = true;")
             slot = body.types.at_slot(dest, index)
-        body.into(node.value, slot, stored=True)
+        body.emit_into(node.value, slot, stored=True)
 
-    ranges.qualified(body, node.qualifiers, put)
+    iteration.emit_qualifiers(body, node.qualifiers, put)
     if seen:
-        loops.counted(
+        loops.emit_counted_loop(
             body, "slot", "0", str(keys), lambda slot: body.write(f"if (!{seen}[{slot}]) {body.escape()}")
         )
 
 
-def _takes_every_key(node: MapComprehension) -> bool:
+def _covers_all_keys(node: MapComprehension) -> bool:
     if len(node.qualifiers) != 1 or not isinstance(node.qualifiers[0], For):
         return False
     generator = node.qualifiers[0]
@@ -183,24 +183,24 @@ def _aggregate(body: Body, node: Aggregate) -> Value:
 
 
 def _count(body: Body, node: Aggregate) -> Value:
-    count = body.variable(INT, body.hint or "count", "0")
-    ranges.qualified(body, node.qualifiers, lambda: body.write(f"{count.text}++;"))
-    return Value(count.text, INT, low=0, high=v.INT64_HIGH // 4)
+    count = body.declare(INT, body.hint or "count", "0")
+    iteration.emit_qualifiers(body, node.qualifiers, lambda: body.write(f"{count.text}++;"))
+    return Value(count.text, INT, low=0, high=v.INT64_MAX // 4)
 
 
 def _sum(body: Body, node: Aggregate) -> Value:
     assert node.body is not None
     term = node.body
-    total = body.variable(INT, body.hint or "sum", "0")
+    total = body.declare(INT, body.hint or "sum", "0")
 
     def add() -> None:
-        value = body.value(term)
-        if value.low >= v.INT32_LOW and value.high <= v.INT32_HIGH:
+        value = body.emit_value(term)
+        if value.low >= v.INT32_MIN and value.high <= v.INT32_MAX:
             body.write(f"{total.text} += {value.text};")
         else:
-            body.write(f"{total.text} = {body.helper('checked_add', total.text, value.text)};")
+            body.write(f"{total.text} = {body.call_helper('checked_add', total.text, value.text)};")
 
-    ranges.qualified(body, node.qualifiers, add)
+    iteration.emit_qualifiers(body, node.qualifiers, add)
     return total
 
 
@@ -208,30 +208,32 @@ def _extreme(body: Body, node: Aggregate) -> Value:
     """Emit `min` or `max` as a loop that tracks the best value so far. A flag records whether there is one."""
     assert node.body is not None
     term = node.body
-    default = body.value(node.default, "default_value") if node.default is not None else None
+    default = body.emit_value(node.default, "default_value") if node.default is not None else None
     scalar = body.types.is_scalar(node.type)
-    best = body.variable(node.type, body.hint or node.which, "0" if scalar else "")
-    found = body.flag("found", False)
+    best = body.declare(node.type, body.hint or node.which, "0" if scalar else "")
+    found = body.declare_flag("found", False)
 
     def consider() -> None:
-        value = body.materialised(body.named(body.value(term), "candidate"))
-        body.write(f"if (!{found.text} || {_better(body, node, value, best)}) {best.text} = {value.text};")
+        value = body.materialise(body.to_variable(body.emit_value(term), "candidate"))
+        body.write(
+            f"if (!{found.text} || {_test_better(body, node, value, best)}) {best.text} = {value.text};"
+        )
         body.write(f"{found.text} = true;")
 
-    ranges.qualified(body, node.qualifiers, consider, repeats=True)
+    iteration.emit_qualifiers(body, node.qualifiers, consider, repeats=True)
     if default is None:
         body.escape_unless(found.text)
     else:
         with body.writer.block(f"if (!{found.text})"):
-            Into(best).accept(body, default)
+            AssignSink(best).accept(body, default)
     return best
 
 
-def _better(body: Body, node: Aggregate, value: Value, best: Value) -> str:
+def _test_better(body: Body, node: Aggregate, value: Value, best: Value) -> str:
     operator = "<" if node.which == "min" else ">"
     if isinstance(node.type, IntType):
-        return f"{value.within(v.SHIFT)} {operator} {best.text}"
-    return f"{body.operation('order', (node.type,), value.address, best.address)} {operator} 0"
+        return f"{value.as_operand(v.SHIFT)} {operator} {best.text}"
+    return f"{body.call_operation('order', (node.type,), value.address, best.address)} {operator} 0"
 
 
 AGGREGATES: dict[str, Callable[[Body, Aggregate], Value]] = {
@@ -248,7 +250,7 @@ VALUES: dict[type[Any], Callable[[Body, Any], Value]] = {
 }
 BUILDS: dict[type[Any], Callable[[Body, Any, Value], None]] = {
     Comprehension: _comprehension_into,
-    MapComprehension: map_comprehension_into,
+    MapComprehension: _map_comprehension_into,
 }
 TAILS: dict[type[Any], Callable[[Body, Any, Sink], None]] = {
     Quantifier: _quantifier_in_tail,

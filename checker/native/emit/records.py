@@ -34,25 +34,25 @@ from checker.compiler.ir.nodes import (
     SetOperation,
     Update,
 )
-from checker.compiler.ir.typing import same
+from checker.compiler.ir.typing import same_type
 from checker.lang.types import FiniteType, NoneType, RecordType, SetType, TupleType, UnionType
 from checker.native.emit.body import Body
-from checker.native.emit.truth import as_option
-from checker.native.emit.value import Value, negated
+from checker.native.emit.booleans import match_option
+from checker.native.emit.value import Value, negate
 
-LONGEST_INITIALISER = 80
+MAX_INITIALISER_LENGTH = 80
 
 
-def _record_at_once(body: Body, node: MakeRecord) -> Value:
+def _record_value(body: Body, node: MakeRecord) -> Value:
     """Emit a small record as a compound literal, and a larger one as a variable that is filled field by field."""
     hint = body.hint
     saved = body.names.copy(), body.escapes
-    with body.writer.aside() as lines:
+    with body.writer.capture() as lines:
         text = _initialiser(body, node)
-    if text is not None and not lines and len(text) <= LONGEST_INITIALISER:
+    if text is not None and not lines and len(text) <= MAX_INITIALISER_LENGTH:
         return Value(f"({body.types.name(node.type)}){text}", node.type)
     body.names, body.escapes = saved
-    dest = body.variable(node.type, hint)
+    dest = body.declare(node.type, hint)
     _make_record(body, node, dest)
     return dest
 
@@ -62,17 +62,17 @@ def _initialiser(body: Body, node: Expr) -> str | None:
     type_ = node.type
     if isinstance(node, MakeRecord) and isinstance(type_, RecordType):
         fields = [
-            (f".{body.types.layouts.field(type_, name)}", _initialiser_of(body, value, inner))
+            (f".{body.types.layouts.field(type_, name)}", _member_initialiser(body, value, inner))
             for (name, inner), value in zip(type_.fields, node.values, strict=True)
         ]
         return None if any(text is None for _, text in fields) else _braces(fields)
-    variant = as_option(node)
+    variant = match_option(node)
     if variant is not None and not body.types.is_scalar(type_):
         option, payload = variant
         tag = (".tag", body.types.layouts.tag(option))
         if isinstance(option, NoneType):
             return _braces([tag])
-        text = _initialiser_of(body, payload, option)
+        text = _member_initialiser(body, payload, option)
         return text and _braces([tag, (f".as.{body.types.layouts.member(option)}", text)])
     return None
 
@@ -81,39 +81,39 @@ def _braces(fields: list[tuple[str, str | None]]) -> str:
     return "{ " + ", ".join(f"{name} = {text}" for name, text in fields) + " }"
 
 
-def _initialiser_of(body: Body, node: Expr, type_: FiniteType) -> str | None:
+def _member_initialiser(body: Body, node: Expr, type_: FiniteType) -> str | None:
     if body.types.is_scalar(type_):
-        return body.narrowed(body.value(node), type_)
+        return body.narrow(body.emit_value(node), type_)
     text = _initialiser(body, node)
     if text is not None or not isinstance(node, Local | Field | Get | As):
         return text
-    value = body.materialised(body.value(node))
+    value = body.materialise(body.emit_value(node))
     return f"*{value.pointer}" if value.pointer else value.text
 
 
 def _make_record(body: Body, node: MakeRecord, dest: Value) -> None:
     assert isinstance(node.type, RecordType)
     for (name, _), value in zip(node.type.fields, node.values, strict=True):
-        body.into(value, body.types.field(dest, name), stored=True)
+        body.emit_into(value, body.types.field(dest, name), stored=True)
 
 
 def _field(body: Body, node: Field) -> Value:
-    return body.types.field(body.materialised(body.value(node.record)), node.name)
+    return body.types.field(body.materialise(body.emit_value(node.record)), node.name)
 
 
 def _update(body: Body, node: Update, dest: Value) -> None:
-    body.into(node.record, dest)
-    change(body, node, node.record, dest)
+    body.emit_into(node.record, dest)
+    update_in_place(body, node, node.record, dest)
 
 
-def change(body: Body, node: Expr, base: Expr, dest: Value, *, stored: bool = False) -> None:
+def update_in_place(body: Body, node: Expr, base: Expr, dest: Value, *, stored: bool = False) -> None:
     """Write the value of a node to `dest`, which already holds the value of `base`, modifying only what differs."""
     if node == base:
         return
-    handler = CHANGES.get(type(node))
+    handler = UPDATE_HANDLERS.get(type(node))
     branches_for_scalars = isinstance(node, If) and body.types.is_scalar(node.type)
     if handler is None or branches_for_scalars or not handler(body, node, base, dest):
-        body.into(node, dest, stored=stored)
+        body.emit_into(node, dest, stored=stored)
 
 
 def _change_fields(body: Body, node: Update, base: Expr, dest: Value) -> bool:
@@ -123,35 +123,35 @@ def _change_fields(body: Body, node: Update, base: Expr, dest: Value) -> bool:
     types = dict(node.type.fields)
     for name, value in node.changes:
         old = Field(base, name, type=types[name])
-        change(body, value, old, body.types.field(dest, name), stored=True)
+        update_in_place(body, value, old, body.types.field(dest, name), stored=True)
     return True
 
 
 def _change_branches(body: Body, node: If, base: Expr, dest: Value) -> bool:
-    test = body.value(node.test)
+    test = body.emit_value(node.test)
     with body.assuming(node.test, True):
-        then = body.written(lambda: change(body, node.then, base, dest, stored=True))
+        then = body.capture(lambda: update_in_place(body, node.then, base, dest, stored=True))
     with body.assuming(node.test, False):
-        other = body.written(lambda: change(body, node.other, base, dest, stored=True))
+        other = body.capture(lambda: update_in_place(body, node.other, base, dest, stored=True))
     if then:
-        body.writer.branches(test.text, then, other)
+        body.writer.write_if(test.text, then, other)
     elif other:
-        body.writer.branches(negated(test).text, other, [])
+        body.writer.write_if(negate(test).text, other, [])
     return True
 
 
 def _change_after_let(body: Body, node: Let, base: Expr, dest: Value) -> bool:
-    body.bound(node.name, node.value)
-    change(body, node.body, base, dest, stored=True)
+    body.bind(node.name, node.value)
+    update_in_place(body, node.body, base, dest, stored=True)
     return True
 
 
 def _change_at_key(body: Body, node: Put, base: Expr, dest: Value) -> bool:
     if node.map != base:
         return False
-    slot = body.slot(dest, body.value(node.key))
+    slot = body.look_up(dest, body.emit_value(node.key))
     old = Get(base, node.key, type=node.value.type)
-    change(body, node.value, old, slot, stored=True)
+    update_in_place(body, node.value, old, slot, stored=True)
     return True
 
 
@@ -161,18 +161,18 @@ def _change_members(body: Body, node: SetOperation, base: Expr, dest: Value) -> 
     if node.left != base or not isinstance(node.right, MakeSet) or operation is None:
         return False
     for item in node.right.items:
-        text = body.argument(body.value(item))
-        body.write(body.operation(operation, (node.type,), dest.address, text) + ";")
+        text = body.argument(body.emit_value(item))
+        body.write(body.call_operation(operation, (node.type,), dest.address, text) + ";")
     return True
 
 
 def _change_copies(body: Body, node: BagAdd | BagRemove, base: Expr, dest: Value) -> bool:
     if node.bag != base:
         return False
-    item = body.argument(body.value(node.item))
-    copies = body.value(node.copies).text
+    item = body.argument(body.emit_value(node.item))
+    copies = body.emit_value(node.copies).text
     name = "put" if isinstance(node, BagAdd) else "take"
-    body.write(body.operation(name, (node.type,), dest.address, item, copies) + ";")
+    body.write(body.call_operation(name, (node.type,), dest.address, item, copies) + ";")
     return True
 
 
@@ -182,12 +182,12 @@ def _change_by_appending(body: Body, node: Concat, base: Expr, dest: Value) -> b
     for part in node.parts[1:]:
         assert isinstance(part, MakeSeq)
         for item in part.items:
-            text = body.argument(body.value(item))
-            body.write(body.operation("append", (node.type,), dest.address, text) + ";")
+            text = body.argument(body.emit_value(item))
+            body.write(body.call_operation("append", (node.type,), dest.address, text) + ";")
     return True
 
 
-CHANGES: dict[type[Any], Callable[[Body, Any, Expr, Value], bool]] = {
+UPDATE_HANDLERS: dict[type[Any], Callable[[Body, Any, Expr, Value], bool]] = {
     Update: _change_fields,
     If: _change_branches,
     Let: _change_after_let,
@@ -201,56 +201,56 @@ CHANGES: dict[type[Any], Callable[[Body, Any, Expr, Value], bool]] = {
 
 
 def _is(body: Body, node: Is) -> Value:
-    return body.is_option(body.value(node.value), node.option)
+    return body.is_option(body.emit_value(node.value), node.option)
 
 
-def as_(body: Body, node: As) -> Value:
+def _as(body: Body, node: As) -> Value:
     """Emit the payload of a union option, omitting the tag check if an earlier test implies it."""
-    value = body.value(node.value)
+    value = body.emit_value(node.value)
     if body.is_known(node.value, node.type):
         return body.as_option(value, node.type)
     return body.checked_option(value, node.type)
 
 
 def _coerce(body: Body, node: Coerce) -> Value:
-    if same(node.value.type, node.type):
-        return body.value(node.value).typed(node.type)
+    if same_type(node.value.type, node.type):
+        return body.emit_value(node.value).with_type(node.type)
     if not body.types.is_scalar(node.type):
-        return _coerced_at_once(body, node)
-    value = body.argument(body.value(node.value))
-    return Value(body.operation("coerce", (node.value.type, node.type), value), node.type)
+        return _coerce_aggregate(body, node)
+    value = body.argument(body.emit_value(node.value))
+    return Value(body.call_operation("coerce", (node.value.type, node.type), value), node.type)
 
 
-def _coerced_at_once(body: Body, node: Coerce) -> Value:
+def _coerce_aggregate(body: Body, node: Coerce) -> Value:
     hint = body.hint
     saved = body.names.copy(), body.escapes
-    with body.writer.aside() as lines:
+    with body.writer.capture() as lines:
         text = _initialiser(body, node)
-    if text is not None and not lines and len(text) <= LONGEST_INITIALISER:
+    if text is not None and not lines and len(text) <= MAX_INITIALISER_LENGTH:
         return Value(f"({body.types.name(node.type)}){text}", node.type)
     body.names, body.escapes = saved
-    dest = body.variable(node.type, hint)
-    coerce_into(body, node, dest)
+    dest = body.declare(node.type, hint)
+    _coerce_into(body, node, dest)
     return dest
 
 
-def coerce_into(body: Body, node: Coerce, dest: Value) -> None:
+def _coerce_into(body: Body, node: Coerce, dest: Value) -> None:
     """Convert a value into `dest`. A union option is built directly in its payload; other values use `coerce`."""
     union = node.type
-    if same(node.value.type, union):
-        body.into(node.value, dest.typed(node.value.type))
+    if same_type(node.value.type, union):
+        body.emit_into(node.value, dest.with_type(node.value.type))
     elif isinstance(union, UnionType) and node.value.type in union.options:
         inner = body.begin_option(dest, node.value.type)
         if inner is not None:
-            body.into(node.value, inner, stored=True)
-    elif (widened := made_wider(body, node)) is not None:
-        body.into(widened, dest)
+            body.emit_into(node.value, inner, stored=True)
+    elif (widened := widen_array_set(body, node)) is not None:
+        body.emit_into(widened, dest)
     else:
-        value = body.argument(body.value(node.value))
-        body.write(body.operation("coerce", (node.value.type, union), dest.address, value) + ";")
+        value = body.argument(body.emit_value(node.value))
+        body.write(body.call_operation("coerce", (node.value.type, union), dest.address, value) + ";")
 
 
-def made_wider(body: Body, node: Coerce) -> Expr | None:
+def widen_array_set(body: Body, node: Coerce) -> Expr | None:
     """Rewrite the conversion of an array set so that the set is built with the wider type from the start.
 
     Returns None if that is not possible, and for bit sets, which are cheap to convert.
@@ -269,29 +269,27 @@ def _widen_set(node: Coerce) -> Expr | None:
         return None
     if isinstance(operand, Coerce):
         source_type = operand.value.type
-        can_fuse = isinstance(source_type, SetType) and _is_plain(source_type.item, type_.item)
-        return _converted(operand.value, type_) if can_fuse else None
+        can_fuse = isinstance(source_type, SetType) and _can_fuse_conversions(source_type.item, type_.item)
+        return _convert(operand.value, type_) if can_fuse else None
     if isinstance(operand, SetOperation) and operand.operator == "|":
         return evolve(
-            operand, left=_converted(operand.left, type_), right=_converted(operand.right, type_), type=type_
+            operand, left=_convert(operand.left, type_), right=_convert(operand.right, type_), type=type_
         )
     if isinstance(operand, MakeSet):
-        return evolve(
-            operand, items=tuple(_converted(item, type_.item) for item in operand.items), type=type_
-        )
+        return evolve(operand, items=tuple(_convert(item, type_.item) for item in operand.items), type=type_)
     if isinstance(operand, Comprehension):
-        return evolve(operand, element=_converted(operand.element, type_.item), type=type_)
+        return evolve(operand, element=_convert(operand.element, type_.item), type=type_)
     return None
 
 
-def _converted(node: Expr, type_: FiniteType) -> Expr:
+def _convert(node: Expr, type_: FiniteType) -> Expr:
     """Wrap a node in a conversion to a type, fusing it with an existing conversion where possible."""
-    if isinstance(node, Coerce) and _is_plain(node.value.type, type_):
+    if isinstance(node, Coerce) and _can_fuse_conversions(node.value.type, type_):
         node = node.value
-    return node if same(node.type, type_) else Coerce(node, type=type_)
+    return node if same_type(node.type, type_) else Coerce(node, type=type_)
 
 
-def _is_plain(type_: FiniteType, target: FiniteType) -> bool:
+def _can_fuse_conversions(type_: FiniteType, target: FiniteType) -> bool:
     """True if a type equals a non-union target, or consists only of records that are options of a union target."""
     if not isinstance(target, UnionType):
         return type_ == target
@@ -301,32 +299,34 @@ def _is_plain(type_: FiniteType, target: FiniteType) -> bool:
 
 def _make_tuple(body: Body, node: MakeTuple, dest: Value) -> None:
     for index, item in enumerate(node.items):
-        body.into(item, body.types.item(dest, index), stored=True)
+        body.emit_into(item, body.types.tuple_item(dest, index), stored=True)
 
 
-def tuple_of_parts(body: Body, node: MakeTuple) -> Value:
+def _tuple_value(body: Body, node: MakeTuple) -> Value:
     """Evaluate the items of a tuple separately. The struct is built later, and only if it is needed."""
-    return Value("", node.type, parts=tuple(body.named(body.value(item), "item") for item in node.items))
+    return Value(
+        "", node.type, parts=tuple(body.to_variable(body.emit_value(item), "item") for item in node.items)
+    )
 
 
 def _item(body: Body, node: Item) -> Value:
-    value = body.value(node.tuple)
+    value = body.emit_value(node.tuple)
     assert isinstance(node.tuple.type, TupleType)
-    return value.parts[node.place] if value.parts else body.types.item(value, node.place)
+    return value.parts[node.place] if value.parts else body.types.tuple_item(value, node.place)
 
 
 VALUES: dict[type[Any], Callable[[Body, Any], Value]] = {
-    MakeRecord: _record_at_once,
+    MakeRecord: _record_value,
     Field: _field,
     Is: _is,
-    As: as_,
+    As: _as,
     Coerce: _coerce,
-    MakeTuple: tuple_of_parts,
+    MakeTuple: _tuple_value,
     Item: _item,
 }
 BUILDS: dict[type[Any], Callable[[Body, Any, Value], None]] = {
     MakeRecord: _make_record,
     Update: _update,
-    Coerce: coerce_into,
+    Coerce: _coerce_into,
     MakeTuple: _make_tuple,
 }

@@ -10,28 +10,28 @@ from collections.abc import Callable
 
 from checker.compiler.ir.nodes import Coerce, Expr, Literal
 from checker.lang.types import FiniteType, NoneType, RecordType
-from checker.native.emit.body import Body, Into, Sink
-from checker.native.emit.value import Value, at_pointer
+from checker.native.emit.body import AssignSink, Body, Sink
+from checker.native.emit.value import Value, dereference
 
 
-class Return(Sink):
+class ReturnSink(Sink):
     """A sink for a function's result. A scalar is returned, and an aggregate is built in `*result`."""
 
-    leaves = True
+    exits = True
 
     def __init__(self, type_: FiniteType, *, scalar: bool) -> None:
-        self.place = None if scalar else at_pointer("result", type_)
+        self.dest = None if scalar else dereference("result", type_)
 
     def accept(self, body: Body, value: Value) -> None:
         """Emit code that returns the value."""
-        if self.place is None:
-            body.note_result(value)
+        if self.dest is None:
+            body.record_result(value)
             body.write(f"return {value.text};")
         else:
-            Into(self.place).accept(body, value)
+            AssignSink(self.dest).accept(body, value)
             body.write("return;")
 
-    def built(self, body: Body) -> None:
+    def finish(self, body: Body) -> None:
         """Emit the `return` that follows once the aggregate is in `*result`."""
         body.write("return;")
 
@@ -43,7 +43,7 @@ class SuccessorSink(Sink):
     before it is passed to the runtime function `call`.
     """
 
-    leaves = True
+    exits = True
 
     def __init__(
         self,
@@ -53,35 +53,35 @@ class SuccessorSink(Sink):
         before: Callable[[Body, Value], None] | None = None,
     ) -> None:
         self.state = state
-        self.leave = exit_statement
+        self.exit_statement = exit_statement
         self.call = call
         self.before = before
 
-    def takes(self, body: Body, node: Expr) -> bool:
+    def try_emit(self, body: Body, node: Expr) -> bool:
         """Emit a node that is statically known to be a state or None, without building the optional value."""
-        if is_nothing(node):
-            body.write(self.leave)
+        if is_none_literal(node):
+            body.write(self.exit_statement)
             return True
         if isinstance(node, Coerce) and isinstance(node.value.type, RecordType):
-            self._hand_over(body, body.value(node.value, hint="next"))
+            self._emit_successor(body, body.emit_value(node.value, hint="next"))
             return True
         if isinstance(node.type, RecordType):
-            self._hand_over(body, body.value(node, hint="next"))
+            self._emit_successor(body, body.emit_value(node, hint="next"))
             return True
         return False
 
     def accept(self, body: Body, value: Value) -> None:
         """Emit code that passes an optional state to the search unless it is None."""
         if isinstance(value.type, NoneType):
-            body.write(self.leave)
+            body.write(self.exit_statement)
             return
         with body.writer.block(f"if ({body.is_option(value, self.state).text})"):
             self._call(body, body.as_option(value, self.state))
-        body.write(self.leave)
+        body.write(self.exit_statement)
 
-    def _hand_over(self, body: Body, state: Value) -> None:
+    def _emit_successor(self, body: Body, state: Value) -> None:
         self._call(body, state)
-        body.write(self.leave)
+        body.write(self.exit_statement)
 
     def _call(self, body: Body, state: Value) -> None:
         if self.before is not None:
@@ -89,8 +89,8 @@ class SuccessorSink(Sink):
         body.write(f"{self.call}(worker, {state.address});")
 
 
-def is_nothing(node: Expr) -> bool:
+def is_none_literal(node: Expr) -> bool:
     """True if a node is the literal None, with which an action signals that it is disabled."""
     if isinstance(node, Coerce):
-        return is_nothing(node.value)
+        return is_none_literal(node.value)
     return isinstance(node, Literal) and node.value is None

@@ -12,17 +12,17 @@ from collections.abc import Callable, Sequence
 
 from checker.compiler.ir.nodes import BOOL, Literal
 from checker.compiler.ir.program import Marking, Transition, Variable
-from checker.compiler.ir.scopes import free
+from checker.compiler.ir.scopes import free_variables
 from checker.native.emit.body import Body
-from checker.native.emit.sinks import Return
-from checker.native.emit.table import ROWS
-from checker.native.emit.unit import Unit, described
-from checker.native.emit.value import AND, Value, at_pointer
+from checker.native.emit.handlers import HANDLERS
+from checker.native.emit.sinks import ReturnSink
+from checker.native.emit.unit import Unit, format_comment
+from checker.native.emit.value import AND, Value, dereference
 
-Before = Callable[[Body, Value], None]
+SuccessorHook = Callable[[Body, Value], None]
 
 
-def atoms(unit: Unit, names: Sequence[str]) -> list[str]:
+def format_atom_dispatch(unit: Unit, names: Sequence[str]) -> list[str]:
     """Format `model_atom`, which evaluates an atom by number. Returns no code if there are no temporal properties."""
     if unit.program.marks is None:
         return []
@@ -34,34 +34,38 @@ def atoms(unit: Unit, names: Sequence[str]) -> list[str]:
     ]
 
 
-def before(unit: Unit, number: int) -> Before | None:
+def build_mark_hook(unit: Unit, number: int) -> SuccessorHook | None:
     """Return a hook that emits the call that records a step's marks, or None if there are no temporal properties."""
     if unit.program.marks is None:
         return None
     action = unit.program.actions[number]
     markings = [marking for marking in unit.program.markings if marking.action == number]
-    used = {name for marking in markings for name in _names(marking)}
+    used = {name for marking in markings for name in _free_names(marking)}
     choices = [Variable(choice.name, choice.type) for choice in action.choices if choice.name in used]
-    name = _marks(unit, action, markings, choices)
+    name = _emit_marks(unit, action, markings, choices)
 
     def call(body: Body, state: Value) -> None:
         assert action.state is not None
-        arguments = [body.known[action.state].address]
-        arguments += [body.argument(body.known[choice.name]) for choice in choices]
+        arguments = [body.bindings[action.state].address]
+        arguments += [body.argument(body.bindings[choice.name]) for choice in choices]
         body.write(f"if (worker->letter_marks) {name}({', '.join(['worker', *arguments, state.address])});")
 
     return call
 
 
-def _names(marking: Marking) -> frozenset[str]:
-    return free(marking.fixed) | (frozenset() if marking.where is None else free(marking.where))
+def _free_names(marking: Marking) -> frozenset[str]:
+    return free_variables(marking.fixed) | (
+        frozenset() if marking.where is None else free_variables(marking.where)
+    )
 
 
-def _marks(unit: Unit, action: Transition, markings: Sequence[Marking], choices: Sequence[Variable]) -> str:
+def _emit_marks(
+    unit: Unit, action: Transition, markings: Sequence[Marking], choices: Sequence[Variable]
+) -> str:
     """Emit the function that records the marks of an action's steps, and return its name."""
-    conditions = [_condition(unit, index, marking, choices) for index, marking in enumerate(markings)]
+    conditions = [_emit_condition(unit, index, marking, choices) for index, marking in enumerate(markings)]
     assert action.state is not None
-    body, parameters = _begun(unit, action.state, choices)
+    body, parameters = _begin_function(unit, action.state, choices)
     after = body.names.fresh("after")
     parameters.append(f"const State *{after}")
     body.write("letter_begin(worker);")
@@ -70,8 +74,8 @@ def _marks(unit: Unit, action: Transition, markings: Sequence[Marking], choices:
         body.write(f"bool {inside} = letter_inside(worker, {after});")
     for marking, condition in zip(markings, conditions, strict=True):
         with body.scope():
-            test = body.value(marking.fixed)
-            tests = [] if _is_true(marking) else [test.within(AND)]
+            test = body.emit_value(marking.fixed)
+            tests = [] if _is_unconditional(marking) else [test.as_operand(AND)]
             if condition:
                 arguments = ["worker"] if condition[1] else []
                 arguments += [parameter.split()[-1].lstrip("*") for parameter in parameters]
@@ -80,36 +84,36 @@ def _marks(unit: Unit, action: Transition, markings: Sequence[Marking], choices:
             head = f"if ({' && '.join(tests)}) " if tests else ""
             body.write(f"{head}letter_mark(worker, {marking.mark});")
     name = unit.c_name("marks", f"marks_{action.name}")
-    comment = described(f"The marks of a step by {action.name}", "", None)
+    comment = format_comment(f"The marks of a step by {action.name}", "", None)
     body.finish(name, "void", parameters, comment, worker=True)
     return name
 
 
-def _is_true(marking: Marking) -> bool:
+def _is_unconditional(marking: Marking) -> bool:
     return isinstance(marking.fixed, Literal) and marking.fixed.value is True
 
 
-def _condition(
+def _emit_condition(
     unit: Unit, index: int, marking: Marking, choices: Sequence[Variable]
 ) -> tuple[str, bool] | None:
     """Emit the `where` condition of a mark, if it has one. Returns the function's name and whether it can escape."""
     if marking.where is None:
         return None
-    body, parameters = _begun(unit, marking.state, choices)
+    body, parameters = _begin_function(unit, marking.state, choices)
     after = body.names.fresh(marking.after or "after")
     parameters.append(f"const State *{after}")
     if marking.after is not None:
-        body.known[marking.after] = at_pointer(after, unit.program.state)
-    body.deliver(marking.where, Return(BOOL, scalar=True))
+        body.bindings[marking.after] = dereference(after, unit.program.state)
+    body.emit_tail(marking.where, ReturnSink(BOOL, scalar=True))
     name = unit.c_name(f"where {marking.action} {index}", f"where_{marking.mark}_{marking.name}")
-    comment = described(f"mark {marking.mark} of {marking.name}", "", marking.at)
+    comment = format_comment(f"mark {marking.mark} of {marking.name}", "", marking.at)
     body.finish(name, "bool", parameters, comment)
     return name, body.escapes
 
 
-def _begun(unit: Unit, state: str, choices: Sequence[Variable]) -> tuple[Body, list[str]]:
+def _begin_function(unit: Unit, state: str, choices: Sequence[Variable]) -> tuple[Body, list[str]]:
     """Start a C function whose parameters are the state before a step and some of the action's parameters."""
-    body = Body(unit, ROWS)
+    body = Body(unit, HANDLERS)
     parameters = [body.declare_parameter(state, unit.program.state)]
     parameters += [body.declare_parameter(choice.name, choice.type) for choice in choices]
     return body, parameters

@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.compiler.interpreter.machine import Machine
+from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.ir.nodes import (
     Aggregate,
     Call,
@@ -24,46 +24,46 @@ from checker.compiler.ir.nodes import (
     Quantifier,
     Subsets,
 )
-from checker.compiler.ir.program import Function, Program, without_running
-from checker.compiler.ir.walk import binders, everything
+from checker.compiler.ir.program import Function, Program, without_running_mutant
+from checker.compiler.ir.traversal import binders, iter_subexpressions
 from checker.lang.errors import Location
 from checker.lang.types import BoolType, EnumType, FiniteType, IntType, NoneType, SetType, UnionType
 from checker.native.emit import names
-from checker.native.emit.access import Access
+from checker.native.emit.access import TypeAccess
 from checker.native.emit.prelude import PRELUDE
-from checker.native.emit.value import Value, number
-from checker.native.emit.writer import finished, folded, mentions
+from checker.native.emit.value import Value, int_literal
+from checker.native.emit.writer import mentions, tidy_function, wrap_line
 from checker.native.layout.layouts import Layouts
-from checker.native.layout.literals import set_of
-from checker.native.layout.names import snake
+from checker.native.layout.literals import format_bit_set
+from checker.native.layout.names import to_snake_case
 
-CALLED = frozenset(
+RUNTIME_NAMES = frozenset(
     {"found", "found_initial", "escape", "begin_action", "asking", "Worker", "State"}
     | {"letter_marks", "letter_begin", "letter_mark", "letter_inside"}
 )
 """Identifiers of the runtime that generated functions refer to."""
 
-LONGEST_LINE = 100
+MAX_LINE_LENGTH = 100
 
 
-WORTHWHILE = (Aggregate, Call, Comprehension, Every, MapComprehension, Quantifier, Subsets)
+FOLDABLE_NODES = (Aggregate, Call, Comprehension, Every, MapComprehension, Quantifier, Subsets)
 """IR nodes that are expensive enough to be worth evaluating at compile time."""
 
 
 def is_closed(node: Expr) -> bool:
     """True if an expression has no free variables."""
-    nodes = list(everything(node))
+    nodes = list(iter_subexpressions(node))
     bound = {name for inner in nodes for name in binders(inner)}
     return all(inner.name in bound for inner in nodes if isinstance(inner, Local))
 
 
 @frozen
-class Made:
+class EmittedFunction:
     """A C function that has been emitted: its name, whether it can escape, and the range of its result."""
 
     name: str
     escapes: bool
-    interval: tuple[int, int]
+    result_range: tuple[int, int]
 
 
 class Unit:
@@ -72,23 +72,29 @@ class Unit:
     def __init__(self, program: Program, layouts: Layouts) -> None:
         self.program = program
         self.layouts = layouts
-        self.types = Access(layouts)
+        self.types = TypeAccess(layouts)
         self.prelude: set[str] = set()
         self.escapes = False
         self.constants = {name: (type_, value) for name, type_, value in program.constants}
-        self.machine = Machine(without_running(program))
+        self.machine = Evaluator(without_running_mutant(program))
         self._functions = {function.name: function for function in program.functions}
-        self.emitted: dict[str, Made] = {}
+        self.emitted: dict[str, EmittedFunction] = {}
         self._data: dict[tuple[FiniteType, Any], Value] = {}
         self._tables: dict[tuple[FiniteType, tuple[int, ...]], str] = {}
         self.data_text: dict[str, str] = {}
         self.function_text: list[str] = []
         names_of_functions = [self.c_name("function", function.name) for function in program.functions]
-        self.reserved = names.KEYWORDS | names.OWN | CALLED | set(PRELUDE) | set(names_of_functions)
+        self.reserved = (
+            names.KEYWORDS
+            | names.RESERVED_PARAMETERS
+            | RUNTIME_NAMES
+            | set(PRELUDE)
+            | set(names_of_functions)
+        )
 
     def c_name(self, namespace: str, name: str) -> str:
         """Return the unique file-scope C identifier for a name within a namespace such as "action" or "data"."""
-        preferred = f"{name}_" if name in names.LIBRARY else name
+        preferred = f"{name}_" if name in names.LIBRARY_FUNCTIONS else name
         return self.layouts.names.name((namespace, name), preferred)
 
     def text(self) -> str:
@@ -108,7 +114,7 @@ class Unit:
     def literal(self, type_: FiniteType, value: Any) -> Value:
         """Return a Python value as a C constant. An integer must fit in 64 bits."""
         if isinstance(type_, IntType):
-            return number(value, type_)
+            return int_literal(value, type_)
         if isinstance(type_, BoolType):
             text, inverse = ("true", "false") if value else ("false", "true")
             return Value(text, type_, inverse=inverse)
@@ -132,24 +138,27 @@ class Unit:
             cached = self._data[type_, value] = Value(name, type_)
         return cached
 
-    def table_of_sets(self, type_: SetType, masks: tuple[int, ...], title: str, preferred: str) -> str:
+    def define_mask_table(self, type_: SetType, masks: tuple[int, ...], title: str, preferred: str) -> str:
         """Define a static bit set, or an array of bit sets if there are several masks, and return its name."""
         cached = self._tables.get((type_, masks))
         if cached is None:
-            c_type, values = self.types.name(type_), [set_of(self.layouts, type_, mask) for mask in masks]
-            name = self.c_name("data", self.layouts.names.unused(snake(preferred).upper()))
+            c_type, values = (
+                self.types.name(type_),
+                [format_bit_set(self.layouts, type_, mask) for mask in masks],
+            )
+            name = self.c_name("data", self.layouts.names.unused(to_snake_case(preferred).upper()))
             head = f"static const {c_type} {name}"
             array_lines = [f"{head}[{len(masks)}] = {{", *[f"    {row}," for row in values], "};"]
             lines = array_lines if len(masks) > 1 else [f"{head} =", f"    {values[0]};"]
             self.data_text[name] = "\n".join(
-                [described(title, "", None), *[part for line in lines for part in folded(line)], ""]
+                [format_comment(title, "", None), *[part for line in lines for part in wrap_line(line)], ""]
             )
             cached = self._tables[type_, masks] = name
         return cached
 
     def should_fold(self, node: Expr) -> bool:
         """True if a node has no free variables and is expensive enough to evaluate at compile time."""
-        return isinstance(node, WORTHWHILE) and is_closed(node)
+        return isinstance(node, FOLDABLE_NODES) and is_closed(node)
 
     # -- functions --
 
@@ -161,27 +170,27 @@ class Unit:
         self, name: str, result: str, parameters: list[str], lines: list[str], comment: str
     ) -> None:
         """Append a C function to the unit, after tidying its body and marking unused parameters."""
-        lines = finished(lines)
+        lines = tidy_function(lines)
         unused = [
             variable
             for variable in (parameter.split()[-1].lstrip("*") for parameter in parameters)
             if not mentions(lines, variable)
         ]
         lines = [f"    (void){variable};" for variable in unused] + lines
-        head = wrapped(f"static {result} {name}", parameters)
+        head = _format_signature(f"static {result} {name}", parameters)
         self.function_text.append("\n".join([comment, head, "{", *lines, "}", ""]))
 
 
-def wrapped(start: str, parameters: list[str]) -> str:
+def _format_signature(start: str, parameters: list[str]) -> str:
     """Format a C function signature, wrapping the parameters if it is too long for one line."""
     line = f"{start}({', '.join(parameters) or 'void'})"
-    if len(line) <= LONGEST_LINE:
+    if len(line) <= MAX_LINE_LENGTH:
         return line
     signature, column = f"{start}(", len(start) + 1
     indent = " " * 8
     for index, parameter in enumerate(parameters):
         text = parameter + (", " if index < len(parameters) - 1 else ")")
-        if column + len(text) > LONGEST_LINE:
+        if column + len(text) > MAX_LINE_LENGTH:
             signature = signature.rstrip() + "\n" + indent
             column = len(indent)
         signature += text
@@ -189,17 +198,17 @@ def wrapped(start: str, parameters: list[str]) -> str:
     return signature
 
 
-def described(title: str, doc: str, at: Location | None) -> str:
+def format_comment(title: str, doc: str, at: Location | None) -> str:
     """Format the C comment above a function: its title, its source location and the first line of its docstring."""
     first = doc.strip().splitlines()[0].strip() if doc.strip() else ""
     location = f"{at.file.replace(chr(92), '/').rsplit('/', 1)[-1]}:{at.line}" if at else ""
     head = f"{title} ({location})" if location else title
     lines = [f"{head}: {first}" if first else head]
-    if len(lines[0]) > LONGEST_LINE - 6:
+    if len(lines[0]) > MAX_LINE_LENGTH - 6:
         lines = [
             part
             for text in ([f"{head}:", first] if first else [head])
-            for part in wrap(text, LONGEST_LINE - 6, break_long_words=False)
+            for part in wrap(text, MAX_LINE_LENGTH - 6, break_long_words=False)
         ]
     comment = "\n * ".join(line.replace("*/", "* /").replace("/*", "/ *") for line in lines)
     return f"/* {comment} */"

@@ -10,11 +10,11 @@ from attrs import evolve, frozen
 
 from checker.lang.types import FiniteType
 
-PRIMARY, UNARY, PRODUCT, SUM, SHIFT, RELATION, EQUALITY, AND, OR, CHOICE = range(16, 6, -1)
+PRIMARY, UNARY, PRODUCT, SUM, SHIFT, RELATION, EQUALITY, AND, OR, CONDITIONAL = range(16, 6, -1)
 """C operator precedence levels. A larger number binds tighter."""
 
-INT64_LOW, INT64_HIGH = -(2**63), 2**63 - 1
-INT32_LOW, INT32_HIGH = -(2**31), 2**31 - 1
+INT64_MIN, INT64_MAX = -(2**63), 2**63 - 1
+INT32_MIN, INT32_MAX = -(2**31), 2**31 - 1
 
 
 @frozen
@@ -31,19 +31,19 @@ class Value:
 
     text: str
     type: FiniteType
-    rank: int = PRIMARY
-    low: int = INT64_LOW
-    high: int = INT64_HIGH
+    precedence: int = PRIMARY
+    low: int = INT64_MIN
+    high: int = INT64_MAX
     wide: bool = True
     inverse: str = ""
-    inverse_rank: int = PRIMARY
+    inverse_precedence: int = PRIMARY
     pointer: str = ""
     parts: tuple[Value, ...] = ()
-    place: str = ""
+    known_rank: str = ""
 
-    def within(self, precedence: int) -> str:
+    def as_operand(self, precedence: int) -> str:
         """Return the text for use as an operand at a precedence level, in parentheses if necessary."""
-        return self.text if self.rank >= precedence else f"({self.text})"
+        return self.text if self.precedence >= precedence else f"({self.text})"
 
     @property
     def address(self) -> str:
@@ -59,33 +59,33 @@ class Value:
         """True if the text is an identifier or a number, which can be repeated at no cost."""
         return self.text.isidentifier() or self.text.isdigit()
 
-    def typed(self, type_: FiniteType) -> Value:
+    def with_type(self, type_: FiniteType) -> Value:
         """Return the same C expression with a different IR type."""
         return evolve(self, type=type_)
 
 
-def at_pointer(pointer: str, type_: FiniteType) -> Value:
+def dereference(pointer: str, type_: FiniteType) -> Value:
     """Return the value that a C pointer points to."""
     return Value(f"(*{pointer})", type_, pointer=pointer)
 
 
-def negated(value: Value) -> Value:
+def negate(value: Value) -> Value:
     """Return the negation of a Boolean value. The operand's address and rank do not carry over."""
-    value = evolve(value, place="", pointer="")
+    value = evolve(value, known_rank="", pointer="")
     if value.inverse:
         return evolve(
             value,
             text=value.inverse,
-            rank=value.inverse_rank,
+            precedence=value.inverse_precedence,
             inverse=value.text,
-            inverse_rank=value.rank,
+            inverse_precedence=value.precedence,
         )
-    text = f"!{value.within(UNARY)}"
-    return evolve(value, text=text, rank=UNARY, inverse=value.text, inverse_rank=value.rank)
+    text = f"!{value.as_operand(UNARY)}"
+    return evolve(value, text=text, precedence=UNARY, inverse=value.text, inverse_precedence=value.precedence)
 
 
-def number(value: int, type_: FiniteType) -> Value:
+def int_literal(value: int, type_: FiniteType) -> Value:
     """Return an integer that fits in 64 bits as a C literal."""
-    wide = not INT32_LOW < value < INT32_HIGH
-    text = "INT64_MIN" if value == INT64_LOW else f"INT64_C({value})" if wide else str(value)
+    wide = not INT32_MIN < value < INT32_MAX
+    text = "INT64_MIN" if value == INT64_MIN else f"INT64_C({value})" if wide else str(value)
     return Value(text, type_, PRIMARY if value >= 0 else UNARY, value, value, wide)

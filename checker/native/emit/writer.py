@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from functools import lru_cache
 
 INDENT = "    "
-LONGEST_LINE = 100
+MAX_LINE_LENGTH = 100
 
 
 class Writer:
@@ -34,7 +34,7 @@ class Writer:
         """Wrap the statements written in the `with` block in a C block. A short single statement gets no
         braces, except in a loop.
         """
-        with self.aside() as inner:
+        with self.capture() as inner:
             self.depth += 1
             try:
                 yield
@@ -44,7 +44,7 @@ class Writer:
 
     def _close(self, head: str, inner: list[str]) -> None:
         outer = INDENT * self.depth
-        one_line = len(inner) == 1 and not _declares(inner[0])
+        one_line = len(inner) == 1 and not _is_declaration(inner[0])
         if one_line and not head.startswith(("for", "} else")) and len(outer + head + inner[0]) < 100:
             self.lines.append(f"{outer}{head} {inner[0].strip()}".rstrip())
             return
@@ -53,7 +53,7 @@ class Writer:
         self.lines.append(f"{outer}}}")
 
     @contextmanager
-    def aside(self) -> Iterator[list[str]]:
+    def capture(self) -> Iterator[list[str]]:
         """Redirect the statements written in the `with` block to the yielded list."""
         saved, self.lines = self.lines, []
         try:
@@ -61,7 +61,7 @@ class Writer:
         finally:
             self.lines = saved
 
-    def branches(self, test: str, then: list[str], other: list[str]) -> None:
+    def write_if(self, test: str, then: list[str], other: list[str]) -> None:
         """Append an `if`/`else` statement from branches that were captured one level deeper."""
         outer = INDENT * self.depth
         self.lines += [f"{outer}if ({test}) {{", *then]
@@ -83,14 +83,14 @@ def _is_one_statement(lines: list[str], outer: str) -> bool:
     )
 
 
-def _declares(line: str) -> bool:
+def _is_declaration(line: str) -> bool:
     """True if a line is a declaration, which C does not allow as the unbraced body of an `if`."""
     return re.match(r"\s*(const |static |[A-Za-z_]\w* \**[a-z_A-Z]\w*( = |;|\[))", line) is not None and (
         not line.strip().startswith(("return", "goto"))
     )
 
 
-def without_last_jump(lines: list[str], jump: str) -> None:
+def drop_last_jump(lines: list[str], jump: str) -> None:
     """Remove the last line of a block if it is the given jump, which would be redundant there."""
     if lines and lines[-1].strip() == jump:
         lines.pop()
@@ -98,18 +98,18 @@ def without_last_jump(lines: list[str], jump: str) -> None:
 
 def mentions(lines: list[str], name: str) -> bool:
     """True if a variable occurs in the lines. Struct members of the same name do not count."""
-    return any(name in line and name in variables(line) for line in lines)
+    return any(name in line and name in _find_variables(line) for line in lines)
 
 
 @lru_cache(maxsize=4096)
-def variables(line: str) -> frozenset[str]:
+def _find_variables(line: str) -> frozenset[str]:
     """Return the identifiers in a line, excluding struct members."""
     return frozenset(_VARIABLE.findall(line))
 
 
-def finished(lines: list[str]) -> list[str]:
+def tidy_function(lines: list[str]) -> list[str]:
     """Tidy the body of a function: remove trailing returns and unused variables, and wrap long lines."""
-    lines = _started([line for line in lines if line.strip()])
+    lines = _merge_initialisers([line for line in lines if line.strip()])
     while lines and lines[-1].strip() == "return;":
         lines = lines[:-1]
     changed = True
@@ -117,23 +117,23 @@ def finished(lines: list[str]) -> list[str]:
         changed = False
         for index, line in enumerate(lines):
             match = _DECLARATION.match(line)
-            if match is None or _mentioned_after(lines, index, match["name"]):
+            if match is None or _is_used_after(lines, index, match["name"]):
                 continue
             value = match["value"] or ""
             can_escape = "worker" in value
             lines[index : index + 1] = [f"{match['indent']}(void)({value.strip()});"] if can_escape else []
             changed = True
             break
-    return [part for line in _with_unread(lines) for part in folded(line)]
+    return [part for line in _mark_unread(lines) for part in wrap_line(line)]
 
 
-def folded(line: str) -> list[str]:
+def wrap_line(line: str) -> list[str]:
     """Wrap a long line, breaking it where the bracket nesting is shallowest."""
-    if len(line) <= LONGEST_LINE:
+    if len(line) <= MAX_LINE_LENGTH:
         return [line]
     indent = len(line) - len(line.lstrip())
     depth, best, best_depth = 0, 0, 99
-    for index, char in enumerate(line[:LONGEST_LINE]):
+    for index, char in enumerate(line[:MAX_LINE_LENGTH]):
         depth += (char in "([{") - (char in ")]}")
         prefix = line[: index + 1]
         if index > indent + 20 and prefix.endswith((", ", " && ", " || ", " ? ")) and depth <= best_depth:
@@ -145,10 +145,10 @@ def folded(line: str) -> list[str]:
     rest = " " * min(indent + 8, 40) + line[best:].lstrip()
     if len(rest) >= len(line):
         return [line]
-    return [line[:best].rstrip(), *folded(rest)]
+    return [line[:best].rstrip(), *wrap_line(rest)]
 
 
-def _with_unread(lines: list[str]) -> list[str]:
+def _mark_unread(lines: list[str]) -> list[str]:
     """Add `(void)name;` after each variable that is assigned but never read, to silence compiler warnings."""
     result = []
     for index, line in enumerate(lines):
@@ -168,7 +168,7 @@ def _only_assigns(line: str, name: str) -> bool:
     return match is not None and match["name"] == name and name not in re.findall(r"\w+", match["value"])
 
 
-def _started(lines: list[str]) -> list[str]:
+def _merge_initialisers(lines: list[str]) -> list[str]:
     """Merge each declaration with an assignment to the same variable on the next line."""
     result: list[str] = []
     for line in lines:
@@ -189,6 +189,6 @@ _DECLARATION = re.compile(
 )
 
 
-def _mentioned_after(lines: list[str], index: int, name: str) -> bool:
+def _is_used_after(lines: list[str], index: int, name: str) -> bool:
     """True if a variable occurs after its declaration. Relies on names being unique within a function."""
     return lines[index].strip().startswith(("return", "goto")) or mentions(lines[index + 1 :], name)

@@ -15,9 +15,9 @@ from typing import Any
 
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.program import Choice, Program
-from checker.compiler.ir.walk import everything
+from checker.compiler.ir.traversal import iter_subexpressions
+from checker.frontend.type_parts import all_parts
 from checker.lang.errors import InternalError
-from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -34,12 +34,12 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.native.layout import names
+from checker.native.layout.c_syntax import Definition
 from checker.native.layout.canonical import canonical_options, option_order
-from checker.native.layout.function import Definition
-from checker.native.layout.limits import Limits
+from checker.native.layout.capacities import Capacities
 from checker.native.layout.shapes import (
     Shapes,
-    size,
+    count_values,
     storage_bits,
 )
 from checker.native.layout.widths import Widths
@@ -47,12 +47,12 @@ from checker.native.layout.widths import Widths
 BUILT_IN = {"bool": "bool", "int": "int64_t"}
 """The representations that map directly to built-in C types."""
 
-LONGEST_UNION = 30
+MAX_UNION_NAME_LENGTH = 30
 """Maximum length of a union's name. Longer names are abbreviated to the first option and a count."""
 
-_TYPES = {"type", "tag"}
+_TYPE_DEFINITION_KEYS = {"type", "tag"}
 
-EXACT = {"rank", "unrank", "support", "bound", "code", "decode", "pack", "unpack"}
+BOUND_DEPENDENT_OPERATIONS = {"rank", "unrank", "support", "bound", "code", "decode", "pack", "unpack"}
 """Operations whose code depends on the bounds of a type, not only on its shape."""
 
 
@@ -61,11 +61,11 @@ class BaseLayouts(ABC):
 
     def __init__(self, program: Program | None = None, types: Iterable[FiniteType] = ()) -> None:
         state_types = (program.state,) if program else tuple(types)
-        mentioned = tuple(dict.fromkeys([*types, *(types_of(program) if program else ())]))
+        mentioned = tuple(dict.fromkeys([*types, *(_walk_types(program) if program else ())]))
         self.shapes = Shapes(state_types)
-        self.limits = Limits(self.shapes, mentioned, tuple(expressions(program)) if program else ())
+        self.limits = Capacities(self.shapes, mentioned, tuple(_walk_expressions(program)) if program else ())
         self.widths = Widths(self.shapes, self.limits)
-        self.names = names.Names(letters=program is not None and program.marks is not None)
+        self.names = names.GlobalNames(letters=program is not None and program.marks is not None)
         self._defined: dict[Any, Definition] = {}
         self._tags: dict[FiniteType, int] = {}
         if program:
@@ -124,37 +124,37 @@ class BaseLayouts(ABC):
 
     def field(self, type_: RecordType, name: str) -> str:
         """Return the C name of a record field."""
-        return names.identifier(name)
+        return names.to_identifier(name)
 
     def member(self, option: FiniteType) -> str:
         """Return the name of an option's member in the `as` field of a C union."""
-        return names.identifier(names.snake(self.label(option)))
+        return names.to_identifier(names.to_snake_case(self.label(option)))
 
     def tag(self, option: FiniteType) -> str:
         """Return the C constant that the `tag` field of a union has when it holds this option."""
         shape = self.shape(option)
         self._number_tags([UnionType((option,))])
-        name = f"TAG_{names.snake(self.label(option)).upper()}"
+        name = f"TAG_{names.to_snake_case(self.label(option)).upper()}"
         self._define(("tag", shape), lambda: Definition(name, f"enum {{ {name} = {self._tags[shape]} }};\n"))
         return name
 
     def constant(self, type_: EnumType, value: Any) -> str:
         """Return the C constant for an Enum member."""
         self.name(type_)
-        preferred = names.constant(self.label(type_), value.name)
+        preferred = names.enum_constant_name(self.label(type_), value.name)
         return self.names.name(("constant", type_, value.name), preferred)
 
-    def keys(self, type_: MapType) -> int:
+    def key_count(self, type_: MapType) -> int:
         """Return the number of keys of a map type."""
-        return self.limits.keys(type_)
+        return self.limits.key_count(type_)
 
     def capacity(self, type_: SeqType | SetType | BagType) -> int:
         """Return the number of items that fit in the C struct of a sequence, array set or bag."""
-        return self.limits.room(type_)
+        return self.limits.capacity(type_)
 
-    def universe(self, type_: FiniteType) -> int:
+    def universe_size(self, type_: FiniteType) -> int:
         """Return the number of values of a type that indexes a bit set or a map."""
-        count = size(type_)
+        count = count_values(type_)
         if count is None:
             raise InternalError(f"{type_} has too many values to enumerate")
         return count
@@ -174,7 +174,7 @@ class BaseLayouts(ABC):
         definition = self._operation(operation, types if isinstance(types, tuple) else (types,))
         return f"{definition.name}({', '.join(['w', *arguments] if definition.escapes else arguments)})"
 
-    def helper(self, definition: Definition) -> Definition:
+    def add_definition(self, definition: Definition) -> Definition:
         """Register a standalone C definition. Later definitions with the same name are ignored."""
         return self._define(("helper", definition.name), lambda: definition)
 
@@ -184,8 +184,14 @@ class BaseLayouts(ABC):
 
     def definitions(self) -> str:
         """Return the C for everything requested so far: types, then functions, in dependency order."""
-        types = [definition.text for key, definition in self._defined.items() if key[0] in _TYPES]
-        functions = [definition.text for key, definition in self._defined.items() if key[0] not in _TYPES]
+        types = [
+            definition.text for key, definition in self._defined.items() if key[0] in _TYPE_DEFINITION_KEYS
+        ]
+        functions = [
+            definition.text
+            for key, definition in self._defined.items()
+            if key[0] not in _TYPE_DEFINITION_KEYS
+        ]
         return "\n".join([*types, *functions])
 
     # -- calling convention --
@@ -196,9 +202,9 @@ class BaseLayouts(ABC):
 
     def argument(self, type_: FiniteType, lvalue: str) -> str:
         """Return the C argument that passes an lvalue: its value for a scalar, its address for an aggregate."""
-        return lvalue if self.is_scalar(type_) else address(lvalue)
+        return lvalue if self.is_scalar(type_) else _address_of(lvalue)
 
-    def place(self, type_: FiniteType, parameter: str) -> str:
+    def dereference(self, type_: FiniteType, parameter: str) -> str:
         """Return an lvalue for a parameter's value, dereferencing the pointer if it is an aggregate."""
         return parameter if self.is_scalar(type_) else f"(*{parameter})"
 
@@ -214,7 +220,9 @@ class BaseLayouts(ABC):
         handler = self._find_handler(operation, self.representation(types[0]))
         if handler is None:
             raise InternalError(f"no operation {operation} on {', '.join(map(str, types))}")
-        key = types if operation in EXACT else tuple(self.shape(type_) for type_ in types)
+        key = (
+            types if operation in BOUND_DEPENDENT_OPERATIONS else tuple(self.shape(type_) for type_ in types)
+        )
         return self._define((operation, key), lambda: handler(self, *types))
 
     def _define(self, key: Any, make: Callable[[], Definition]) -> Definition:
@@ -250,12 +258,12 @@ class BaseLayouts(ABC):
         return f"Int_{number(type_.low)}_to_{number(type_.high)}"
 
 
-def address(lvalue: str) -> str:
+def _address_of(lvalue: str) -> str:
     """Return a C expression for the address of an lvalue."""
     return lvalue[2:-1] if lvalue.startswith("(*") and lvalue.endswith(")") else f"&{lvalue}"
 
 
-def expressions(program: Program) -> Iterator[Expr]:
+def _walk_expressions(program: Program) -> Iterator[Expr]:
     """Yield every expression of a program, including subexpressions."""
     bodies: list[Expr] = [function.body for function in program.functions]
     for transition in (*program.initial, *program.actions):
@@ -263,17 +271,17 @@ def expressions(program: Program) -> Iterator[Expr]:
         bodies += [guard for _, guard in transition.guards]
     bodies += program.conditions()
     for body in bodies:
-        yield from everything(body)
+        yield from iter_subexpressions(body)
 
 
-def types_of(program: Program) -> Iterator[FiniteType]:
+def _walk_types(program: Program) -> Iterator[FiniteType]:
     """Yield every type that occurs in a program."""
     yield program.state
     yield from (type_ for _, type_, _ in program.constants)
     yield from (p.type for function in program.functions for p in function.parameters)
     choices: list[Choice] = [c for t in (*program.initial, *program.actions) for c in t.choices]
     yield from (choice.type for choice in choices)
-    yield from (node.type for node in expressions(program))
+    yield from (node.type for node in _walk_expressions(program))
 
 
 def _union_label(layouts: BaseLayouts, type_: UnionType) -> str:
@@ -281,7 +289,9 @@ def _union_label(layouts: BaseLayouts, type_: UnionType) -> str:
     if not options:
         return "Nothing"
     full_name = "_or_".join(options)
-    return full_name if len(full_name) <= LONGEST_UNION else f"{options[0]}_or_{len(options) - 1}_more"
+    return (
+        full_name if len(full_name) <= MAX_UNION_NAME_LENGTH else f"{options[0]}_or_{len(options) - 1}_more"
+    )
 
 
 LABELS: dict[type[Any], Callable[[BaseLayouts, Any], str]] = {

@@ -6,27 +6,27 @@ from collections.abc import Callable
 
 from checker.lang.types import SetType
 from checker.native.layout.base import BaseLayouts
-from checker.native.layout.function import Definition, Rows, function
-from checker.native.layout.literals import word
-from checker.native.layout.ranks import always_inside, ranked, unranked
+from checker.native.layout.c_syntax import Definition, OperationHandlers, build_function
+from checker.native.layout.literals import format_word
+from checker.native.layout.ranks import emit_rank, emit_unrank, is_always_in_range
 from checker.native.layout.shapes import WORD
-from checker.native.layout.structs import words
+from checker.native.layout.structs import bit_set_words
 
 
-def _set(layouts: BaseLayouts, type_: SetType, name: str = "set") -> str:
+def _set_parameter(layouts: BaseLayouts, type_: SetType, name: str = "set") -> str:
     return layouts.parameter(type_, name)
 
 
-def _item(layouts: BaseLayouts, type_: SetType) -> str:
+def _item_parameter(layouts: BaseLayouts, type_: SetType) -> str:
     return layouts.parameter(type_.item, "item")
 
 
 def _rank(layouts: BaseLayouts, type_: SetType) -> str:
     """Return a C expression for the rank of the parameter `item`."""
-    return ranked(layouts, type_.item, layouts.place(type_.item, "item"))
+    return emit_rank(layouts, type_.item, layouts.dereference(type_.item, "item"))
 
 
-def _named(layouts: BaseLayouts, operation: str, type_: SetType) -> str:
+def _function_name(layouts: BaseLayouts, operation: str, type_: SetType) -> str:
     return f"{operation}_{layouts.label(type_)}"
 
 
@@ -41,81 +41,86 @@ def _has(layouts: BaseLayouts, type_: SetType) -> Definition:
     word_text, _ = _bit(layouts, type_, "rank")
     shift = "rank" if layouts.representation(type_) == "bits" else "rank % 64"
     test = f"({word_text} >> {shift} & 1)"
-    range_check = "" if always_inside(layouts, type_.item) else "rank >= 0 && "
+    range_check = "" if is_always_in_range(layouts, type_.item) else "rank >= 0 && "
     body = f"int rank = {_rank(layouts, type_)};\nreturn {range_check}{test};"
-    return function(
-        _named(layouts, "has", type_), "bool", [_set(layouts, type_), _item(layouts, type_)], body
+    return build_function(
+        _function_name(layouts, "has", type_),
+        "bool",
+        [_set_parameter(layouts, type_), _item_parameter(layouts, type_)],
+        body,
     )
 
 
-def _change(
+def _update_bit(
     layouts: BaseLayouts, type_: SetType, operation: str, if_out_of_range: str, assignment: str
 ) -> Definition:
     word_text, bit = _bit(layouts, type_, "rank")
     lvalue = f"*{word_text}" if word_text == "set" else word_text
-    in_range = always_inside(layouts, type_.item)
+    in_range = is_always_in_range(layouts, type_.item)
     check = "" if in_range else f"if (rank < 0) {if_out_of_range};\n"
     body = f"int rank = {_rank(layouts, type_)};\n{check}{lvalue} {assignment.format(bit=bit)};"
-    parameters = [f"{layouts.name(type_)} *set", _item(layouts, type_)]
+    parameters = [f"{layouts.name(type_)} *set", _item_parameter(layouts, type_)]
     escapes = "escape" in check
-    return function(_named(layouts, operation, type_), "void", parameters, body, escapes=escapes)
+    return build_function(
+        _function_name(layouts, operation, type_), "void", parameters, body, escapes=escapes
+    )
 
 
 def _add(layouts: BaseLayouts, type_: SetType) -> Definition:
-    return _change(layouts, type_, "add", "escape(w)", "|= {bit}")
+    return _update_bit(layouts, type_, "add", "escape(w)", "|= {bit}")
 
 
 def _remove(layouts: BaseLayouts, type_: SetType) -> Definition:
-    return _change(layouts, type_, "remove", "return", "&= ~({bit})")
+    return _update_bit(layouts, type_, "remove", "return", "&= ~({bit})")
 
 
 def _next(layouts: BaseLayouts, type_: SetType) -> Definition:
     item = layouts.name(type_.item)
     target = f"{item} *item" if layouts.is_scalar(type_.item) else f"const {item} **item"
-    parameters = [_set(layouts, type_), "int *cursor", target]
-    advance = f"*item = {unranked(layouts, type_.item, '*cursor')};\n(*cursor)++;\nreturn true;"
+    parameters = [_set_parameter(layouts, type_), "int *cursor", target]
+    advance = f"*item = {emit_unrank(layouts, type_.item, '*cursor')};\n(*cursor)++;\nreturn true;"
     if layouts.representation(type_) == "bits":
         body = "if (*cursor >= 64 || !(set >> *cursor)) return false;\n"
         body += f"*cursor += __builtin_ctzll(set >> *cursor);\n{advance}"
     else:
         body = f"""
-while (*cursor < {words(layouts, type_) * WORD}) {{
+while (*cursor < {bit_set_words(layouts, type_) * WORD}) {{
     uint64_t left = set->bits[*cursor / 64] >> *cursor % 64;
     if (left) {{
         *cursor += __builtin_ctzll(left);
-        *item = {unranked(layouts, type_.item, "*cursor")};
+        *item = {emit_unrank(layouts, type_.item, "*cursor")};
         (*cursor)++;
         return true;
     }}
     *cursor = (*cursor / 64 + 1) * 64;
 }}
 return false;"""
-    return function(_named(layouts, "next", type_), "bool", parameters, body)
+    return build_function(_function_name(layouts, "next", type_), "bool", parameters, body)
 
 
 # -- whole-set operations -------------------------------------------------------------------------
 
 
 def _each_word(layouts: BaseLayouts, type_: SetType, statement: str) -> str:
-    return f"for (int i = 0; i < {words(layouts, type_)}; i++) {statement}"
+    return f"for (int i = 0; i < {bit_set_words(layouts, type_)}; i++) {statement}"
 
 
 def _empty(layouts: BaseLayouts, type_: SetType) -> Definition:
     result, parameters = layouts.result(type_)
     scalar = layouts.is_scalar(type_)
     body = "return 0;" if scalar else _each_word(layouts, type_, "out->bits[i] = 0;")
-    return function(_named(layouts, "empty", type_), result, parameters, body)
+    return build_function(_function_name(layouts, "empty", type_), result, parameters, body)
 
 
 def _every(layouts: BaseLayouts, type_: SetType) -> Definition:
     result, parameters = layouts.result(type_)
-    count = layouts.universe(type_.item)
+    count = layouts.universe_size(type_.item)
     if layouts.is_scalar(type_):
-        body = f"return {word(2**count - 1)};"
+        body = f"return {format_word(2**count - 1)};"
     else:
-        masks = [2 ** min(count - WORD * n, WORD) - 1 for n in range(words(layouts, type_))]
-        body = "\n".join(f"out->bits[{n}] = {word(mask)};" for n, mask in enumerate(masks))
-    return function(_named(layouts, "every", type_), result, parameters, body)
+        masks = [2 ** min(count - WORD * n, WORD) - 1 for n in range(bit_set_words(layouts, type_))]
+        body = "\n".join(f"out->bits[{n}] = {format_word(mask)};" for n, mask in enumerate(masks))
+    return build_function(_function_name(layouts, "every", type_), result, parameters, body)
 
 
 def _size(layouts: BaseLayouts, type_: SetType) -> Definition:
@@ -124,40 +129,42 @@ def _size(layouts: BaseLayouts, type_: SetType) -> Definition:
     else:
         count = _each_word(layouts, type_, "size += __builtin_popcountll(set->bits[i]);")
         body = f"int64_t size = 0;\n{count}\nreturn size;"
-    return function(_named(layouts, "size", type_), "int64_t", [_set(layouts, type_)], body)
+    return build_function(
+        _function_name(layouts, "size", type_), "int64_t", [_set_parameter(layouts, type_)], body
+    )
 
 
-def _combined(layouts: BaseLayouts, type_: SetType, operation: str, formula: str) -> Definition:
+def _bitwise_operation(layouts: BaseLayouts, type_: SetType, operation: str, formula: str) -> Definition:
     result, parameters = layouts.result(type_)
     if layouts.is_scalar(type_):
         body = f"return {formula.format(a='a', b='b')};"
     else:
         body = _each_word(layouts, type_, f"out->bits[i] = {formula.format(a='a->bits[i]', b='b->bits[i]')};")
-    operands = [_set(layouts, type_, "a"), _set(layouts, type_, "b")]
-    return function(_named(layouts, operation, type_), result, [*parameters, *operands], body)
+    operands = [_set_parameter(layouts, type_, "a"), _set_parameter(layouts, type_, "b")]
+    return build_function(_function_name(layouts, operation, type_), result, [*parameters, *operands], body)
 
 
 def _subset(layouts: BaseLayouts, type_: SetType) -> Definition:
-    operands = [_set(layouts, type_, "a"), _set(layouts, type_, "b")]
+    operands = [_set_parameter(layouts, type_, "a"), _set_parameter(layouts, type_, "b")]
     if layouts.is_scalar(type_):
         body = "return (a & ~b) == 0;"
     else:
         outside = _each_word(layouts, type_, "outside |= a->bits[i] & ~b->bits[i];")
         body = f"uint64_t outside = 0;\n{outside}\nreturn outside == 0;"
-    return function(_named(layouts, "subset", type_), "bool", operands, body)
+    return build_function(_function_name(layouts, "subset", type_), "bool", operands, body)
 
 
-def _meets(layouts: BaseLayouts, type_: SetType) -> Definition:
-    operands = [_set(layouts, type_, "a"), _set(layouts, type_, "b")]
+def _intersects(layouts: BaseLayouts, type_: SetType) -> Definition:
+    operands = [_set_parameter(layouts, type_, "a"), _set_parameter(layouts, type_, "b")]
     if layouts.is_scalar(type_):
         body = "return (a & b) != 0;"
     else:
         common = _each_word(layouts, type_, "common |= a->bits[i] & b->bits[i];")
         body = f"uint64_t common = 0;\n{common}\nreturn common != 0;"
-    return function(_named(layouts, "meets", type_), "bool", operands, body)
+    return build_function(_function_name(layouts, "meets", type_), "bool", operands, body)
 
 
-_COMBINED = {
+_BITWISE_FORMULAS = {
     "union": "{a} | {b}",
     "intersection": "{a} & {b}",
     "difference": "{a} & ~{b}",
@@ -165,11 +172,11 @@ _COMBINED = {
 }
 
 
-def _combination(operation: str, formula: str) -> Callable[..., Definition]:
-    return lambda layouts, type_: _combined(layouts, type_, operation, formula)
+def _bitwise_handler(operation: str, formula: str) -> Callable[..., Definition]:
+    return lambda layouts, type_: _bitwise_operation(layouts, type_, operation, formula)
 
 
-_SINGLE = {
+_BY_OPERATION = {
     "empty": _empty,
     "has": _has,
     "add": _add,
@@ -178,12 +185,12 @@ _SINGLE = {
     "every": _every,
     "size": _size,
     "subset": _subset,
-    "meets": _meets,
-    **{operation: _combination(operation, formula) for operation, formula in _COMBINED.items()},
+    "meets": _intersects,
+    **{operation: _bitwise_handler(operation, formula) for operation, formula in _BITWISE_FORMULAS.items()},
 }
 
-ROWS: Rows = {
+HANDLERS: OperationHandlers = {
     (operation, representation): handler
-    for operation, handler in _SINGLE.items()
+    for operation, handler in _BY_OPERATION.items()
     for representation in ("bits", "words")
 }

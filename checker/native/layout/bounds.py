@@ -24,81 +24,89 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.native.layout.base import BaseLayouts
+from checker.native.layout.c_syntax import Definition, OperationHandlers, build_function, format_switch
 from checker.native.layout.canonical import canonical_options
-from checker.native.layout.comparing import alternative, members_of
-from checker.native.layout.function import Definition, Rows, cases, function
-from checker.native.layout.shapes import size, storage_bits
+from checker.native.layout.comparisons import payload_member, struct_members
+from checker.native.layout.shapes import count_values, storage_bits
 
 
 @frozen
-class Site:
+class BoundSite:
     """A bound inside a type: the path to the bounded value, and the text of the bound."""
 
     path: str
     bound: str
 
-    def under(self, prefix: str) -> Site:
+    def with_prefix(self, prefix: str) -> BoundSite:
         """Return this site with its path extended to start at an enclosing type."""
-        return Site(prefix + self.path, self.bound)
+        return BoundSite(prefix + self.path, self.bound)
 
     def __str__(self) -> str:
         return f"{self.path}: {self.bound}"
 
 
-def sites(layouts: BaseLayouts, type_: FiniteType) -> list[Site]:
+def list_bound_sites(layouts: BaseLayouts, type_: FiniteType) -> list[BoundSite]:
     """List the bound sites of a type in the order in which they are checked."""
     handler = _SITES.get(layouts.representation(type_))
     return handler(layouts, type_) if handler else []
 
 
-def _by(text: str) -> str:
+def _format_origin(text: str) -> str:
     return f" ({text})" if text else ""
 
 
-def _inside(layouts: BaseLayouts, type_: FiniteType, prefix: str) -> list[Site]:
-    return [site.under(prefix) for site in sites(layouts, type_)]
+def _nested_sites(layouts: BaseLayouts, type_: FiniteType, prefix: str) -> list[BoundSite]:
+    return [site.with_prefix(prefix) for site in list_bound_sites(layouts, type_)]
 
 
-def _fields_sites(layouts: BaseLayouts, type_: RecordType) -> list[Site]:
-    return [site for name, inner in type_.fields for site in _inside(layouts, inner, f".{name}")]
+def _fields_sites(layouts: BaseLayouts, type_: RecordType) -> list[BoundSite]:
+    return [site for name, inner in type_.fields for site in _nested_sites(layouts, inner, f".{name}")]
 
 
-def _tuple_sites(layouts: BaseLayouts, type_: TupleType) -> list[Site]:
-    return [site for item in type_.items for site in _inside(layouts, item, "[]")]
+def _tuple_sites(layouts: BaseLayouts, type_: TupleType) -> list[BoundSite]:
+    return [site for item in type_.items for site in _nested_sites(layouts, item, "[]")]
 
 
-def _union_sites(layouts: BaseLayouts, type_: UnionType) -> list[Site]:
-    return [site for option in canonical_options(type_) for site in sites(layouts, option)]
+def _union_sites(layouts: BaseLayouts, type_: UnionType) -> list[BoundSite]:
+    return [site for option in canonical_options(type_) for site in list_bound_sites(layouts, option)]
 
 
-def _sequence_sites(layouts: BaseLayouts, type_: SeqType) -> list[Site]:
-    length = [Site("", f"length <= {type_.limit}{_by(type_.text)}")] if type_.limit is not None else []
-    return _inside(layouts, type_.item, "[]") + length
+def _sequence_sites(layouts: BaseLayouts, type_: SeqType) -> list[BoundSite]:
+    length = (
+        [BoundSite("", f"length <= {type_.limit}{_format_origin(type_.text)}")]
+        if type_.limit is not None
+        else []
+    )
+    return _nested_sites(layouts, type_.item, "[]") + length
 
 
-def _set_sites(layouts: BaseLayouts, type_: SetType) -> list[Site]:
+def _set_sites(layouts: BaseLayouts, type_: SetType) -> list[BoundSite]:
     """List the bound sites of a set and of its members.
 
     A bit set cannot store an out-of-bounds member, but CPython can still produce one, so those sites are
     numbered too.
     """
-    return _inside(layouts, type_.item, "{}") + _size_site(type_)
+    return _nested_sites(layouts, type_.item, "{}") + _size_site(type_)
 
 
-def _size_site(type_: SetType | BagType) -> list[Site]:
-    universe_size = size(type_.item) if isinstance(type_, SetType) else None
+def _size_site(type_: SetType | BagType) -> list[BoundSite]:
+    universe_size = count_values(type_.item) if isinstance(type_, SetType) else None
     if type_.capacity is None or (universe_size is not None and universe_size <= type_.capacity):
         return []
-    return [Site("", f"size <= {type_.capacity}{_by(type_.text)}")]
+    return [BoundSite("", f"size <= {type_.capacity}{_format_origin(type_.text)}")]
 
 
-def _bag_sites(layouts: BaseLayouts, type_: BagType) -> list[Site]:
-    copies = [] if type_.max_count is None else [Site("[]", f"copies <= {type_.max_count}{_by(type_.text)}")]
-    return [*_inside(layouts, type_.item, "{}"), *_size_site(type_), *copies]
+def _bag_sites(layouts: BaseLayouts, type_: BagType) -> list[BoundSite]:
+    copies = (
+        []
+        if type_.max_count is None
+        else [BoundSite("[]", f"copies <= {type_.max_count}{_format_origin(type_.text)}")]
+    )
+    return [*_nested_sites(layouts, type_.item, "{}"), *_size_site(type_), *copies]
 
 
-_SITES: dict[str, Callable[[BaseLayouts, Any], list[Site]]] = {
-    "int": lambda layouts, type_: [Site("", str(type_))] if type_.low is not None else [],
+_SITES: dict[str, Callable[[BaseLayouts, Any], list[BoundSite]]] = {
+    "int": lambda layouts, type_: [BoundSite("", str(type_))] if type_.low is not None else [],
     "record": _fields_sites,
     "tuple": _tuple_sites,
     "union": _union_sites,
@@ -106,7 +114,7 @@ _SITES: dict[str, Callable[[BaseLayouts, Any], list[Site]]] = {
     "bits": _set_sites,
     "words": _set_sites,
     "array": _set_sites,
-    "map": lambda layouts, type_: _inside(layouts, type_.value, "[]"),
+    "map": lambda layouts, type_: _nested_sites(layouts, type_.value, "[]"),
     "bag": _bag_sites,
 }
 """Lists the bound sites, for each representation whose values can be out of bounds."""
@@ -115,7 +123,7 @@ _SITES: dict[str, Callable[[BaseLayouts, Any], list[Site]]] = {
 # -- code generation------------------------------------------------------------------------------
 
 
-def outside(type_: IntType, lvalue: str) -> str:
+def _test_out_of_bounds(type_: IntType, lvalue: str) -> str:
     """Return a C test for an out-of-bounds integer, or "" if its storage type cannot hold one."""
     bits = storage_bits(type_)
     tests = []
@@ -126,47 +134,49 @@ def outside(type_: IntType, lvalue: str) -> str:
     return " || ".join(tests)
 
 
-def check(layouts: BaseLayouts, type_: FiniteType, lvalue: str, base: int) -> str:
+def _emit_check(layouts: BaseLayouts, type_: FiniteType, lvalue: str, base: int) -> str:
     """Return a C statement that returns the site number if `lvalue` is out of bounds, or "" if it cannot be.
 
     Site numbers start at `base + 1`.
     """
     if isinstance(type_, IntType):
-        test = outside(type_, lvalue)
+        test = _test_out_of_bounds(type_, lvalue)
         return f"if ({test}) return {base + 1};" if test else ""
-    if not sites(layouts, type_):
+    if not list_bound_sites(layouts, type_):
         return ""
     call = layouts.call("bound", type_, layouts.argument(type_, lvalue))
     plus = f"{base} + " if base else ""
     return f"if ((bound = {call})) return {plus}bound;"
 
 
-def _bound(layouts: BaseLayouts, type_: FiniteType, lines: list[str]) -> Definition:
+def _define_check(layouts: BaseLayouts, type_: FiniteType, lines: list[str]) -> Definition:
     body = [line for line in lines if line]
     declarations = ["int bound;"] if any("bound = " in line for line in body) else []
     used = any("value" in line for line in body)
     parameter = [layouts.parameter(type_, "value")]
     name = f"bound_{layouts.exact_label(type_)}"
     end = [] if body and body[-1].startswith("return") else ["return 0;"]
-    return function(name, "int", parameter, [*declarations, *([] if used else ["(void)value;"]), *body, *end])
+    return build_function(
+        name, "int", parameter, [*declarations, *([] if used else ["(void)value;"]), *body, *end]
+    )
 
 
 def _fields(layouts: BaseLayouts, type_: FiniteType) -> Definition:
     lines, base = [], 0
-    for name, inner in members_of(layouts, type_):
-        lines.append(check(layouts, inner, f"value->{name}", base))
-        base += len(sites(layouts, inner))
-    return _bound(layouts, type_, lines)
+    for name, inner in struct_members(layouts, type_):
+        lines.append(_emit_check(layouts, inner, f"value->{name}", base))
+        base += len(list_bound_sites(layouts, inner))
+    return _define_check(layouts, type_, lines)
 
 
 def _union(layouts: BaseLayouts, type_: UnionType) -> Definition:
     arms, base = [], 0
     for option in canonical_options(type_):
-        statement = check(layouts, option, f"value->{alternative(layouts, option)}", base)
-        base += len(sites(layouts, option))
+        statement = _emit_check(layouts, option, f"value->{payload_member(layouts, option)}", base)
+        base += len(list_bound_sites(layouts, option))
         if statement:
             arms.append((layouts.tag(option), f"{statement}\nbreak;"))
-    return _bound(layouts, type_, [cases("value->tag", arms)])
+    return _define_check(layouts, type_, [format_switch("value->tag", arms)])
 
 
 def _loop(count: str, statement: str) -> str:
@@ -174,29 +184,29 @@ def _loop(count: str, statement: str) -> str:
 
 
 def _sequence(layouts: BaseLayouts, type_: SeqType) -> Definition:
-    number = len(sites(layouts, type_.item)) + 1
-    items = _loop("value->length", check(layouts, type_.item, "value->item[i]", 0))
+    number = len(list_bound_sites(layouts, type_.item)) + 1
+    items = _loop("value->length", _emit_check(layouts, type_.item, "value->item[i]", 0))
     end = f"if (value->length > {type_.limit}) return {number};" if type_.limit is not None else ""
-    return _bound(layouts, type_, [items if layouts.capacity(type_) else "", end])
+    return _define_check(layouts, type_, [items if layouts.capacity(type_) else "", end])
 
 
 def _set(layouts: BaseLayouts, type_: SetType) -> Definition:
-    lines, number = [], len(sites(layouts, type_.item)) + 1
+    lines, number = [], len(list_bound_sites(layouts, type_.item)) + 1
     if layouts.representation(type_) == "array":
-        lines.append(_loop("value->length", check(layouts, type_.item, "value->item[i]", 0)))
+        lines.append(_loop("value->length", _emit_check(layouts, type_.item, "value->item[i]", 0)))
     if _size_site(type_):
         lines.append(f"if ({layouts.call('size', type_, 'value')} > {type_.capacity}) return {number};")
-    return _bound(layouts, type_, lines)
+    return _define_check(layouts, type_, lines)
 
 
 def _map(layouts: BaseLayouts, type_: MapType) -> Definition:
-    statement = check(layouts, type_.value, "value->at[i]", 0) if layouts.keys(type_) else ""
-    return _bound(layouts, type_, [_loop(str(layouts.keys(type_)), statement)])
+    statement = _emit_check(layouts, type_.value, "value->at[i]", 0) if layouts.key_count(type_) else ""
+    return _define_check(layouts, type_, [_loop(str(layouts.key_count(type_)), statement)])
 
 
 def _bag(layouts: BaseLayouts, type_: BagType) -> Definition:
-    number = len(sites(layouts, type_.item)) + 1
-    lines = [_loop("value->length", check(layouts, type_.item, "value->entry[i].item", 0))]
+    number = len(list_bound_sites(layouts, type_.item)) + 1
+    lines = [_loop("value->length", _emit_check(layouts, type_.item, "value->entry[i].item", 0))]
     if _size_site(type_):
         total = layouts.call("total", type_, "value")
         lines.append(f"if ({total} > {type_.capacity}) return {number};")
@@ -204,10 +214,10 @@ def _bag(layouts: BaseLayouts, type_: BagType) -> Definition:
     if type_.max_count is not None:
         test = f"if (value->entry[i].count > {type_.max_count}) return {number};"
         lines.append(_loop("value->length", test))
-    return _bound(layouts, type_, lines)
+    return _define_check(layouts, type_, lines)
 
 
-ROWS: Rows = {
+HANDLERS: OperationHandlers = {
     ("bound", "record"): _fields,
     ("bound", "tuple"): _fields,
     ("bound", "union"): _union,

@@ -64,15 +64,15 @@ def canonical_options(type_: UnionType) -> tuple[FiniteType, ...]:
 
 
 @cache
-def places_of_options(type_: UnionType) -> dict[type[Any], int]:
+def _option_indices(type_: UnionType) -> dict[type[Any], int]:
     """Map the Python class of each option of a union to the option's canonical index."""
     return {python_class(option): index for index, option in enumerate(canonical_options(type_))}
 
 
-def place_of_option(type_: UnionType, value: Any) -> int:
+def option_index(type_: UnionType, value: Any) -> int:
     """Return the canonical index of the union option that a value belongs to, even if it is out of bounds."""
     try:
-        return places_of_options(type_)[type(value)]
+        return _option_indices(type_)[type(value)]
     except KeyError:
         raise InternalError(f"{value!r} is not a value of {type_}") from None
 
@@ -104,7 +104,7 @@ def canonical_key(type_: FiniteType) -> Key:
     return _KEYS[type(type_)](type_)
 
 
-def in_order(type_: FiniteType, values: Any) -> list[Any]:
+def sort_canonically(type_: FiniteType, values: Any) -> list[Any]:
     """Sort values of a type in canonical order."""
     return sorted(values, key=canonical_key(type_))
 
@@ -123,7 +123,7 @@ def _union(type_: UnionType) -> Key:
     keys = [canonical_key(option) for option in canonical_options(type_)]
 
     def key(value: Any) -> Any:
-        index = place_of_option(type_, value)
+        index = option_index(type_, value)
         return index, keys[index](value)
 
     return key

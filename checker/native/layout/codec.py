@@ -23,14 +23,14 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.lang.values import Bag, Map, number_of
-from checker.native.layout.canonical import canonical_options, in_order, place_of_option
+from checker.native.layout.canonical import canonical_options, option_index, sort_canonically
 from checker.native.layout.layouts import Layouts
-from checker.native.layout.shapes import WORD, size, universe
-from checker.native.layout.state import words_of
+from checker.native.layout.shapes import WORD, count_values, universe
+from checker.native.layout.state import count_words
 
 Encoder = Callable[[Any], int]
 Decoder = Callable[[int], Any]
-Pair = tuple[Encoder, Decoder]
+Coders = tuple[Encoder, Decoder]
 
 
 class Codec:
@@ -40,9 +40,9 @@ class Codec:
         self._layouts = layouts
         self.widths = layouts.widths
         self._kind = type_
-        self._known: dict[FiniteType, Pair] = {}
-        self._encode, self._decode = self.pair(type_)
-        self.words = words_of(self.widths.of(type_))
+        self._coders: dict[FiniteType, Coders] = {}
+        self._encode, self._decode = self.coders(type_)
+        self.words = count_words(self.widths.of(type_))
 
     def encode(self, state: Any) -> tuple[int, ...] | None:
         """Pack a state into 64-bit words, or return None if it is not a valid value of the state type."""
@@ -55,24 +55,24 @@ class Codec:
         """Unpack a state from its 64-bit words."""
         return self._decode(sum(word << WORD * n for n, word in enumerate(words)))
 
-    def pair(self, type_: FiniteType) -> Pair:
+    def coders(self, type_: FiniteType) -> Coders:
         """Return the functions that encode values of a type as integers and decode them again."""
-        cached = self._known.get(type_)
+        cached = self._coders.get(type_)
         if cached is None:
-            handler = _ROWS[self._layouts.representation(type_)]
-            cached = self._known[type_] = handler(self, type_)
+            handler = _HANDLERS[self._layouts.representation(type_)]
+            cached = self._coders[type_] = handler(self, type_)
         return cached
 
-    def fields(self, types: Iterable[FiniteType]) -> list[tuple[Encoder, Decoder, int, int]]:
+    def field_coders(self, types: Iterable[FiniteType]) -> list[tuple[Encoder, Decoder, int, int]]:
         """Return the encoder, decoder, bit offset and mask of each of several consecutively packed types."""
         offset, entries = 0, []
         for type_ in types:
             width = self.widths.of(type_)
-            entries.append((*self.pair(type_), offset, (1 << width) - 1))
+            entries.append((*self.coders(type_), offset, (1 << width) - 1))
             offset += width
         return entries
 
-    def list_of(
+    def list_coders(
         self, length: int, stride: int
     ) -> tuple[Callable[[list[int]], int], Callable[[int], list[int]]]:
         """Return functions that join a list of codes into one integer and split it again.
@@ -93,30 +93,30 @@ class Codec:
         return join, split
 
 
-def _int(codec: Codec, type_: IntType) -> Pair:
+def _int(codec: Codec, type_: IntType) -> Coders:
     low = type_.low or 0
     return (lambda value: value - low), (lambda code: code + low)
 
 
-def _listed_values(codec: Codec, type_: FiniteType) -> Pair:
+def _ranked_values(codec: Codec, type_: FiniteType) -> Coders:
     """Encode each value as its rank in canonical order."""
     values = universe(type_)
-    ranks = {_identity(value): index for index, value in enumerate(values)}
-    return (lambda value: ranks[_identity(value)]), (lambda code: values[code])
+    ranks = {_typed_key(value): index for index, value in enumerate(values)}
+    return (lambda value: ranks[_typed_key(value)]), (lambda code: values[code])
 
 
-def _identity(value: Any) -> Any:
+def _typed_key(value: Any) -> Any:
     """Return a key that distinguishes values that Python considers equal, such as False and an IntEnum member."""
     return type(value), value
 
 
-def _sort(codec: Codec, type_: Any) -> Pair:
+def _sort(codec: Codec, type_: Any) -> Coders:
     cls = type_.cls
     return (lambda value: number_of(value) - 1), (lambda code: cls(code + 1))
 
 
-def _record(codec: Codec, type_: RecordType) -> Pair:
-    fields = codec.fields(inner for _, inner in type_.fields)
+def _record(codec: Codec, type_: RecordType) -> Coders:
+    fields = codec.field_coders(inner for _, inner in type_.fields)
     names = [name for name, _ in type_.fields]
     aliases = [attribute.alias or attribute.name for attribute in attrs.fields(type_.cls)]
 
@@ -136,8 +136,8 @@ def _record(codec: Codec, type_: RecordType) -> Pair:
     return encode, decode
 
 
-def _tuple(codec: Codec, type_: TupleType) -> Pair:
-    fields = codec.fields(type_.items)
+def _tuple(codec: Codec, type_: TupleType) -> Coders:
+    fields = codec.field_coders(type_.items)
 
     def encode(value: Any) -> int:
         total = 0
@@ -148,12 +148,12 @@ def _tuple(codec: Codec, type_: TupleType) -> Pair:
     return encode, lambda code: tuple([inner(code >> offset & mask) for _, inner, offset, mask in fields])
 
 
-def _union(codec: Codec, type_: UnionType) -> Pair:
-    pairs = [codec.pair(option) for option in canonical_options(type_)]
+def _union(codec: Codec, type_: UnionType) -> Coders:
+    pairs = [codec.coders(option) for option in canonical_options(type_)]
     width = codec.widths.tag(type_)
 
     def encode(value: Any) -> int:
-        index = place_of_option(type_, value)
+        index = option_index(type_, value)
         return index | pairs[index][0](value) << width
 
     def decode(code: int) -> Any:
@@ -164,52 +164,52 @@ def _union(codec: Codec, type_: UnionType) -> Pair:
     return encode, decode
 
 
-def _sequence(codec: Codec, type_: SeqType) -> Pair:
-    encode, decode = codec.pair(type_.item) if codec.widths.most(type_) else _nothing
-    join, split = codec.list_of(codec.widths.length(type_), codec.widths.of(type_.item))
+def _sequence(codec: Codec, type_: SeqType) -> Coders:
+    encode, decode = codec.coders(type_.item) if codec.widths.max_items(type_) else _NO_ITEMS
+    join, split = codec.list_coders(codec.widths.length(type_), codec.widths.of(type_.item))
     return (
         lambda value: join([encode(item) for item in value]),
         lambda code: tuple([decode(item) for item in split(code)]),
     )
 
 
-_nothing: Pair = (lambda value: 0), (lambda code: None)
+_NO_ITEMS: Coders = (lambda value: 0), (lambda code: None)
 
 
-def _array(codec: Codec, type_: SetType) -> Pair:
-    encode, decode = codec.pair(type_.item) if codec.widths.most(type_) else _nothing
-    join, split = codec.list_of(codec.widths.length(type_), codec.widths.of(type_.item))
+def _array(codec: Codec, type_: SetType) -> Coders:
+    encode, decode = codec.coders(type_.item) if codec.widths.max_items(type_) else _NO_ITEMS
+    join, split = codec.list_coders(codec.widths.length(type_), codec.widths.of(type_.item))
     return (
-        lambda value: join([encode(item) for item in in_order(type_.item, value)]),
+        lambda value: join([encode(item) for item in sort_canonically(type_.item, value)]),
         lambda code: frozenset([decode(item) for item in split(code)]),
     )
 
 
-def _bits(codec: Codec, type_: SetType) -> Pair:
+def _bits(codec: Codec, type_: SetType) -> Coders:
     items = universe(type_.item)
-    ranks = {_identity(item): index for index, item in enumerate(items)}
+    ranks = {_typed_key(item): index for index, item in enumerate(items)}
     if codec.widths.is_listed(type_):
-        join, split = codec.list_of(codec.widths.length(type_), codec.widths.listed_item(type_))
+        join, split = codec.list_coders(codec.widths.length(type_), codec.widths.listed_item(type_))
         return (
-            lambda value: join(sorted(ranks[_identity(item)] for item in value)),
+            lambda value: join(sorted(ranks[_typed_key(item)] for item in value)),
             lambda code: frozenset([items[index] for index in split(code)]),
         )
     return (
-        lambda value: sum(1 << ranks[_identity(item)] for item in value),
-        lambda code: frozenset([items[index] for index in _ones(code)]),
+        lambda value: sum(1 << ranks[_typed_key(item)] for item in value),
+        lambda code: frozenset([items[index] for index in _set_bit_indices(code)]),
     )
 
 
-def _ones(code: int) -> Iterator[int]:
+def _set_bit_indices(code: int) -> Iterator[int]:
     """Yield the indices of the set bits."""
     while code:
         yield (code & -code).bit_length() - 1
         code &= code - 1
 
 
-def _map(codec: Codec, type_: MapType) -> Pair:
+def _map(codec: Codec, type_: MapType) -> Coders:
     keys = universe(type_.key)
-    encode, decode = codec.pair(type_.value) if keys else _nothing
+    encode, decode = codec.coders(type_.value) if keys else _NO_ITEMS
     width = codec.widths.of(type_.value)
 
     def encode_map(value: Any) -> int:
@@ -222,21 +222,23 @@ def _map(codec: Codec, type_: MapType) -> Pair:
     return encode_map, decode_map
 
 
-def _bag(codec: Codec, type_: BagType) -> Pair:
+def _bag(codec: Codec, type_: BagType) -> Coders:
     if codec.widths.is_counted(type_):
         return _counted_bag(codec, type_)
-    encode, decode = codec.pair(type_.item) if codec.widths.most(type_) else _nothing
+    encode, decode = codec.coders(type_.item) if codec.widths.max_items(type_) else _NO_ITEMS
     width = codec.widths.of(type_.item)
-    join, split = codec.list_of(codec.widths.length(type_), width + codec.widths.count(type_))
+    join, split = codec.list_coders(codec.widths.length(type_), width + codec.widths.counter(type_))
     mask = (1 << width) - 1
     return (
-        lambda bag: join([encode(item) | bag[item] - 1 << width for item in in_order(type_.item, bag)]),
+        lambda bag: join(
+            [encode(item) | bag[item] - 1 << width for item in sort_canonically(type_.item, bag)]
+        ),
         lambda code: Bag.of_counts({decode(entry & mask): (entry >> width) + 1 for entry in split(code)}),
     )
 
 
-def _counted_bag(codec: Codec, type_: BagType) -> Pair:
-    items, width = universe(type_.item) if size(type_.item) else (), codec.widths.count(type_)
+def _counted_bag(codec: Codec, type_: BagType) -> Coders:
+    items, width = universe(type_.item) if count_values(type_.item) else (), codec.widths.counter(type_)
     mask = (1 << width) - 1
     return (
         lambda bag: sum(bag[item] << index * width for index, item in enumerate(items)),
@@ -244,13 +246,13 @@ def _counted_bag(codec: Codec, type_: BagType) -> Pair:
     )
 
 
-_ROWS: dict[str, Callable[[Codec, Any], Pair]] = {
+_HANDLERS: dict[str, Callable[[Codec, Any], Coders]] = {
     "bool": lambda codec, type_: (int, bool),
     "int": _int,
-    "enum": _listed_values,
+    "enum": _ranked_values,
     "sort": _sort,
     "none": lambda codec, type_: ((lambda value: 0), (lambda code: None)),
-    "codes": _listed_values,
+    "codes": _ranked_values,
     "union": _union,
     "record": _record,
     "tuple": _tuple,

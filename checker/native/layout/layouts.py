@@ -7,12 +7,12 @@ from typing import Any
 
 from checker.lang.types import FiniteType
 from checker.native.layout import (
-    arrays,
+    array_sets,
     bags,
     bit_sets,
     bounds,
-    comparing,
-    converting,
+    comparisons,
+    conversions,
     literals,
     packing,
     ranks,
@@ -20,18 +20,18 @@ from checker.native.layout import (
     structs,
 )
 from checker.native.layout.base import BaseLayouts
-from checker.native.layout.function import Definition, Rows
+from checker.native.layout.c_syntax import Definition, OperationHandlers
 
-OPERATIONS: Rows = {
-    **comparing.ROWS,
-    **ranks.ROWS,
-    **converting.ROWS,
-    **bit_sets.ROWS,
-    **arrays.ROWS,
-    **sequences.ROWS,
-    **bags.ROWS,
-    **bounds.ROWS,
-    **packing.ROWS,
+OPERATIONS: OperationHandlers = {
+    **comparisons.HANDLERS,
+    **ranks.HANDLERS,
+    **conversions.HANDLERS,
+    **bit_sets.HANDLERS,
+    **array_sets.HANDLERS,
+    **sequences.HANDLERS,
+    **bags.HANDLERS,
+    **bounds.HANDLERS,
+    **packing.HANDLERS,
 }
 """Maps an operation name and the representation of its first type to the function that generates its C."""
 
@@ -41,7 +41,7 @@ class Layouts(BaseLayouts):
 
     def literal(self, type_: FiniteType, value: Any) -> str:
         """Format a value as a C constant: an expression for a scalar, a braced initialiser for an aggregate."""
-        return literals.literal(self, type_, value)
+        return literals.format_literal(self, type_, value)
 
     def _find_handler(self, operation: str, representation: str) -> Callable[..., Definition] | None:
         return OPERATIONS.get((operation, representation)) or OPERATIONS.get((operation, "any"))

@@ -9,17 +9,17 @@ from checker.lang.errors import InternalError
 from checker.lang.types import FiniteType, RecordType, UnionType
 from checker.lang.values import number_of
 from checker.native.layout.base import BaseLayouts
-from checker.native.layout.canonical import canonical_options, in_order, place_of_option
-from checker.native.layout.comparing import alternative, members_of
-from checker.native.layout.ranks import offsets
+from checker.native.layout.canonical import canonical_options, option_index, sort_canonically
+from checker.native.layout.comparisons import payload_member, struct_members
+from checker.native.layout.ranks import option_offsets
 from checker.native.layout.shapes import WORD, universe
-from checker.native.layout.structs import words
+from checker.native.layout.structs import bit_set_words
 
 
-def literal(layouts: BaseLayouts, type_: FiniteType, value: Any) -> str:
+def format_literal(layouts: BaseLayouts, type_: FiniteType, value: Any) -> str:
     """Format a value as a C constant of the given type. The value may exceed the type's bounds."""
     layouts.name(type_)
-    return _ROWS[layouts.representation(type_)](layouts, type_, value)
+    return _HANDLERS[layouts.representation(type_)](layouts, type_, value)
 
 
 def _int(layouts: BaseLayouts, type_: Any, value: int) -> str:
@@ -31,20 +31,24 @@ def _int(layouts: BaseLayouts, type_: Any, value: int) -> str:
 
 
 def _codes(layouts: BaseLayouts, type_: UnionType, value: Any) -> str:
-    index = place_of_option(type_, value)
+    index = option_index(type_, value)
     rank = universe(canonical_options(type_)[index]).index(value)
-    return str(offsets(layouts, type_)[index] + rank)
+    return str(option_offsets(layouts, type_)[index] + rank)
 
 
 def _union(layouts: BaseLayouts, type_: UnionType, value: Any) -> str:
-    option = canonical_options(type_)[place_of_option(type_, value)]
-    tag, member = f".tag = {layouts.tag(option)}", alternative(layouts, option)
-    return f"{{ {tag} }}" if member is None else f"{{ {tag}, .{member} = {literal(layouts, option, value)} }}"
+    option = canonical_options(type_)[option_index(type_, value)]
+    tag, member = f".tag = {layouts.tag(option)}", payload_member(layouts, option)
+    return (
+        f"{{ {tag} }}"
+        if member is None
+        else f"{{ {tag}, .{member} = {format_literal(layouts, option, value)} }}"
+    )
 
 
 def _record(layouts: BaseLayouts, type_: RecordType, value: Any) -> str:
     fields = [
-        f".{layouts.field(type_, name)} = {literal(layouts, inner, getattr(value, name))}"
+        f".{layouts.field(type_, name)} = {format_literal(layouts, inner, getattr(value, name))}"
         for name, inner in type_.fields
     ]
     return _braces(fields)
@@ -55,18 +59,18 @@ def _braces(items: list[str]) -> str:
 
 
 def _tuple(layouts: BaseLayouts, type_: Any, value: Any) -> str:
-    members = zip(members_of(layouts, type_), value, strict=True)
-    return _braces([literal(layouts, inner, item) for (_, inner), item in members])
+    members = zip(struct_members(layouts, type_), value, strict=True)
+    return _braces([format_literal(layouts, inner, item) for (_, inner), item in members])
 
 
 def _items(layouts: BaseLayouts, type_: Any, value: Any) -> str:
-    ordered = value if isinstance(value, tuple) else in_order(type_.item, value)
-    _fits(layouts, type_, len(ordered))
-    items = [literal(layouts, type_.item, item) for item in ordered]
+    ordered = value if isinstance(value, tuple) else sort_canonically(type_.item, value)
+    _check_capacity(layouts, type_, len(ordered))
+    items = [format_literal(layouts, type_.item, item) for item in ordered]
     return f"{{ .length = {len(items)}, .item = {_braces(items)} }}" if items else "{ .length = 0 }"
 
 
-def _fits(layouts: BaseLayouts, type_: Any, length: int) -> None:
+def _check_capacity(layouts: BaseLayouts, type_: Any, length: int) -> None:
     if length > layouts.capacity(type_):
         raise InternalError(f"a constant with {length} items exceeds the capacity of {type_}")
 
@@ -77,31 +81,31 @@ def _mask(type_: Any, value: Any) -> int:
 
 
 def _bits(layouts: BaseLayouts, type_: Any, value: Any) -> str:
-    return set_of(layouts, type_, _mask(type_, value))
+    return format_bit_set(layouts, type_, _mask(type_, value))
 
 
-def set_of(layouts: BaseLayouts, type_: Any, mask: int) -> str:
+def format_bit_set(layouts: BaseLayouts, type_: Any, mask: int) -> str:
     """Format a bit set as a C constant, given the mask of its members' ranks."""
     if layouts.representation(type_) == "bits":
-        return word(mask)
-    pieces = [mask >> WORD * n & 2**WORD - 1 for n in range(words(layouts, type_))]
-    return f"{{ .bits = {{ {', '.join(map(word, pieces))} }} }}"
+        return format_word(mask)
+    pieces = [mask >> WORD * n & 2**WORD - 1 for n in range(bit_set_words(layouts, type_))]
+    return f"{{ .bits = {{ {', '.join(map(format_word, pieces))} }} }}"
 
 
-def word(value: int) -> str:
+def format_word(value: int) -> str:
     """Format an unsigned integer of up to 64 bits as a C literal."""
     return str(value) if value < 2**31 else f"UINT64_C({value:#x})"
 
 
 def _map(layouts: BaseLayouts, type_: Any, value: Any) -> str:
-    items = [literal(layouts, type_.value, value[key]) for key in universe(type_.key)]
+    items = [format_literal(layouts, type_.value, value[key]) for key in universe(type_.key)]
     return f"{{ .at = {_braces(items)} }}"
 
 
 def _bag(layouts: BaseLayouts, type_: Any, value: Any) -> str:
-    entries = [(item, value[item]) for item in in_order(type_.item, value)]
-    _fits(layouts, type_, len(entries))
-    initialisers = [f"{{ {literal(layouts, type_.item, item)}, {count} }}" for item, count in entries]
+    entries = [(item, value[item]) for item in sort_canonically(type_.item, value)]
+    _check_capacity(layouts, type_, len(entries))
+    initialisers = [f"{{ {format_literal(layouts, type_.item, item)}, {count} }}" for item, count in entries]
     return (
         f"{{ .length = {len(initialisers)}, .entry = {_braces(initialisers)} }}"
         if initialisers
@@ -109,7 +113,7 @@ def _bag(layouts: BaseLayouts, type_: Any, value: Any) -> str:
     )
 
 
-_ROWS: dict[str, Callable[[BaseLayouts, Any, Any], str]] = {
+_HANDLERS: dict[str, Callable[[BaseLayouts, Any, Any], str]] = {
     "bool": lambda layouts, type_, value: "true" if value else "false",
     "int": _int,
     "enum": lambda layouts, type_, value: layouts.constant(type_, value),

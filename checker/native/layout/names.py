@@ -23,10 +23,12 @@ KEYWORDS = frozenset(
 )
 """Names that no generated identifier may have: C keywords, standard types, and common macros."""
 
-COMMON = frozenset({"main", "index", "rindex", "abs", "div", "time", "clock", "read", "write", "signal", "w"})
+RESERVED_GLOBALS = frozenset(
+    {"main", "index", "rindex", "abs", "div", "time", "clock", "read", "write", "signal", "w"}
+)
 """Names that a struct field may have, but a generated type or function may not."""
 
-SYSTEM = frozenset(
+SYSTEM_MACRO_PREFIXES = frozenset(
     """ADJ AIO AT ATOMIC BC BIG BOOL CHAR CHARCLASS CLD CLOCK CLOCKS CLONE COLL CPU DELAYTIMER DN F
     FALLOC FD FILENAME FOPEN FP FPE HUGE ILL INT INTMAX INTPTR IOV L LITTLE LLONG LONG M MADV MAP
     MATH MAX MB MCL MFD MLOCK MOD MQ MREMAP MS NGROUPS NL O P PDP POLL POSIX PROT PTHREAD PTRDIFF R
@@ -36,7 +38,7 @@ SYSTEM = frozenset(
 )
 """Prefixes of macro families in the system headers, such as CLOCK in CLOCK_MONOTONIC."""
 
-SINGLE = frozenset(
+SYSTEM_MACROS = frozenset(
     """BUS_ADRALN BUS_ADRERR BUS_MCEERR_AO BUS_MCEERR_AR BUS_OBJERR BYTE_ORDER CLOSE_RANGE_CLOEXEC
     CLOSE_RANGE_UNSHARE EXIT_FAILURE EXIT_SUCCESS EXPR_NEST_MAX HOST_NAME_MAX LINE_MAX LOCK_EX
     LOCK_MAND LOCK_NB LOCK_READ LOCK_RW LOCK_SH LOCK_UN LOCK_WRITE LOGIN_NAME_MAX NAME_MAX PATH_MAX
@@ -46,9 +48,9 @@ SINGLE = frozenset(
 """Individual macros of the system headers whose prefix is otherwise free to use."""
 
 
-VIEW = RUNTIME.parent / "cycles" / "graph_view.h"
+GRAPH_VIEW_HEADER = RUNTIME.parent / "cycles" / "graph_view.h"
 
-FOR_LETTERS = ("letters", "graph")
+TEMPORAL_FILE_PREFIXES = ("letters", "graph")
 """Name prefixes of the runtime files that are included only when temporal properties are checked."""
 
 
@@ -56,15 +58,15 @@ FOR_LETTERS = ("letters", "graph")
 def runtime_identifiers(*, letters: bool = False) -> frozenset[str]:
     """Collect the identifiers in the runtime's C code. `letters` includes the files for temporal properties."""
     identifiers: set[str] = set()
-    for path in sorted((*RUNTIME.glob("*.h"), *RUNTIME.glob("*.c"), VIEW)):
-        if path.name.startswith(FOR_LETTERS) and not letters:
+    for path in sorted((*RUNTIME.glob("*.h"), *RUNTIME.glob("*.c"), GRAPH_VIEW_HEADER)):
+        if path.name.startswith(TEMPORAL_FILE_PREFIXES) and not letters:
             continue
         code = re.sub(r"/\*.*?\*/|//[^\n]*", " ", path.read_text(encoding="utf-8"), flags=re.DOTALL)
         identifiers.update(re.findall(r"[A-Za-z_]\w*", code))
     return frozenset(identifiers)
 
 
-def identifier(name: str) -> str:
+def to_identifier(name: str) -> str:
     """Convert a name to a valid C identifier that is not reserved."""
     sanitised = re.sub(r"\W", "_", name, flags=re.ASCII)
     if sanitised[:1].isdigit() or not sanitised or re.match(r"_[_A-Z]", sanitised):
@@ -72,44 +74,49 @@ def identifier(name: str) -> str:
     return f"{sanitised}_" if sanitised in KEYWORDS else sanitised
 
 
-def constant(name: str, member: str) -> str:
+def enum_constant_name(name: str, member: str) -> str:
     """Build the C name of an Enum member, such as PHASE_WORKING."""
-    prefix = snake(name).upper()
-    c_name = identifier(f"{prefix}_{member}")
-    taken = prefix.partition("_")[0] in SYSTEM or c_name in SINGLE
+    prefix = to_snake_case(name).upper()
+    c_name = to_identifier(f"{prefix}_{member}")
+    taken = prefix.partition("_")[0] in SYSTEM_MACRO_PREFIXES or c_name in SYSTEM_MACROS
     return f"{c_name}_" if taken else c_name
 
 
-def snake(name: str) -> str:
+def to_snake_case(name: str) -> str:
     """Convert a name to snake case: RequestVote becomes request_vote, and RM becomes rm."""
     return re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "_", name).lower()
 
 
-class Names:
+class GlobalNames:
     """Assigns each key one unique file-scope C identifier."""
 
     def __init__(self, reserved: Collection[str] = (), *, letters: bool = False) -> None:
-        self._taken: set[str] = {*KEYWORDS, *COMMON, *runtime_identifiers(letters=letters), *reserved}
-        self._given: dict[Hashable, str] = {}
+        self._taken: set[str] = {
+            *KEYWORDS,
+            *RESERVED_GLOBALS,
+            *runtime_identifiers(letters=letters),
+            *reserved,
+        }
+        self._assigned: dict[Hashable, str] = {}
 
     def name(self, key: Hashable, preferred: str) -> str:
         """Return the identifier of a key. A new key gets `preferred`, with a numeric suffix if that is taken."""
-        assigned = self._given.get(key)
+        assigned = self._assigned.get(key)
         if assigned is None:
-            assigned = self._given[key] = self._free(identifier(preferred))
+            assigned = self._assigned[key] = self._find_free(to_identifier(preferred))
             self._taken.add(assigned)
         return assigned
 
     def unused(self, preferred: str) -> str:
         """Return a free identifier based on `preferred`, without reserving it."""
-        return self._free(identifier(preferred))
+        return self._find_free(to_identifier(preferred))
 
     def claim(self, key: Hashable, name: str) -> None:
         """Assign a specific identifier to a key, even if the identifier is reserved."""
-        self._given[key] = name
+        self._assigned[key] = name
         self._taken.add(name)
 
-    def _free(self, preferred: str) -> str:
+    def _find_free(self, preferred: str) -> str:
         if preferred not in self._taken:
             return preferred
         number = 2

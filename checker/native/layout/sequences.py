@@ -4,41 +4,41 @@ from __future__ import annotations
 
 from checker.lang.types import MapType, SeqType
 from checker.native.layout.base import BaseLayouts
-from checker.native.layout.comparing import equality
-from checker.native.layout.converting import stored
-from checker.native.layout.function import Definition, Rows, function
-from checker.native.layout.ranks import always_inside, ranked
+from checker.native.layout.c_syntax import Definition, OperationHandlers, build_function
+from checker.native.layout.comparisons import emit_equality
+from checker.native.layout.conversions import narrow_for_storage
+from checker.native.layout.ranks import emit_rank, is_always_in_range
 
 
-def _named(layouts: BaseLayouts, operation: str, type_: SeqType | MapType) -> str:
+def _function_name(layouts: BaseLayouts, operation: str, type_: SeqType | MapType) -> str:
     return f"{operation}_{layouts.label(type_)}"
 
 
-def _sequence(layouts: BaseLayouts, type_: SeqType, name: str = "sequence") -> str:
+def _sequence_parameter(layouts: BaseLayouts, type_: SeqType, name: str = "sequence") -> str:
     return layouts.parameter(type_, name)
 
 
 def _empty(layouts: BaseLayouts, type_: SeqType) -> Definition:
-    return function(_named(layouts, "empty", type_), *layouts.result(type_), "out->length = 0;")
+    return build_function(_function_name(layouts, "empty", type_), *layouts.result(type_), "out->length = 0;")
 
 
 def _has(layouts: BaseLayouts, type_: SeqType) -> Definition:
-    test = equality(layouts, type_.item, "sequence->item[i]", layouts.place(type_.item, "item"))
+    test = emit_equality(layouts, type_.item, "sequence->item[i]", layouts.dereference(type_.item, "item"))
     body = f"""
 for (int i = 0; i < sequence->length; i++)
     if ({test}) return true;
 return false;"""
-    parameters = [_sequence(layouts, type_), layouts.parameter(type_.item, "item")]
-    return function(_named(layouts, "has", type_), "bool", parameters, body)
+    parameters = [_sequence_parameter(layouts, type_), layouts.parameter(type_.item, "item")]
+    return build_function(_function_name(layouts, "has", type_), "bool", parameters, body)
 
 
 def _append(layouts: BaseLayouts, type_: SeqType) -> Definition:
-    value = stored(layouts, type_.item, layouts.place(type_.item, "item"))
+    value = narrow_for_storage(layouts, type_.item, layouts.dereference(type_.item, "item"))
     body = f"""
 if (sequence->length == {layouts.capacity(type_)}) escape(w);
 sequence->item[sequence->length++] = {value};"""
     parameters = [f"{layouts.name(type_)} *sequence", layouts.parameter(type_.item, "item")]
-    return function(_named(layouts, "append", type_), "void", parameters, body, escapes=True)
+    return build_function(_function_name(layouts, "append", type_), "void", parameters, body, escapes=True)
 
 
 def _at(layouts: BaseLayouts, type_: SeqType) -> Definition:
@@ -46,10 +46,10 @@ def _at(layouts: BaseLayouts, type_: SeqType) -> Definition:
 if (index < 0) index += sequence->length;
 if (index < 0 || index >= sequence->length) escape(w);
 return &sequence->item[index];"""
-    return function(
-        _named(layouts, "at", type_),
+    return build_function(
+        _function_name(layouts, "at", type_),
         f"const {layouts.storage(type_.item)} *",
-        [_sequence(layouts, type_), "int64_t index"],
+        [_sequence_parameter(layouts, type_), "int64_t index"],
         body,
         escapes=True,
     )
@@ -62,8 +62,10 @@ for (int i = 0; i < a->length; i++) out->item[i] = a->item[i];
 for (int i = 0; i < b->length; i++) out->item[a->length + i] = b->item[i];
 out->length = a->length + b->length;"""
     result, parameters = layouts.result(type_)
-    operands = [_sequence(layouts, type_, "a"), _sequence(layouts, type_, "b")]
-    return function(_named(layouts, "concat", type_), result, [*parameters, *operands], body, escapes=True)
+    operands = [_sequence_parameter(layouts, type_, "a"), _sequence_parameter(layouts, type_, "b")]
+    return build_function(
+        _function_name(layouts, "concat", type_), result, [*parameters, *operands], body, escapes=True
+    )
 
 
 def _slice(layouts: BaseLayouts, type_: SeqType) -> Definition:
@@ -75,33 +77,33 @@ if (high > length) high = length;
 out->length = 0;
 for (int64_t i = low; i < high; i++) out->item[out->length++] = sequence->item[i];"""
     result, parameters = layouts.result(type_)
-    operands = [_sequence(layouts, type_), "int64_t low", "int64_t high"]
-    return function(_named(layouts, "slice", type_), result, [*parameters, *operands], body)
+    operands = [_sequence_parameter(layouts, type_), "int64_t low", "int64_t high"]
+    return build_function(_function_name(layouts, "slice", type_), result, [*parameters, *operands], body)
 
 
 # -- maps -----------------------------------------------------------------------------------------
 
 
 def _slot(layouts: BaseLayouts, type_: MapType) -> Definition:
-    rank = ranked(layouts, type_.key, layouts.place(type_.key, "key"))
+    rank = emit_rank(layouts, type_.key, layouts.dereference(type_.key, "key"))
     parameter = [layouts.parameter(type_.key, "key")]
-    layouts.keys(type_)
-    if always_inside(layouts, type_.key):
-        return function(_named(layouts, "slot", type_), "int", parameter, f"return {rank};")
+    layouts.key_count(type_)
+    if is_always_in_range(layouts, type_.key):
+        return build_function(_function_name(layouts, "slot", type_), "int", parameter, f"return {rank};")
     body = f"int rank = {rank};\nif (rank < 0) escape(w);\nreturn rank;"
-    return function(_named(layouts, "slot", type_), "int", parameter, body, escapes=True)
+    return build_function(_function_name(layouts, "slot", type_), "int", parameter, body, escapes=True)
 
 
 def _has_key(layouts: BaseLayouts, type_: MapType) -> Definition:
-    rank = ranked(layouts, type_.key, layouts.place(type_.key, "key"))
-    layouts.keys(type_)
+    rank = emit_rank(layouts, type_.key, layouts.dereference(type_.key, "key"))
+    layouts.key_count(type_)
     parameters = [layouts.parameter(type_, "map"), layouts.parameter(type_.key, "key")]
-    test = "true" if always_inside(layouts, type_.key) else f"{rank} >= 0"
+    test = "true" if is_always_in_range(layouts, type_.key) else f"{rank} >= 0"
     body = f"(void)map, (void)key;\nreturn {test};"
-    return function(_named(layouts, "has", type_), "bool", parameters, body)
+    return build_function(_function_name(layouts, "has", type_), "bool", parameters, body)
 
 
-ROWS: Rows = {
+HANDLERS: OperationHandlers = {
     ("empty", "sequence"): _empty,
     ("has", "sequence"): _has,
     ("append", "sequence"): _append,

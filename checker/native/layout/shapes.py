@@ -13,7 +13,7 @@ from typing import Any
 
 import attrs
 
-from checker.lang.type_parts import all_parts, direct_parts
+from checker.frontend.type_parts import all_parts, direct_parts
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -30,26 +30,26 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.lang.values import Bag, Map
-from checker.native.layout.canonical import canonical_options, in_order
+from checker.native.layout.canonical import canonical_options, sort_canonically
 
 SMALL_UNIVERSE = 512
 """A set with at most this many possible members is always a bit set."""
 
-LARGEST_UNIVERSE = 4096
+MAX_UNIVERSE = 4096
 """Maximum number of possible members of a bit set without a capacity, and of keys of a map."""
 
-LARGEST_CODES = 255
+MAX_CODES = 255
 """Maximum number of values for which a union of atomic types is stored in one byte."""
 
 WORD = 64
 
-ATOMS = (BoolType, EnumType, SortType, NoneType)
+ATOMIC_TYPES = (BoolType, EnumType, SortType, NoneType)
 """Atomic types: C stores their values as small integers, and they can never be out of bounds."""
 
 INTEGERS = {bits: IntType(-(2 ** (bits - 1)), 2 ** (bits - 1) - 1) for bits in (8, 16, 32)}
 """The shapes of integers that are stored in fewer than 64 bits, keyed by width."""
 
-_STORED = ((100, 8), (30_000, 16), (2_000_000_000, 32))
+_STORAGE_LIMITS = ((100, 8), (30_000, 16), (2_000_000_000, 32))
 
 
 def storage_bits(type_: IntType) -> int:
@@ -58,7 +58,7 @@ def storage_bits(type_: IntType) -> int:
         if type_ == shape:
             return bits
     if type_.low is not None and type_.high is not None:
-        for limit, bits in _STORED:
+        for limit, bits in _STORAGE_LIMITS:
             if -limit <= type_.low and type_.high <= limit:
                 return bits
     return WORD
@@ -68,39 +68,39 @@ def storage_bits(type_: IntType) -> int:
 
 
 @cache
-def size(type_: FiniteType, maximum: int = LARGEST_UNIVERSE) -> int | None:
+def count_values(type_: FiniteType, maximum: int = MAX_UNIVERSE) -> int | None:
     """Count the values of a type. Returns None if there are more than `maximum`, or infinitely many."""
     match type_:
         case IntType(low=low, high=high):
             count = None if low is None or high is None else max(0, high - low + 1)
         case SetType(item=item, capacity=capacity):
-            count = _sets(size(item, maximum), capacity, maximum)
+            count = _count_sets(count_values(item, maximum), capacity, maximum)
         case BagType():
-            count = None if size(type_.item, 64) is None else _count(type_)
+            count = None if count_values(type_.item, 64) is None else _count_bags(type_)
         case SeqType(item=item, limit=limit):
-            count = _sequences(size(item, maximum), limit, maximum)
+            count = _count_sequences(count_values(item, maximum), limit, maximum)
         case MapType(key=key, value=value):
-            count = _power(size(value, maximum), size(key, maximum), maximum)
+            count = _power(count_values(value, maximum), count_values(key, maximum), maximum)
         case UnionType(options=options):
-            count = _combined(sum, [size(option, maximum) for option in options])
+            count = _combine_counts(sum, [count_values(option, maximum) for option in options])
         case RecordType() | TupleType():
-            count = _combined(prod, [size(part, maximum) for part in direct_parts(type_)])
+            count = _combine_counts(prod, [count_values(part, maximum) for part in direct_parts(type_)])
         case _:
             count = type_.count()
     return None if count is None or count > maximum else count
 
 
-def _count(type_: BagType) -> int | None:
+def _count_bags(type_: BagType) -> int | None:
     return None if type_.capacity is None and type_.max_count is None else type_.count()
 
 
-def _combined(combine: Any, sizes: list[int | None]) -> int | None:
+def _combine_counts(combine: Any, sizes: list[int | None]) -> int | None:
     if combine is prod and 0 in sizes:
         return 0
     return None if None in sizes else int(combine(sizes))
 
 
-def _sets(items: int | None, capacity: int | None, maximum: int) -> int | None:
+def _count_sets(items: int | None, capacity: int | None, maximum: int) -> int | None:
     if items is None:
         return 1 if capacity == 0 else None
     if capacity is None or capacity >= items:
@@ -113,7 +113,7 @@ def _sets(items: int | None, capacity: int | None, maximum: int) -> int | None:
     return total
 
 
-def _sequences(items: int | None, limit: int | None, maximum: int) -> int | None:
+def _count_sequences(items: int | None, limit: int | None, maximum: int) -> int | None:
     if limit == 0 or items == 0:
         return 1
     if items is None or limit is None:
@@ -144,7 +144,7 @@ def universe(type_: FiniteType) -> tuple[Any, ...]:
         case TupleType():
             return tuple(product(*[universe(part) for part in direct_parts(type_)]))
         case SeqType(item=item, limit=limit):
-            lengths = range((limit or 0) + 1) if size(item) else range(1)
+            lengths = range((limit or 0) + 1) if count_values(item) else range(1)
             return tuple(choice for length in lengths for choice in product(universe(item), repeat=length))
         case SetType(item=item, capacity=capacity):
             items = universe(item) if capacity != 0 else ()
@@ -155,7 +155,7 @@ def universe(type_: FiniteType) -> tuple[Any, ...]:
             tuples = product(universe(value) if keys else (), repeat=len(keys))
             return tuple(Map(zip(keys, choice, strict=True)) for choice in tuples)
         case BagType():
-            return tuple(in_order(type_, type_.members())) if size(type_.item) else (Bag(),)
+            return tuple(sort_canonically(type_, type_.members())) if count_values(type_.item) else (Bag(),)
         case _:
             return tuple(type_.members())
 
@@ -167,10 +167,10 @@ class Shapes:
     """Chooses the representation of each type in one program, given the types stored in its states."""
 
     def __init__(self, state_types: tuple[FiniteType, ...] = ()) -> None:
-        self._full = {
+        self._uncapped_item_types = {
             inner.item
             for inner in all_parts(*state_types)
-            if isinstance(inner, SetType) and inner.capacity is None and size(inner.item) is not None
+            if isinstance(inner, SetType) and inner.capacity is None and count_values(inner.item) is not None
         }
         self._shapes: dict[FiniteType, FiniteType] = {}
 
@@ -181,14 +181,16 @@ class Shapes:
         several words, and `array` a set stored as a sorted array.
         """
         if isinstance(type_, SetType):
-            return self._of_set(type_)
+            return self._set_representation(type_)
         if isinstance(type_, UnionType):
             return "codes" if _is_codes(type_) else "union"
-        return _NAMES[type(type_)]
+        return _REPRESENTATIONS[type(type_)]
 
-    def _of_set(self, type_: SetType) -> str:
-        universe_size = size(type_.item)
-        if universe_size is None or (universe_size > SMALL_UNIVERSE and type_.item not in self._full):
+    def _set_representation(self, type_: SetType) -> str:
+        universe_size = count_values(type_.item)
+        if universe_size is None or (
+            universe_size > SMALL_UNIVERSE and type_.item not in self._uncapped_item_types
+        ):
             return "array"
         return "bits" if universe_size <= WORD else "words"
 
@@ -212,7 +214,7 @@ class Shapes:
 SCALARS = frozenset({"bool", "int", "enum", "sort", "none", "codes", "bits"})
 """The representations that C passes by value."""
 
-_NAMES: dict[type[Any], str] = {
+_REPRESENTATIONS: dict[type[Any], str] = {
     BoolType: "bool",
     IntType: "int",
     EnumType: "enum",
@@ -227,9 +229,9 @@ _NAMES: dict[type[Any], str] = {
 
 
 def _is_codes(type_: UnionType) -> bool:
-    if not all(isinstance(option, ATOMS) for option in type_.options):
+    if not all(isinstance(option, ATOMIC_TYPES) for option in type_.options):
         return False
-    return size(type_, LARGEST_CODES) is not None
+    return count_values(type_, MAX_CODES) is not None
 
 
 def _union_shape(shapes: Shapes, type_: UnionType) -> FiniteType:

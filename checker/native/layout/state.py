@@ -12,8 +12,8 @@ from attrs import frozen
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.types import RecordType
-from checker.native.layout.bounds import sites
-from checker.native.layout.function import wrapped
+from checker.native.layout.bounds import list_bound_sites
+from checker.native.layout.c_syntax import wrap_items
 from checker.native.layout.layouts import Layouts
 from checker.native.layout.shapes import WORD
 
@@ -32,17 +32,17 @@ class PackedState:
     text: str
 
 
-def packed_state(layouts: Layouts, type_: RecordType) -> PackedState:
+def build_packed_state(layouts: Layouts, type_: RecordType) -> PackedState:
     """Generate the packing code for a program's state type, which is called `State` in C."""
-    bits = _bits(layouts, type_)
-    texts = [str(site).removeprefix(".") for site in sites(layouts, type_)]
+    bits = _state_width(layouts, type_)
+    texts = [str(site).removeprefix(".") for site in list_bound_sites(layouts, type_)]
     numbered = tuple(dict.fromkeys(texts))
     pack = _pack(layouts, type_, bits, [numbered.index(text) + 1 for text in texts])
     text = f"{pack}\n{_unpack(layouts, type_, bits)}"
-    return PackedState(bits, words_of(bits), numbered, text)
+    return PackedState(bits, count_words(bits), numbered, text)
 
 
-def _bits(layouts: Layouts, type_: RecordType) -> int:
+def _state_width(layouts: Layouts, type_: RecordType) -> int:
     """Return the width of a packed state in bits. Raises SpecError at the first field that is too wide."""
     for name, inner in type_.fields:
         try:
@@ -59,7 +59,7 @@ def _bits(layouts: Layouts, type_: RecordType) -> int:
     return layouts.widths.of(type_)
 
 
-def words_of(bits: int) -> int:
+def count_words(bits: int) -> int:
     """Return the number of 64-bit words needed for a number of bits, at least one."""
     return max(-(-bits // WORD), 1)
 
@@ -71,13 +71,13 @@ def _pack(layouts: Layouts, type_: RecordType, bits: int, numbers: Sequence[int]
         if list(numbers) == list(range(1, len(numbers) + 1)):
             lines.append("if (bound) return bound;")
         else:
-            table = wrapped(map(str, [0, *numbers]))
+            table = wrap_items(map(str, [0, *numbers]))
             lines.insert(0, f"static const uint16_t number[] = {{ {table} }};    /* places share bounds */")
             lines.append("if (bound) return number[bound];")
     if bits <= WORD:
         lines.append(f"words[0] = {layouts.call('code', type_, 's')};")
     else:
-        count = words_of(bits)
+        count = count_words(bits)
         lines += [
             f"uint64_t packed[{count}] = {{ 0 }};",
             f"{layouts.call('pack', type_, 's', 'packed', '0')};",

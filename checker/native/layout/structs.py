@@ -19,13 +19,13 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.native.layout.base import BaseLayouts
+from checker.native.layout.c_syntax import Definition, wrap_items
 from checker.native.layout.canonical import canonical_options
-from checker.native.layout.function import Definition, wrapped
-from checker.native.layout.names import constant
+from checker.native.layout.names import enum_constant_name
 from checker.native.layout.shapes import WORD
 
 
-def struct(name: str, members: list[str], comment: str = "") -> Definition:
+def _build_struct(name: str, members: list[str], comment: str = "") -> Definition:
     """Build a C struct definition with a typedef of the same name."""
     body = "".join(f"    {member};\n" for member in members)
     return Definition(name, f"{comment}typedef struct {name} {{\n{body}}} {name};\n")
@@ -34,10 +34,10 @@ def struct(name: str, members: list[str], comment: str = "") -> Definition:
 def _enum(layouts: BaseLayouts, type_: EnumType, name: str) -> Definition:
     width = 8 if len(type_.cls) <= 256 else 16
     members = [
-        layouts.names.name(("constant", type_, member.name), constant(name, member.name))
+        layouts.names.name(("constant", type_, member.name), enum_constant_name(name, member.name))
         for member in type_.cls
     ]
-    constants = f"enum {{\n{indent(wrapped(members), '    ')}\n}};\n" if members else ""
+    constants = f"enum {{\n{indent(wrap_items(members), '    ')}\n}};\n" if members else ""
     return Definition(name, f"typedef uint{width}_t {name};\n{constants}")
 
 
@@ -63,42 +63,44 @@ def _union(layouts: BaseLayouts, type_: UnionType, name: str) -> Definition:
         layouts.tag(option)
     payloads = [f"{layouts.storage(o)} {layouts.member(o)}" for o in options if not isinstance(o, NoneType)]
     inner = "".join(f"        {member};\n" for member in payloads)
-    return struct(name, ["uint8_t tag", f"union {{\n{inner}    }} as"])
+    return _build_struct(name, ["uint8_t tag", f"union {{\n{inner}    }} as"])
 
 
 def _record(layouts: BaseLayouts, type_: RecordType, name: str) -> Definition:
     fields = [f"{layouts.storage(inner)} {layouts.field(type_, field)}" for field, inner in type_.fields]
-    return struct(name, fields)
+    return _build_struct(name, fields)
 
 
 def _tuple(layouts: BaseLayouts, type_: TupleType, name: str) -> Definition:
-    return struct(name, [f"{layouts.storage(item)} item_{n}" for n, item in enumerate(type_.items)])
+    return _build_struct(name, [f"{layouts.storage(item)} item_{n}" for n, item in enumerate(type_.items)])
 
 
 def _array(layouts: BaseLayouts, type_: SeqType | SetType, name: str) -> Definition:
     """Define the struct of a sequence or array set. Capacity 0 uses zero-length arrays, which all supported
     compilers accept.
     """
-    return struct(name, ["int32_t length", f"{layouts.storage(type_.item)} item[{layouts.capacity(type_)}]"])
+    return _build_struct(
+        name, ["int32_t length", f"{layouts.storage(type_.item)} item[{layouts.capacity(type_)}]"]
+    )
 
 
 def _bits(layouts: BaseLayouts, type_: SetType, name: str) -> Definition:
     return Definition(
-        name, f"typedef uint64_t {name};    /* a bit for each of {layouts.universe(type_.item)} */\n"
+        name, f"typedef uint64_t {name};    /* a bit for each of {layouts.universe_size(type_.item)} */\n"
     )
 
 
 def _words(layouts: BaseLayouts, type_: SetType, name: str) -> Definition:
-    return struct(name, [f"uint64_t bits[{words(layouts, type_)}]"])
+    return _build_struct(name, [f"uint64_t bits[{bit_set_words(layouts, type_)}]"])
 
 
-def words(layouts: BaseLayouts, type_: SetType) -> int:
+def bit_set_words(layouts: BaseLayouts, type_: SetType) -> int:
     """Return the number of 64-bit words in a bit set."""
-    return -(-layouts.universe(type_.item) // WORD)
+    return -(-layouts.universe_size(type_.item) // WORD)
 
 
 def _map(layouts: BaseLayouts, type_: MapType, name: str) -> Definition:
-    return struct(name, [f"{layouts.storage(type_.value)} at[{layouts.keys(type_) or 1}]"])
+    return _build_struct(name, [f"{layouts.storage(type_.value)} at[{layouts.key_count(type_) or 1}]"])
 
 
 def _bag(layouts: BaseLayouts, type_: BagType, name: str) -> Definition:
@@ -106,7 +108,7 @@ def _bag(layouts: BaseLayouts, type_: BagType, name: str) -> Definition:
     entry = (
         f"struct {{\n        {item} item;\n        int32_t count;\n    }} entry[{layouts.capacity(type_)}]"
     )
-    return struct(name, ["int32_t length", entry])
+    return _build_struct(name, ["int32_t length", entry])
 
 
 STRUCTS: dict[str, Callable[[BaseLayouts, Any, str], Definition]] = {

@@ -18,126 +18,130 @@ from checker.lang.types import BagType, FiniteType, MapType, RecordType, SetType
 from checker.lang.values import Bag, Map, Sort
 from checker.native.layout.layouts import Layouts
 from checker.native.layout.shapes import WORD, universe
-from checker.native.layout.state import words_of
+from checker.native.layout.state import count_words
 from checker.native.symmetry.identities import Identities
 
 
-class NoColumns(Exception):
+class NoColumnsError(Exception):
     """The state cannot be split into columns, for example because a bit belongs to two identities or encodes one."""
 
 
 @frozen
-class Bits:
+class BitField:
     """A bit field of a packed state, with the path that determines which identity owns it."""
 
-    at: int
+    offset: int
     width: int
-    part: tuple[Any, ...]
+    path: tuple[Any, ...]
     """The field names, map keys and set members on the way from the state to the bit field."""
 
 
-def columns(
+def find_columns(
     layouts: Layouts, identities: Identities, state: RecordType
 ) -> tuple[tuple[int, ...], ...] | None:
     """Return the bit positions of each identity's column, or None if the state cannot be split into columns."""
     try:
-        bits = list(_bits(layouts, identities, state, 0, ()))
-        return owned(identities, bits)
-    except NoColumns:
+        bits = list(_list_bit_fields(layouts, identities, state, 0, ()))
+        return group_by_owner(identities, bits)
+    except NoColumnsError:
         return None
 
 
-def owned(identities: Identities, bits: list[Bits]) -> tuple[tuple[int, ...], ...]:
+def group_by_owner(identities: Identities, bits: list[BitField]) -> tuple[tuple[int, ...], ...]:
     """Group bit fields into one column per identity. Raises NoColumns unless swapping identities only swaps columns."""
     members = [member for sort in identities.sorts for member in sort.members()]
     symmetric = set(members)
-    offsets = {field.part: field.at for field in bits}
-    owned_fields: dict[Any, list[Bits]] = {member: [] for member in members}
+    offsets = {field.path: field.offset for field in bits}
+    owned_fields: dict[Any, list[BitField]] = {member: [] for member in members}
     for field in bits:
-        owners = [identity for identity in _leaves(field.part) if identity in symmetric]
+        owners = [identity for identity in _find_identities(field.path) if identity in symmetric]
         if len(owners) > 1:
-            raise NoColumns
+            raise NoColumnsError
         for owner in owners:
             owned_fields[owner].append(field)
     for identity, start in zip(members, identities.starts, strict=True):
         first = members[start]
         permutation = {identity: first, first: identity}
-        if [offsets[_renamed(field.part, permutation)] for field in owned_fields[identity]] != [
-            field.at for field in owned_fields[first]
+        if [offsets[_permute(field.path, permutation)] for field in owned_fields[identity]] != [
+            field.offset for field in owned_fields[first]
         ]:
-            raise NoColumns
+            raise NoColumnsError
         if sum(field.width for field in owned_fields[identity]) > WORD:
-            raise NoColumns
+            raise NoColumnsError
     return tuple(
         tuple(
             position
             for field in owned_fields[identity]
-            for position in range(field.at, field.at + field.width)
+            for position in range(field.offset, field.offset + field.width)
         )
         for identity in members
     )
 
 
-def _bits(
+def _list_bit_fields(
     layouts: Layouts, identities: Identities, type_: FiniteType, offset: int, path: tuple[Any, ...]
-) -> Iterator[Bits]:
+) -> Iterator[BitField]:
     """Yield the bit fields of a value that is packed at an offset, in the layout of `layout.packing`."""
     widths = layouts.widths
-    if not identities.holds(type_):
-        yield Bits(offset, widths.of(type_), path)
+    if not identities.occur_in(type_):
+        yield BitField(offset, widths.of(type_), path)
     elif isinstance(type_, RecordType | TupleType):
         fields = type_.fields if isinstance(type_, RecordType) else tuple(enumerate(type_.items))
         for name, inner in fields:
-            yield from _bits(layouts, identities, inner, offset, (*path, name))
+            yield from _list_bit_fields(layouts, identities, inner, offset, (*path, name))
             offset += widths.of(inner)
     elif isinstance(type_, MapType):
         for slot, key in enumerate(universe(type_.key)):
             step = slot * widths.of(type_.value)
-            yield from _bits(layouts, identities, type_.value, offset + step, (*path, key))
+            yield from _list_bit_fields(layouts, identities, type_.value, offset + step, (*path, key))
     elif isinstance(type_, SetType) and not widths.is_listed(type_):
-        yield from (Bits(offset + rank, 1, (*path, item)) for rank, item in enumerate(universe(type_.item)))
+        yield from (
+            BitField(offset + rank, 1, (*path, item)) for rank, item in enumerate(universe(type_.item))
+        )
     elif isinstance(type_, BagType) and widths.is_counted(type_):
-        width = widths.count(type_)
+        width = widths.counter(type_)
         for rank, item in enumerate(universe(type_.item)):
-            yield Bits(offset + rank * width, width, (*path, item))
+            yield BitField(offset + rank * width, width, (*path, item))
     else:
-        raise NoColumns
+        raise NoColumnsError
 
 
-def _leaves(value: Any) -> Iterator[Sort]:
+def _find_identities(value: Any) -> Iterator[Sort]:
     """Yield every occurrence of an identity in a value."""
     if isinstance(value, Sort):
         yield value
     elif isinstance(value, tuple | frozenset):
         for item in value:
-            yield from _leaves(item)
+            yield from _find_identities(item)
     elif isinstance(value, Map | Bag):
-        yield from _leaves(tuple(value.items()))
+        yield from _find_identities(tuple(value.items()))
     elif attrs.has(type(value)):
         for field in attrs.fields(type(value)):
-            yield from _leaves(getattr(value, field.name))
+            yield from _find_identities(getattr(value, field.name))
 
 
-def _renamed(value: Any, permutation: dict[Any, Any]) -> Any:
+def _permute(value: Any, permutation: dict[Any, Any]) -> Any:
     """Apply a permutation to the identities in a value."""
     cls = type(value)
     if isinstance(value, Sort):
         return permutation.get(value, value)
     if isinstance(value, tuple | frozenset):
-        return cls(_renamed(item, permutation) for item in value)
+        return cls(_permute(item, permutation) for item in value)
     if isinstance(value, Map):
-        return Map([(_renamed(key, permutation), _renamed(item, permutation)) for key, item in value.items()])
+        return Map([(_permute(key, permutation), _permute(item, permutation)) for key, item in value.items()])
     if isinstance(value, Bag):
-        return Bag.of_counts({_renamed(item, permutation): count for item, count in value.items()})
+        return Bag.of_counts({_permute(item, permutation): count for item, count in value.items()})
     if attrs.has(cls):
         fields = {field.alias or field.name: getattr(value, field.name) for field in attrs.fields(cls)}
-        return cls(**{name: _renamed(part, permutation) for name, part in fields.items()})
+        return cls(**{name: _permute(part, permutation) for name, part in fields.items()})
     return value
 
 
-def masks(layouts: Layouts, state: RecordType, columns: tuple[tuple[int, ...], ...]) -> list[list[int]]:
+def column_masks(
+    layouts: Layouts, state: RecordType, columns: tuple[tuple[int, ...], ...]
+) -> list[list[int]]:
     """Return, for each column, the mask of its bits in each word of a packed state."""
-    count = words_of(layouts.widths.of(state))
+    count = count_words(layouts.widths.of(state))
     return [
         [
             sum(1 << position % WORD for position in column if position // WORD == word)

@@ -10,12 +10,12 @@ from collections.abc import Sequence
 from math import factorial, prod
 
 from checker.explore.symmetry import traits
+from checker.frontend.type_parts import all_parts
 from checker.lang.errors import InternalError
-from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, SortType, UnionType
 from checker.native.layout.canonical import canonical_options
 from checker.native.layout.layouts import Layouts
-from checker.native.layout.ranks import offsets
+from checker.native.layout.ranks import option_offsets
 
 
 class Identities:
@@ -47,28 +47,28 @@ class Identities:
             raise InternalError(f"{sort} is not in the group")
         return self._starts[sort]
 
-    def place(self, sort: FiniteType, number: str) -> str:
+    def index(self, sort: FiniteType, number: str) -> str:
         """Return a C expression for an identity's index, given its number within its sort."""
         start = self.start(sort)
         return f"{start} + {number}" if start else number
 
-    def holds(self, type_: FiniteType) -> bool:
+    def occur_in(self, type_: FiniteType) -> bool:
         """True if a type can contain identities and has more than one value."""
         return any(part in self._starts for part in all_parts(type_)) and self._layouts.widths.of(type_) > 0
 
-    def moved(self, sort: FiniteType, number: str) -> str:
+    def image(self, sort: FiniteType, number: str) -> str:
         """Return a C expression for the image of an identity under the permutation `goal`, as a number within
         its sort.
         """
         start = self.start(sort)
-        goal = f"goal[{self.place(sort, number)}]"
+        goal = f"goal[{self.index(sort, number)}]"
         return f"{goal} - {start}" if start else goal
 
     def occurrences(self, type_: FiniteType, sorts: Sequence[SortType] | None = None) -> int:
         """Return how many identities of the given sorts (default: all) one value can contain: 0, 1 or MANY."""
         return traits.occurrences(type_, self.sorts if sorts is None else sorts)
 
-    def repeats(self, *types: FiniteType) -> bool:
+    def can_repeat(self, *types: FiniteType) -> bool:
         """True if values of these types, taken together, can contain more than one identity of the same sort."""
         return any(sum(self.occurrences(type_, (sort,)) for type_ in types) > 1 for sort in self.sorts)
 
@@ -79,15 +79,15 @@ class Identities:
         """
         return traits.is_joint(type_, self.sorts)
 
-    def in_codes(self, type_: UnionType) -> list[tuple[SortType, int, str]]:
+    def code_ranges(self, type_: UnionType) -> list[tuple[SortType, int, str]]:
         """List the symmetric sorts in a one-byte union, each with its first code and a C test for its range
         of codes.
         """
         layouts, ranges = self._layouts, []
-        for option, low in zip(canonical_options(type_), offsets(layouts, type_), strict=True):
-            if isinstance(option, SortType) and self.holds(option):
+        for option, low in zip(canonical_options(type_), option_offsets(layouts, type_), strict=True):
+            if isinstance(option, SortType) and self.occur_in(option):
                 high = low + option.size
                 tests = [f"value >= {low}"] if low else []
-                tests += [f"value < {high}"] if high < layouts.universe(type_) else []
+                tests += [f"value < {high}"] if high < layouts.universe_size(type_) else []
                 ranges.append((option, low, " && ".join(tests)))
         return ranges

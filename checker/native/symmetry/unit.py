@@ -11,24 +11,24 @@ from collections.abc import Sequence
 from attrs import frozen
 
 from checker.lang.types import RecordType, SortType
-from checker.native.layout.function import block, wrapped
+from checker.native.layout.c_syntax import format_block, wrap_items
 from checker.native.layout.layouts import Layouts
-from checker.native.symmetry.colouring import Looks
-from checker.native.symmetry.columns import columns, masks
+from checker.native.symmetry.colouring import MarkGenerator
+from checker.native.symmetry.columns import column_masks, find_columns
+from checker.native.symmetry.formatting import build_wrapped_function
 from checker.native.symmetry.identities import Identities
-from checker.native.symmetry.permuting import Moves
-from checker.native.symmetry.text import definition
+from checker.native.symmetry.permutations import PermutationGenerator
 
 
 @frozen
-class Part:
+class SymmetryCode:
     """The C for symmetry reduction: `defines` precede the runtime's headers, and `text` follows all definitions."""
 
     defines: dict[str, str]
     text: str
 
 
-def symmetry_part(layouts: Layouts, state: RecordType, sorts: Sequence[SortType]) -> Part | None:
+def emit_symmetry(layouts: Layouts, state: RecordType, sorts: Sequence[SortType]) -> SymmetryCode | None:
     """Generate the symmetry code for a state type, or return None if there are no symmetric sorts.
 
     Call this before `layouts.definitions()`, because it adds definitions.
@@ -36,23 +36,23 @@ def symmetry_part(layouts: Layouts, state: RecordType, sorts: Sequence[SortType]
     if not sorts:
         return None
     identities = Identities(layouts, sorts)
-    starts = wrapped(map(str, identities.starts))
+    starts = wrap_items(map(str, identities.starts))
     sort_names = ", ".join(str(sort) for sort in sorts)
     lines = [
         f"/* The identities that may be exchanged, those of {sort_names}:",
         " * the place of the first of its sort for each. */",
         f"static const Place identity_start[IDENTITIES] = {{ {starts} }};\n",
     ]
-    bit_columns = columns(layouts, identities, state)
+    bit_columns = find_columns(layouts, identities, state)
     if bit_columns is not None:
-        lines += [_columns(layouts, state, bit_columns), '#include "columns.c"\n']
+        lines += [_format_column_masks(layouts, state, bit_columns), '#include "columns.c"\n']
     else:
-        lines += [_look(layouts, identities, state), _move(layouts, identities, state)]
+        lines += [_emit_state_look(layouts, identities, state), _emit_state_move(layouts, identities, state)]
         lines += ['#include "symmetry.c"\n']
-    return Part(_defines(identities, state), "\n".join(lines))
+    return SymmetryCode(_build_defines(identities, state), "\n".join(lines))
 
 
-def _defines(identities: Identities, state: RecordType) -> dict[str, str]:
+def _build_defines(identities: Identities, state: RecordType) -> dict[str, str]:
     order = identities.order if identities.order < 2**128 else 0
     return {
         "IDENTITIES": str(identities.count),
@@ -62,10 +62,12 @@ def _defines(identities: Identities, state: RecordType) -> dict[str, str]:
     }
 
 
-def _columns(layouts: Layouts, state: RecordType, bit_columns: tuple[tuple[int, ...], ...]) -> str:
+def _format_column_masks(
+    layouts: Layouts, state: RecordType, bit_columns: tuple[tuple[int, ...], ...]
+) -> str:
     rows = [
         "{ " + ", ".join(f"UINT64_C({mask:#x})" for mask in row) + " }"
-        for row in masks(layouts, state, bit_columns)
+        for row in column_masks(layouts, state, bit_columns)
     ]
     table = ",\n    ".join(rows)
     return (
@@ -74,24 +76,26 @@ def _columns(layouts: Layouts, state: RecordType, bit_columns: tuple[tuple[int, 
     )
 
 
-def _look(layouts: Layouts, identities: Identities, state: RecordType) -> str:
+def _emit_state_look(layouts: Layouts, identities: Identities, state: RecordType) -> str:
     """Generate `state_look`. Fields in which identities never occur together are marked only in the first round."""
-    generator = Looks(layouts, identities)
+    generator = MarkGenerator(layouts, identities)
     first_round: list[str] = []
     every_round: list[str] = []
     for number, (name, type_) in enumerate(state.fields, start=1):
-        if identities.holds(type_):
-            line = generator.statement(type_, f"s->{layouts.field(state, name)}", f"blend(0, {number})")
+        if identities.occur_in(type_):
+            line = generator.mark_value(type_, f"s->{layouts.field(state, name)}", f"blend(0, {number})")
             (every_round if identities.is_joint(type_) else first_round).append(line)
-    lines = [block("if (!again)", first_round)] if first_round and every_round else first_round
+    lines = [format_block("if (!again)", first_round)] if first_round and every_round else first_round
     void = "" if first_round and every_round else "(void)again;"
     parameters = ["const State *s", "const Place *colour", "bool again", "uint64_t *mark"]
     colour = "" if any("colour" in line for line in (*first_round, *every_round)) else "(void)colour;"
     body = [line for line in (colour, void, *lines, *every_round) if line]
-    return definition("state_look", "void", parameters, body).text
+    return build_wrapped_function("state_look", "void", parameters, body).text
 
 
-def _move(layouts: Layouts, identities: Identities, state: RecordType) -> str:
-    generator = Moves(layouts, identities)
-    call = [f"{generator.function(state)}(out, s, goal);"]
-    return definition("state_move", "void", ["State *out", "const State *s", "const Place *goal"], call).text
+def _emit_state_move(layouts: Layouts, identities: Identities, state: RecordType) -> str:
+    generator = PermutationGenerator(layouts, identities)
+    call = [f"{generator.define_function(state)}(out, s, goal);"]
+    return build_wrapped_function(
+        "state_move", "void", ["State *out", "const State *s", "const Place *goal"], call
+    ).text

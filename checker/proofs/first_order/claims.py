@@ -14,11 +14,11 @@ from attrs import frozen
 
 from checker.compiler.ir.program import Predicate, Transition
 from checker.explore.search import DEADLOCK
+from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.logic import FALSE, TRUE, Formula, conj, disj, neg, parts
-from checker.proofs.first_order.outside import Outside
-from checker.proofs.first_order.refinements import Refined
-from checker.proofs.first_order.tidying import cases, split
-from checker.proofs.first_order.transition_formulas import FormulaModel, Question, Step, Steps
+from checker.proofs.first_order.refinements import RefinementFormulas
+from checker.proofs.first_order.simplification import split_disjunctions, split_on_equalities
+from checker.proofs.first_order.transition_formulas import EncodedPredicate, FormulaModel, Step, Steps
 from checker.proofs.first_order.values import Record
 from checker.proofs.theory import EVERY_STATE, INITIAL
 from checker.result.proof import WELL_DEFINED
@@ -38,7 +38,7 @@ class Claim:
 
     conjunct: str
     action: str
-    wrong: Formula
+    violation: Formula
     after: Record | None = None
 
 
@@ -46,14 +46,17 @@ class Claims:
     """Generates the proof obligations of one model."""
 
     def __init__(
-        self, model: FormulaModel, conjuncts: Sequence[Predicate], refinements: Sequence[Refined] = ()
+        self,
+        model: FormulaModel,
+        conjuncts: Sequence[Predicate],
+        refinements: Sequence[RefinementFormulas] = (),
     ) -> None:
         self.model = model
         self.refinements = {entry.name: entry for entry in refinements}
         self.predicates: dict[str, Predicate] = {}
-        self.outside: dict[str, Outside] = {}
+        self.unsupported: dict[str, Unsupported] = {}
         """The conjuncts that have no first-order encoding, each with the reason."""
-        self.here: dict[str, Question] = {}
+        self.pre_state: dict[str, EncodedPredicate] = {}
         """Each state predicate, encoded in the pre-state."""
         self._steps: dict[str, Steps] = {}
         self._after: tuple[Record | None, dict[str, Formula]] = None, {}
@@ -65,9 +68,9 @@ class Claims:
         self.predicates[conjunct.name] = conjunct
         if conjunct.kind != "step":
             try:
-                self.here[conjunct.name] = self.model.ask(conjunct, self.model.state)
-            except Outside as error:
-                self.outside[conjunct.name] = error
+                self.pre_state[conjunct.name] = self.model.encode(conjunct, self.model.state)
+            except Unsupported as error:
+                self.unsupported[conjunct.name] = error
 
     @property
     def actions(self) -> tuple[str, ...]:
@@ -85,21 +88,21 @@ class Claims:
 
     def hypothesis(self, name: str, after: Record | None = None) -> Formula:
         """Return the assumption that a conjunct holds in the pre-state, and in `after` if that is given."""
-        before = self.here[name].holds
+        before = self.pre_state[name].holds
         if after is None:
             return before
         if self._after[0] is not after:  # consecutive claims often share a post-state
             self._after = after, {}
         cache = self._after[1]
         if name not in cache:
-            cache[name] = conj((before, self.model.ask(self.predicates[name], after).holds))
+            cache[name] = conj((before, self.model.encode(self.predicates[name], after).holds))
         return cache[name]
 
-    def violated(self, name: str) -> Claim:
+    def holds_in_state(self, name: str) -> Claim:
         """Return the claim that the pre-state satisfies a conjunct."""
-        return Claim(name, EVERY_STATE, self.here[name].wrong)
+        return Claim(name, EVERY_STATE, self.pre_state[name].violation)
 
-    def violated_out_of_bounds(self, name: str) -> Iterator[tuple[Claim, Claim]]:
+    def holds_out_of_bounds(self, name: str) -> Iterator[tuple[Claim, Claim]]:
         """Yield two alternative claims per step: it exceeds no bound, or the conjunct holds when it does.
 
         `holds_in_state` assumes the bounds of the state's types, but a search also checks successors that
@@ -109,7 +112,7 @@ class Claims:
             for step in self.steps(action).steps:
                 exceeds = conj((step.taken, disj(self.model.overflows(step.successor).values())))
                 if exceeds != FALSE:
-                    violation = self.model.ask(self.predicates[name], step.successor).wrong
+                    violation = self.model.encode(self.predicates[name], step.successor).violation
                     yield (
                         Claim(name, action, exceeds),
                         Claim(name, action, conj((exceeds, violation)), step.successor),
@@ -120,8 +123,8 @@ class Claims:
         constraints = []
         for part in self.model.program.boundary:
             try:
-                constraints.append(self.model.ask(part, self.model.state).holds)
-            except Outside:
+                constraints.append(self.model.encode(part, self.model.state).holds)
+            except Unsupported:
                 continue
         return constraints
 
@@ -138,19 +141,21 @@ class Claims:
                     conj((step.taken, neg(self.model.within(step.successor)))) for step in initialiser.steps
                 ]
                 raising = [
-                    conj((step.taken, self.model.ask(part, step.successor).stuck))
+                    conj((step.taken, self.model.encode(part, step.successor).stuck))
                     for part in self.model.program.boundary
                     for step in initialiser.steps
                 ]
-                yield from _claim(name, INITIAL, TRUE, disj((initialiser.stuck, *out_of_bounds, *raising)))
+                yield from _split_claim(
+                    name, INITIAL, TRUE, disj((initialiser.stuck, *out_of_bounds, *raising))
+                )
             elif name in self.refinements:
                 for step in initialiser.steps:
-                    encoded = self.refinements[name].begins(step.successor)
-                    yield from _claim(name, INITIAL, step.taken, encoded.wrong)
-            elif name in self.here:
+                    encoded = self.refinements[name].maps_to_initial(step.successor)
+                    yield from _split_claim(name, INITIAL, step.taken, encoded.violation)
+            elif name in self.pre_state:
                 for step in initialiser.steps:
-                    encoded = self.model.ask(self.predicates[name], step.successor)
-                    yield from _claim(name, INITIAL, step.taken, encoded.wrong)
+                    encoded = self.model.encode(self.predicates[name], step.successor)
+                    yield from _split_claim(name, INITIAL, step.taken, encoded.violation)
 
     def preserved(self, name: str, action: str) -> Iterator[Claim]:
         """Yield the claims that an action preserves an invariant, or satisfies a step property. Raises
@@ -158,36 +163,38 @@ class Claims:
         """
         transition = self.steps(action)
         if name == WELL_DEFINED:
-            yield from _claim(name, action, TRUE, transition.stuck)
+            yield from _split_claim(name, action, TRUE, transition.stuck)
             yield from self._boundary_raises(transition)
             return
         if name in self.refinements:
             for step in transition.steps:
-                encoded = self.refinements[name].allows(self.model.state, step.successor)
-                yield from _claim(name, action, step.taken, encoded.wrong, step.successor)
+                encoded = self.refinements[name].maps_to_step(self.model.state, step.successor)
+                yield from _split_claim(name, action, step.taken, encoded.violation, step.successor)
             return
         predicate = self.predicates[name]
         for step in transition.steps:
             if predicate.kind == "step":
-                encoded = self.model.ask(predicate, self.model.state, step.successor)
+                encoded = self.model.encode(predicate, self.model.state, step.successor)
                 context = conj((step.taken, self._changes(step)))
-                yield from _claim(name, action, context, encoded.wrong, step.successor)
+                yield from _split_claim(name, action, context, encoded.violation, step.successor)
                 continue
-            encoded = self.model.ask(predicate, step.successor)
-            if encoded != self.here[name]:
-                yield from _claim(name, action, step.taken, _new(encoded, self.here[name]))
+            encoded = self.model.encode(predicate, step.successor)
+            if encoded != self.pre_state[name]:
+                yield from _split_claim(
+                    name, action, step.taken, _new_violation(encoded, self.pre_state[name])
+                )
 
     def _boundary_raises(self, transition: Steps) -> Iterator[Claim]:
         for part in self.model.program.boundary:
             for step in transition.steps:
-                stuck = self.model.ask(part, step.successor).stuck
-                yield from _claim(WELL_DEFINED, transition.name, step.taken, stuck)
+                stuck = self.model.encode(part, step.successor).stuck
+                yield from _split_claim(WELL_DEFINED, transition.name, step.taken, stuck)
 
     def _changes(self, step: Step) -> Formula:
         """Return the condition that a step is not stuttering, or TRUE if that cannot be encoded."""
         try:
             return neg(self.model.same(self.model.state, step.successor))
-        except Outside:
+        except Unsupported:
             return TRUE
 
     def no_deadlock(self) -> Iterator[Claim]:
@@ -195,18 +202,18 @@ class Claims:
         program, state = self.model.program, self.model.state
         final: Formula = FALSE
         for part in reversed(program.final):  # a predicate that raises masks the later ones
-            encoded = self.model.ask(part, state)
+            encoded = self.model.encode(part, state)
             final = conj((neg(encoded.stuck), disj((encoded.holds, final))))
         enabled = [self._enabled(action) for action in program.actions]
-        yield from _claim(DEADLOCK, EVERY_STATE, TRUE, conj(map(neg, (final, *enabled))))
+        yield from _split_claim(DEADLOCK, EVERY_STATE, TRUE, conj(map(neg, (final, *enabled))))
 
     def _enabled(self, action: Transition) -> Formula:
         try:
             return self.model.enabled(action, self.model.state)
-        except Outside:
+        except Unsupported:
             return FALSE  # sound: ignoring an action only makes deadlock freedom harder to prove
 
-    def leaves_bounds(self, action: str) -> Iterator[tuple[str, Claim]]:
+    def stays_in_bounds(self, action: str) -> Iterator[tuple[str, Claim]]:
         """Yield the claims that an action stays within each field's bounds and the boundary, each with a
         description.
         """
@@ -216,32 +223,34 @@ class Claims:
                 for name, condition in self.model.overflows(step.successor).items()
             }
             for description, condition in {**leaves, "the boundary": self._beyond_boundary(step)}.items():
-                for claim in _claim(BOUNDS, action, step.taken, condition):
+                for claim in _split_claim(BOUNDS, action, step.taken, condition):
                     yield description, claim
 
-    def begins_beyond_boundary(self) -> Iterator[Claim]:
+    def starts_within_boundary(self) -> Iterator[Claim]:
         """Yield the claims that the initial states lie within the boundary."""
         for source in self.model.program.initial:
             for step in self.model.steps(source, None).steps:
-                yield from _claim(BOUNDS, INITIAL, step.taken, self._beyond_boundary(step))
+                yield from _split_claim(BOUNDS, INITIAL, step.taken, self._beyond_boundary(step))
 
     def _beyond_boundary(self, step: Step) -> Formula:
-        return disj(neg(self.model.ask(part, step.successor).holds) for part in self.model.program.boundary)
+        return disj(
+            neg(self.model.encode(part, step.successor).holds) for part in self.model.program.boundary
+        )
 
 
-def _new(after: Question, before: Question) -> Formula:
+def _new_violation(after: EncodedPredicate, before: EncodedPredicate) -> Formula:
     """Return the condition that a conjunct fails after a step, ignoring the parts that the step leaves unchanged."""
     old = set(parts(before.holds))
     return disj((neg(conj(part for part in parts(after.holds) if part not in old)), after.stuck))
 
 
-def _claim(
+def _split_claim(
     conjunct: str, action: str, context: Formula, violation: Formula, after: Record | None = None
 ) -> Iterator[Claim]:
     """Split a violation into one claim per case, because several small queries are faster than one large one."""
-    for alternative in cases(violation):
+    for alternative in split_disjunctions(violation):
         if after is not None:  # do not simplify: the post-state's hypotheses share the step's parameters
             yield Claim(conjunct, action, conj((context, alternative)), after)
             continue
-        for case in split((context, alternative)):
+        for case in split_on_equalities((context, alternative)):
             yield Claim(conjunct, action, conj(case))

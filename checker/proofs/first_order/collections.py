@@ -12,7 +12,9 @@ from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr
 from checker.lang.types import FiniteType, MapType, SetType, SortType
 from checker.proofs.first_order import numbers
-from checker.proofs.first_order.comparing import chosen, equal, included
+from checker.proofs.first_order.comparisons import equal, is_subset, select
+from checker.proofs.first_order.errors import AlwaysStuck, Unsupported
+from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler, expect
 from checker.proofs.first_order.logic import (
     FALSE,
     TRUE,
@@ -25,60 +27,60 @@ from checker.proofs.first_order.logic import (
     holds,
     neg,
 )
-from checker.proofs.first_order.machine import Environment, Evaluator, Row, expect
-from checker.proofs.first_order.outside import Nowhere, Outside
 from checker.proofs.first_order.shapes import as_number, every, sort_of, within
 from checker.proofs.first_order.signature import INTEGER
 from checker.proofs.first_order.values import (
+    CollectionValue,
     Items,
-    Many,
     Member,
+    MemberGenerator,
     Number,
     Size,
     Table,
     Value,
-    Way,
-    known,
+    cases_with_tag,
+    constant_value,
     member,
     number,
-    tagged,
 )
 
 # -- all collections --------- -----------------------------------------------------------------------
 
 
-def ways_of(m: Evaluator, collection: Value) -> Sequence[Way]:
+def generators_of(m: Evaluator, collection: Value) -> Sequence[MemberGenerator]:
     """Return the generators of the items that a loop over a collection visits."""
     match collection:
         case Items(items=items):
-            return [Way((), TRUE, item) for item in items]
-        case Many():
+            return [MemberGenerator((), TRUE, item) for item in items]
+        case CollectionValue():
             return collection.generators()
         case Table(key=key):
             return every(m, key)
-    raise Outside("a loop over this collection")
+    raise Unsupported("a loop over this collection")
 
 
 def _has(m: Evaluator, collection: Value, item: Value) -> Formula:
     match collection:
         case Items(items=items):
             return disj(equal(m, item, element) for element in items)
-        case Many():
+        case CollectionValue():
             return collection.has(item)
         case Table(key=key):
             return within(m, key, item)
-    raise Outside("a membership test on this collection")
+    raise Unsupported("a membership test on this collection")
 
 
-def listed(m: Evaluator, items: Sequence[Value]) -> Many:
+def set_of(m: Evaluator, items: Sequence[Value]) -> CollectionValue:
     """Return the set of the given values."""
-    return Many(
+    return CollectionValue(
         lambda value: disj(equal(m, item, value) for item in items),
-        lambda: [Way((), TRUE, item) for item in items],
+        lambda: [MemberGenerator((), TRUE, item) for item in items],
     )
 
 
-def gathered(m: Evaluator, generators: Callable[[], Sequence[Way]], counted: Many | None = None) -> Many:
+def from_generators(
+    m: Evaluator, generators: Callable[[], Sequence[MemberGenerator]], counted: CollectionValue | None = None
+) -> CollectionValue:
     """Return the set of values that the generators produce, or the sequence of them if `counted` is given."""
 
     def has(value: Value) -> Formula:
@@ -87,39 +89,39 @@ def gathered(m: Evaluator, generators: Callable[[], Sequence[Way]], counted: Man
             for generator in generators()
         )
 
-    return Many(has, generators, counted=counted)
+    return CollectionValue(has, generators, counted=counted)
 
 
-def members_of(sort: Sort) -> Many:
+def members_of(sort: Sort) -> CollectionValue:
     """Return the set of all members of a sort."""
 
-    def generators() -> list[Way]:
+    def generators() -> list[MemberGenerator]:
         variable = fresh(sort)
-        return [Way((variable,), TRUE, member(variable))]
+        return [MemberGenerator((variable,), TRUE, member(variable))]
 
     def has(value: Value) -> Formula:
         """Test membership. A union value may have another type, such as None."""
-        return disj(condition for condition, _ in tagged(value, sort.of))
+        return disj(condition for condition, _ in cases_with_tag(value, sort.of))
 
-    return Many(has, generators, all_of=sort)
+    return CollectionValue(has, generators, all_of=sort)
 
 
-def every_value(m: Evaluator, type_: FiniteType) -> Many:
+def every_value(m: Evaluator, type_: FiniteType) -> CollectionValue:
     """Return the set of all values of a type."""
     if isinstance(type_, SortType):
         return members_of(sort_of(type_))
-    return Many(lambda value: within(m, type_, value), lambda: every(m, type_))
+    return CollectionValue(lambda value: within(m, type_, value), lambda: every(m, type_))
 
 
 def _length(m: Evaluator, node: nodes.Length, env: Environment) -> Value:
     match m.value(node.collection, env):
         case Items(items=items):
             return number(None, len(items))
-        case Many() as collection:
+        case CollectionValue() as collection:
             return Size(((1, collection.counted or collection),))
         case Table(key=key):
             return Size(((1, every_value(m, key)),))
-    raise Outside("the length of this collection")
+    raise Unsupported("the length of this collection")
 
 
 def _member(m: Evaluator, node: nodes.Member, env: Environment) -> Value:
@@ -133,13 +135,13 @@ def _member(m: Evaluator, node: nodes.Member, env: Environment) -> Value:
 def _items(value: Value) -> tuple[Value, ...]:
     if isinstance(value, Items):
         return value.items
-    raise Outside("using the order of a sequence of unknown length")
+    raise Unsupported("using the order of a sequence of unknown length")
 
 
-def _place(value: Value) -> int:
-    index = known(value)
+def _constant_index(value: Value) -> int:
+    index = constant_value(value)
     if index is None:
-        raise Outside("a sequence index that is not a constant")
+        raise Unsupported("a sequence index that is not a constant")
     return index
 
 
@@ -152,25 +154,27 @@ def _concat(m: Evaluator, node: nodes.Concat, env: Environment) -> Value:
 
 
 def _index(m: Evaluator, node: nodes.Index, env: Environment) -> Value:
-    items, index = _items(m.value(node.sequence, env)), _place(m.value(node.index, env))
+    items, index = _items(m.value(node.sequence, env)), _constant_index(m.value(node.index, env))
     if not -len(items) <= index < len(items):
-        raise Nowhere
+        raise AlwaysStuck
     return items[index]
 
 
 def _slice(m: Evaluator, node: nodes.Slice, env: Environment) -> Value:
     items = _items(m.value(node.sequence, env))
-    low, high = (None if bound is None else _place(m.value(bound, env)) for bound in (node.low, node.high))
+    low, high = (
+        None if bound is None else _constant_index(m.value(bound, env)) for bound in (node.low, node.high)
+    )
     return Items(items[low:high])
 
 
 def _range(m: Evaluator, node: nodes.Range, env: Environment) -> Value:
     low, high = as_number(m.value(node.low, env)), as_number(m.value(node.high, env))
-    begin, end = known(low), known(high)
+    begin, end = constant_value(low), constant_value(high)
     if begin is not None and end is not None:
         return Items(tuple(number(None, n) for n in range(begin, end, node.step)))
     if node.step not in (1, -1):
-        raise Outside("a range with a step other than 1 or -1")
+        raise Unsupported("a range with a step other than 1 or -1")
     if node.step == -1:  # the same numbers, in another order
         low, high = numbers.plus(high, 1), numbers.plus(low, 1)
 
@@ -179,19 +183,21 @@ def _range(m: Evaluator, node: nodes.Range, env: Environment) -> Value:
         return conj((numbers.less_equal(m.signature, low, n), neg(too_high)))
 
     def has(value: Value) -> Formula:
-        return disj(conj((condition, between(as_number(inner)))) for condition, inner in tagged(value, int))
+        return disj(
+            conj((condition, between(as_number(inner)))) for condition, inner in cases_with_tag(value, int)
+        )
 
-    def generators() -> list[Way]:
+    def generators() -> list[MemberGenerator]:
         n = fresh(INTEGER)
-        return [Way((n,), between(number(n)), number(n))]
+        return [MemberGenerator((n,), between(number(n)), number(n))]
 
-    return Many(has, generators, counted=Many(has, generators))
+    return CollectionValue(has, generators, counted=CollectionValue(has, generators))
 
 
 def _zip(m: Evaluator, node: nodes.Zip, env: Environment) -> Value:
     parts = [_items(m.value(part, env)) for part in node.sequences]
     if node.strict and len(set(map(len, parts))) > 1:
-        raise Nowhere
+        raise AlwaysStuck
     return Items(tuple(Items(items) for items in zip(*parts, strict=False)))
 
 
@@ -208,76 +214,84 @@ def _every(m: Evaluator, node: nodes.Every, _: Environment) -> Value:
 
 
 def _make_set(m: Evaluator, node: nodes.MakeSet, env: Environment) -> Value:
-    return listed(m, [m.value(item, env) for item in node.items])
+    return set_of(m, [m.value(item, env) for item in node.items])
 
 
-def _narrowed(left: Many, keep: Any) -> Many:
+def _filter(left: CollectionValue, keep: Any) -> CollectionValue:
     """Return the subset of a set whose members satisfy `keep`."""
 
-    def generators() -> list[Way]:
+    def generators() -> list[MemberGenerator]:
         return [
-            Way(generator.variables, conj((generator.condition, keep(generator.value))), generator.value)
+            MemberGenerator(
+                generator.variables, conj((generator.condition, keep(generator.value))), generator.value
+            )
             for generator in left.generators()
         ]
 
-    return Many(lambda value: conj((left.has(value), keep(value))), generators)
+    return CollectionValue(lambda value: conj((left.has(value), keep(value))), generators)
 
 
 def _set_operation(m: Evaluator, node: nodes.SetOperation, env: Environment) -> Value:
-    left, right = expect(Many, m.value(node.left, env)), expect(Many, m.value(node.right, env))
+    left, right = (
+        expect(CollectionValue, m.value(node.left, env)),
+        expect(CollectionValue, m.value(node.right, env)),
+    )
     if node.operator == "&":
-        return _narrowed(left, right.has)
-    without = _narrowed(left, lambda value: neg(right.has(value)))
+        return _filter(left, right.has)
+    without = _filter(left, lambda value: neg(right.has(value)))
     if node.operator == "-":
         return without
-    second = right if node.operator == "|" else _narrowed(right, lambda value: neg(left.has(value)))
+    second = right if node.operator == "|" else _filter(right, lambda value: neg(left.has(value)))
     first = left if node.operator == "|" else without
-    return Many(
+    return CollectionValue(
         lambda value: disj((first.has(value), second.has(value))),
         lambda: [*first.generators(), *second.generators()],
     )
 
 
 def _subset(m: Evaluator, node: nodes.Subset, env: Environment) -> Value:
-    left, right = expect(Many, m.value(node.left, env)), expect(Many, m.value(node.right, env))
-    result = included(left, right)
-    return conj((result, neg(included(right, left)))) if node.strict else result
+    left, right = (
+        expect(CollectionValue, m.value(node.left, env)),
+        expect(CollectionValue, m.value(node.right, env)),
+    )
+    result = is_subset(left, right)
+    return conj((result, neg(is_subset(right, left)))) if node.strict else result
 
 
 def _subsets(m: Evaluator, node: nodes.Subsets, env: Environment) -> Value:
     """Encode the minimal majorities of a sort as its quorums. No other family of subsets is supported."""
-    base = expect(Many, m.value(node.base, env))
+    base = expect(CollectionValue, m.value(node.base, env))
     size = None if node.size is None else m.value(node.size, env)
     match size:
         case Size(sets=(), halves=((1, sort),), constant=1, quorums=()) if sort == base.all_of:
             return _quorums(m, sort)
-    raise Outside(
+    raise Unsupported(
         "enumerating subsets other than the majorities of a sort", "Write majorities(self.every(Node))."
     )
 
 
-def _quorums(m: Evaluator, sort: Sort) -> Many:
+def _quorums(m: Evaluator, sort: Sort) -> CollectionValue:
     quorums, membership = m.signature.quorum(sort)
 
-    def members_in(quorum: Any) -> Many:
-        def generators() -> list[Way]:
+    def members_in(quorum: Any) -> CollectionValue:
+        def generators() -> list[MemberGenerator]:
             variable = fresh(sort)
-            return [Way((variable,), holds(membership, variable, quorum), member(variable))]
+            return [MemberGenerator((variable,), holds(membership, variable, quorum), member(variable))]
 
         def has(value: Value) -> Formula:
             return disj(
                 conj((is_member, condition, holds(membership, term, quorum)))
-                for is_member, inner in tagged(value, sort.of)
+                for is_member, inner in cases_with_tag(value, sort.of)
                 for condition, term in expect(Member, inner).cases
             )
 
-        return Many(has, generators)
+        return CollectionValue(has, generators)
 
-    def generators() -> list[Way]:
+    def generators() -> list[MemberGenerator]:
         quorum = fresh(quorums)
-        return [Way((quorum,), TRUE, members_in(quorum))]
+        return [MemberGenerator((quorum,), TRUE, members_in(quorum))]
 
-    return gathered(m, generators)
+    return from_generators(m, generators)
 
 
 # -- maps -------------------------------------------------------------------------------------------------
@@ -301,7 +315,7 @@ def _put(m: Evaluator, node: nodes.Put, env: Environment) -> Value:
 
     def at(other: Value) -> Value:
         same_key = equal(m, key, other)
-        return value if same_key == TRUE else table.at(other) if same_key == FALSE else chosen(
+        return value if same_key == TRUE else table.at(other) if same_key == FALSE else select(
             m, [(same_key, value), (neg(same_key), table.at(other))]
         )  # fmt: skip
 
@@ -316,10 +330,10 @@ def _keys(m: Evaluator, node: nodes.Keys, env: Environment) -> Value:
 
 
 def _bag(_: Evaluator, __: Expr, ___: Environment) -> Value:
-    raise Outside("a bag", "Use a set of sent messages, if the number of copies does not matter.")
+    raise Unsupported("a bag", "Use a set of sent messages, if the number of copies does not matter.")
 
 
-COLLECTIONS: dict[type[Expr], Row] = {
+COLLECTIONS: dict[type[Expr], Handler] = {
     nodes.MakeSeq: _make_seq,
     nodes.Concat: _concat,
     nodes.Index: _index,

@@ -11,14 +11,14 @@ from typing import Literal
 
 from attrs import frozen
 
+from checker.proofs.first_order.abstraction import abstract_repeated
 from checker.proofs.first_order.claims import Claim
-from checker.proofs.first_order.definitions import with_names
+from checker.proofs.first_order.definitions import instantiate_definitions
 from checker.proofs.first_order.logic import Formula, parts
 from checker.proofs.first_order.relations import as_relations
-from checker.proofs.first_order.repeated import with_relations
 from checker.proofs.first_order.signature import Signature
-from checker.proofs.first_order.smtlib import ASSUMED, smtlib
-from checker.proofs.first_order.tidying import tidied
+from checker.proofs.first_order.simplification import simplify
+from checker.proofs.first_order.smtlib import ASSUMED, format_smtlib
 
 Encoding = Literal["relations", "functions", "repeated"]
 """How state functions are encoded (see `relations`). "repeated" also abstracts repeated subformulas into relations."""
@@ -30,9 +30,9 @@ class Condition:
 
     claim: Claim
     assumed: Mapping[str, Formula]
-    always: Sequence[Formula] = ()
+    background: Sequence[Formula] = ()
     """Assumptions about the state that are not part of the invariant."""
-    left_out: Sequence[Formula] = ()
+    unused: Sequence[Formula] = ()
     """Assumptions outside the unsat core. They still count when looking for repeated subformulas."""
 
     @property
@@ -49,23 +49,23 @@ class Condition:
         assumed, others = self._formulas(signature, encoding)
         if not assumed and not others:
             return ""
-        return smtlib(dict(zip(self.assumed, assumed, strict=True)), others)
+        return format_smtlib(dict(zip(self.assumed, assumed, strict=True)), others)
 
     def evidence(self, signature: Signature, encoding: Encoding, comments: Sequence[str]) -> str:
         """Return the query as a standalone SMT-LIB 2 file, with the assumptions asserted directly."""
         assumed, others = self._formulas(signature, encoding)
-        return smtlib({}, [*assumed, *others], comments)
+        return format_smtlib({}, [*assumed, *others], comments)
 
     def _formulas(self, signature: Signature, encoding: Encoding) -> tuple[list[Formula], list[Formula]]:
         """Return the encoded assumptions, and the remaining formulas including the axioms."""
-        formulas = [*self.assumed.values(), *self.always, self.claim.wrong]
+        formulas = [*self.assumed.values(), *self.background, self.claim.violation]
         if encoding == "repeated":  # must precede Skolemisation, which makes the occurrences differ
-            formulas = with_relations(formulas, self.left_out) or []
+            formulas = abstract_repeated(formulas, self.unused) or []
         count = len(self.assumed)
         assumed, others = formulas[:count], formulas[count:]
         shared = frozenset().union(*(assumption.free for assumption in assumed))
-        formulas = [*assumed, *tidied(others, shared)] if formulas else []
-        formulas = with_names(signature, formulas)
+        formulas = [*assumed, *simplify(others, shared)] if formulas else []
+        formulas = instantiate_definitions(signature, formulas)
         formulas += signature.axioms(formulas)
         if encoding != "functions":
             formulas = as_relations(formulas)
@@ -75,4 +75,4 @@ class Condition:
         """Return the same condition with only the named assumptions."""
         kept = {name: formula for name, formula in self.assumed.items() if name in names}
         unused = [formula for name, formula in self.assumed.items() if name not in names]
-        return Condition(self.claim, kept, self.always, (*self.left_out, *unused))
+        return Condition(self.claim, kept, self.background, (*self.unused, *unused))

@@ -25,7 +25,7 @@ from checker.proofs.first_order.logic import (
     forall,
     fresh,
     neg,
-    opened,
+    open_quantifier,
     same,
     substitute,
     symbols,
@@ -34,13 +34,13 @@ from checker.proofs.first_order.signature import Signature
 
 
 @define
-class _Names:
+class _Constants:
     """The constants that replace defined terms, in order of first occurrence."""
 
     signature: Signature
-    given: dict[Apply, Variable] = field(factory=dict)
+    by_term: dict[Apply, Variable] = field(factory=dict)
 
-    def said(self, formula: Formula, bound: frozenset[Variable] = frozenset()) -> Formula:
+    def rewrite(self, formula: Formula, bound: frozenset[Variable] = frozenset()) -> Formula:
         """Replace each defined term that has no bound variables by its constant."""
         match formula:
             case Atom(symbol=symbol, arguments=arguments, positive=positive):
@@ -50,10 +50,10 @@ class _Names:
                 atom = same(*terms) if symbol is None else Atom(symbol, terms)
                 return atom if positive else neg(atom)
             case Junction(every=every, parts=parts):
-                return (conj if every else disj)(self.said(part, bound) for part in parts)
+                return (conj if every else disj)(self.rewrite(part, bound) for part in parts)
             case Quantified(every=every):
-                variables, body = opened(formula)
-                inner = self.said(body, bound.union(variables))
+                variables, body = open_quantifier(formula)
+                inner = self.rewrite(body, bound.union(variables))
                 return formula if inner == body else (forall if every else exists)(variables, inner)
         raise TypeError(formula)
 
@@ -61,24 +61,24 @@ class _Names:
         if isinstance(term, Variable):
             return term
         if term.symbol in self.signature.definitions and bound.isdisjoint(term.free):
-            if term not in self.given:
-                self.given[term] = fresh(term.sort)
-            return self.given[term]
+            if term not in self.by_term:
+                self.by_term[term] = fresh(term.sort)
+            return self.by_term[term]
         return Apply(term.symbol, tuple(self._term(argument, bound) for argument in term.arguments))
 
 
-def with_names(signature: Signature, formulas: Iterable[Formula]) -> list[Formula]:
+def instantiate_definitions(signature: Signature, formulas: Iterable[Formula]) -> list[Formula]:
     """Replace ground defined terms by constants, and append the instantiated definitions."""
     result = list(formulas)
     if not any(symbol in signature.definitions for symbol in symbols(result)):
         return result
-    names = _Names(signature)
-    result = [names.said(formula) for formula in result]
+    names = _Constants(signature)
+    result = [names.rewrite(formula) for formula in result]
     done = 0
-    while done < len(names.given):  # a definition may contain further defined terms
-        term = list(names.given)[done]
+    while done < len(names.by_term):  # a definition may contain further defined terms
+        term = list(names.by_term)[done]
         variables, definition = signature.definitions[term.symbol]
         instance = substitute(definition, dict(zip(variables, term.arguments, strict=True)))
-        result.append(names.said(instance))
+        result.append(names.rewrite(instance))
         done += 1
     return result

@@ -42,7 +42,7 @@ MORE = (
 
 
 @frozen
-class Proved:
+class ClaimProof:
     """A proof of a claim: its condition restricted to the unsat core, and the encoding that Z3 refuted."""
 
     condition: Condition
@@ -52,7 +52,7 @@ class Proved:
     seconds: float
 
 
-def attempts(conditions: int, efforts: Sequence[Effort]) -> list[tuple[Effort, int]]:
+def schedule_attempts(conditions: int, efforts: Sequence[Effort]) -> list[tuple[Effort, int]]:
     """Return the (effort, condition index) pairs in the order in which to try them.
 
     The first condition is the most promising, so it gets all the quick attempts before the others get any.

@@ -8,14 +8,16 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from checker.lang.errors import InternalError
-from checker.proofs.first_order.efforts import Proved
+from checker.proofs.first_order.efforts import ClaimProof
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.solvers.recheck import recheck, require_solver
 
-Place = tuple[str, str]
+ClaimKey = tuple[str, str]
 
 
-def write(proofs: Sequence[Proved], signature: Signature, folder: Path, about: str) -> list[Path]:
+def write_conditions(
+    proofs: Sequence[ClaimProof], signature: Signature, folder: Path, about: str
+) -> list[Path]:
     """Write each verification condition to its own SMT-LIB file, which declares the status `unsat`."""
     folder.mkdir(parents=True, exist_ok=True)
     paths = []
@@ -35,15 +37,15 @@ def write(proofs: Sequence[Proved], signature: Signature, folder: Path, about: s
     return paths
 
 
-def ask_again(
-    proofs: Sequence[Proved],
+def recheck_conditions(
+    proofs: Sequence[ClaimProof],
     signature: Signature,
     folder: Path | None,
     about: str,
     *,
     timeout_s: float | None,
     stopped: Callable[[], bool],
-) -> tuple[str, frozenset[Place]]:
+) -> tuple[str, frozenset[ClaimKey]]:
     """Recheck the proofs with cvc5. Return its name and version, and the (conjunct, action) pairs that it
     fully confirms.
 
@@ -52,7 +54,9 @@ def ask_again(
     require_solver("cvc5")
     name, unconfirmed = "", set()
     with tempfile.TemporaryDirectory() as scratch:
-        for proof, path in zip(proofs, write(proofs, signature, folder or Path(scratch), about), strict=True):
+        for proof, path in zip(
+            proofs, write_conditions(proofs, signature, folder or Path(scratch), about), strict=True
+        ):
             claim = proof.condition.claim
             answer = recheck(path, timeout_s=timeout_s, stopped=stopped)
             name = f"{answer.solver} {answer.version}"

@@ -18,20 +18,20 @@ from attrs import evolve, field, frozen
 
 from checker.compiler.ir import nodes
 from checker.compiler.ir.program import Program
-from checker.compiler.ir.walk import everything
+from checker.compiler.ir.traversal import iter_subexpressions
+from checker.frontend.declarations import Declaration
+from checker.frontend.marks import marked_methods
+from checker.frontend.relaxed import marks_of_constants, relaxed_constants
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_condition
 from checker.lang.bounds import Provided, SizeOf
-from checker.lang.declarations import Declaration
 from checker.lang.errors import SpecError
 from checker.lang.hints import Place, field_hints
-from checker.lang.marks import marked_methods
 from checker.lang.model import Model, constants_of
-from checker.lang.relaxed import marks_of_constants, relaxed_constants
 from checker.lang.types import FiniteType, IntType, MapType
 from checker.lang.values import Sort
-from checker.proofs.first_order.outside import CODE, Outside
-from checker.proofs.first_order.quorum_sizes import Quorums, QuorumSizes
+from checker.proofs.first_order.errors import CODE, Unsupported
+from checker.proofs.first_order.quorum_sizes import QuorumFamily, QuorumSizes
 
 BoundOf = tuple[str, int]
 """A bound as (constant name, offset). With an empty name, the bound is just the offset."""
@@ -42,9 +42,9 @@ class FreeConstants:
     """The symbolic constants of a model: sort sizes, upper bounds of types, and quorum sizes."""
 
     sizes: dict[str, type[Sort]]
-    highest: dict[str, int | None]
+    upper_bounds: dict[str, int | None]
     """The free upper bounds, each with the minimum value that its own type allows."""
-    quorums: dict[str, Quorums] = field(factory=dict)
+    quorums: dict[str, QuorumFamily] = field(factory=dict)
     """The constants that are quorum sizes."""
     conditions: tuple[str, ...] = ()
     """The `Provided` conditions. The proof covers only values that satisfy them."""
@@ -55,23 +55,23 @@ class FreeConstants:
     """Free bounds that prune no behaviour: a behaviour that exceeds one is a behaviour of a larger instance."""
 
     def __contains__(self, name: object) -> bool:
-        return name in self.sizes or name in self.highest or name in self.quorums
+        return name in self.sizes or name in self.upper_bounds or name in self.quorums
 
     @property
     def names(self) -> tuple[str, ...]:
         """The names of all free constants, with the sort sizes first."""
-        return (*self.sizes, *self.quorums, *self.highest)
+        return (*self.sizes, *self.quorums, *self.upper_bounds)
 
     def bounds(self, type_: IntType) -> tuple[BoundOf | None, BoundOf | None]:
         """Return the bounds of an integer type, None where it is unbounded. Raises `Unsupported` for complex bounds."""
-        if not any(name in self for name in named_in(type_.text)):
+        if not any(name in self for name in identifiers_in(type_.text)):
             return (
                 None if type_.low is None else ("", type_.low),
                 None if type_.high is None else ("", type_.high),
             )
-        parsed = _written(type_.text)
+        parsed = _parse_range(type_.text)
         if parsed is None or [self._value(bound) for bound in parsed] != [type_.low, type_.high]:
-            raise Outside(
+            raise Unsupported(
                 f"the bound `{type_}`", 'Use a single constant as the bound: Between(0, "max_ballot").'
             )
         low, high = (bound if bound[0] in self else ("", self._value(bound)) for bound in parsed)
@@ -96,18 +96,20 @@ def free_constants(declaration: Declaration) -> FreeConstants:
     }
     types = {constant.name: constant.type for constant in declaration.constants}
     used = [type_ for type_ in _types(declaration) if isinstance(type_, IntType) and type_.text]
-    in_conditions = {name for _, role in marked_methods(cls).values() for name in named_in(role.when or "")}
+    in_conditions = {
+        name for _, role in marked_methods(cls).values() for name in identifiers_in(role.when or "")
+    }
     conditions = _conditions(declaration.model)
     quorums = {name: _quorums(name, text, sizes) for name, text in conditions.items() if name not in sizes}
     excluded = {*sizes, *quorums, *in_conditions, *relaxed_constants(cls)}
     highest: dict[str, int | None] = {}
     for name, type_ in types.items():
-        if name not in excluded and isinstance(type_, IntType) and _only_highest(name, used):
-            highest[name] = _least(type_, types)
+        if name not in excluded and isinstance(type_, IntType) and _is_only_upper_bound(name, used):
+            highest[name] = _minimum(type_, types)
     texts = tuple(dict.fromkeys(conditions.values()))
     free = (*sizes, *quorums, *highest)
     lowest = {
-        name: _least(type_, types)
+        name: _minimum(type_, types)
         for name, type_ in types.items()
         if name in free and isinstance(type_, IntType)
     }
@@ -126,23 +128,25 @@ def with_unread(free: FreeConstants, declaration: Declaration, program: Program)
     choices = [choice for transition in transitions for choice in transition.choices]
     bodies = [entry.body for entry in transitions] + [entry.body for entry in program.functions]
     bodies += [*program.conditions(), *(choice.domain for choice in choices if choice.domain is not None)]
-    expressions = [node for body in bodies for node in everything(body)]
+    expressions = [node for body in bodies for node in iter_subexpressions(body)]
     # A type is read where its values are enumerated or tested: parameters, `every`, keys of maps, other constants.
     visible = [entry.type for entry in choices] + [entry.type for entry in declaration.constants]
     visible += [node.type for node in expressions if isinstance(node, nodes.Every)]
-    types = _inside([program.state, *(node.type for node in expressions)])
+    types = _nested_types([program.state, *(node.type for node in expressions)])
     visible += [type_.key for type_ in types if isinstance(type_, MapType)]
-    texts = [*free.conditions, *(getattr(type_, "text", "") for type_ in _inside(visible))]
+    texts = [*free.conditions, *(getattr(type_, "text", "") for type_ in _nested_types(visible))]
     texts += [
-        getattr(type_, "text", "") for type_ in _inside([program.state]) if not isinstance(type_, IntType)
+        getattr(type_, "text", "")
+        for type_ in _nested_types([program.state])
+        if not isinstance(type_, IntType)
     ]
     read = {node.name for node in expressions if isinstance(node, nodes.Constant)}
-    return evolve(free, unread=frozenset(free.highest).difference(read, *map(named_in, texts)))
+    return evolve(free, unread=frozenset(free.upper_bounds).difference(read, *map(identifiers_in, texts)))
 
 
-def _least(type_: IntType, constants: Container[str]) -> int | None:
+def _minimum(type_: IntType, constants: Container[str]) -> int | None:
     """Return the minimum of a type, or None if it depends on constants and so is known only for this instance."""
-    return None if any(name in constants for name in named_in(type_.text)) else type_.low
+    return None if any(name in constants for name in identifiers_in(type_.text)) else type_.low
 
 
 def _conditions(model: Model[Any]) -> dict[str, str]:
@@ -161,9 +165,9 @@ def _conditions(model: Model[Any]) -> dict[str, str]:
     )
 
 
-def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> Quorums:
+def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> QuorumFamily:
     """Return the quorum family whose size is the constant `name`, over the sort that its condition mentions."""
-    named = sorted(named_in(condition) & set(sizes))
+    named = sorted(identifiers_in(condition) & set(sizes))
     if len(named) != 1:
         raise SpecError(
             CODE,
@@ -171,35 +175,35 @@ def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> Quor
             why="A `Provided` constant is treated as the size of a quorum of that sort.",
             instead=f'Name one size: Provided("{name} <= {next(iter(sizes), "nodes")}").',
         )
-    return Quorums(named[0], name)
+    return QuorumFamily(named[0], name)
 
 
-def _only_highest(name: str, used: Iterable[IntType]) -> bool:
+def _is_only_upper_bound(name: str, used: Iterable[IntType]) -> bool:
     """True if a constant is the upper bound of some type, and no bound uses it in any other way."""
-    texts = [type_.text for type_ in used if name in named_in(type_.text)]
-    ranges = [_written(text) for text in texts]
+    texts = [type_.text for type_ in used if name in identifiers_in(type_.text)]
+    ranges = [_parse_range(text) for text in texts]
     return bool(texts) and all(
         parsed is not None and parsed[0][0] == "" and parsed[1][0] == name for parsed in ranges
     )
 
 
-def named_in(text: str) -> set[str]:
+def identifiers_in(text: str) -> set[str]:
     """Return the identifiers in a bound or condition, which include every constant that it refers to."""
     return set(re.findall(r"[^\W\d]\w*", text))
 
 
-def _written(text: str) -> tuple[BoundOf, BoundOf] | None:
+def _parse_range(text: str) -> tuple[BoundOf, BoundOf] | None:
     """Parse a range such as "0 .. max_ballot + 1". Return None unless each side is a number, a name or a name
     with an offset.
     """
     sides = text.split(" .. ")
     if len(sides) != 2:
         return None
-    low, high = map(_simple, sides)
+    low, high = map(_parse_bound, sides)
     return None if low is None or high is None else (low, high)
 
 
-def _simple(text: str) -> BoundOf | None:
+def _parse_bound(text: str) -> BoundOf | None:
     try:
         node: Any = ast.parse(text.strip(), mode="eval").body
     except SyntaxError:
@@ -221,17 +225,17 @@ def _simple(text: str) -> BoundOf | None:
 def _types(declaration: Declaration) -> Iterator[FiniteType]:
     """Yield all types that occur in the state and in action parameters."""
     actions = (*declaration.initial, *declaration.actions)
-    return _inside(
+    return _nested_types(
         [declaration.state, *(parameter.type for action in actions for parameter in action.parameters)]
     )
 
 
 def contains(type_: FiniteType, *classes: type[Any]) -> bool:
     """True if the type, or any type nested in it, is an instance of one of the classes."""
-    return any(isinstance(nested, classes) for nested in _inside([type_]))
+    return any(isinstance(nested, classes) for nested in _nested_types([type_]))
 
 
-def _inside(types: Iterable[FiniteType]) -> Iterator[FiniteType]:
+def _nested_types(types: Iterable[FiniteType]) -> Iterator[FiniteType]:
     """Yield the given types and all types nested in them."""
     stack = list(types)
     seen: set[int] = set()
@@ -256,7 +260,7 @@ def parts_of(type_: FiniteType) -> list[FiniteType]:
 def _require_same_actions(declaration: Declaration, free: FreeConstants) -> None:
     for name, (_, role) in marked_methods(type(declaration.model)).items():
         when = role.when
-        named = sorted(named_in(when) & set(free.names)) if isinstance(when, str) else []
+        named = sorted(identifiers_in(when) & set(free.names)) if isinstance(when, str) else []
         if named:
             raise SpecError(
                 "prove/any-size",

@@ -24,32 +24,32 @@ from itertools import islice
 from attrs import define, field
 
 from checker.explore.search import DEADLOCK
-from checker.proofs.first_order.asking import prove_each
 from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
-from checker.proofs.first_order.efforts import FIRST, MORE, QUICK, Effort, Proved
+from checker.proofs.first_order.efforts import FIRST, MORE, QUICK, ClaimProof, Effort
+from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.logic import Formula, Junction, Quantified
-from checker.proofs.first_order.outside import Outside
+from checker.proofs.first_order.query_scheduler import prove_each
 from checker.proofs.session import Session
 from checker.proofs.theory import EVERY_STATE, INITIAL
 from checker.result.proof import Obligation
 
-Place = tuple[str, str]
+ClaimKey = tuple[str, str]
 """A (conjunct, action) pair."""
 
 
 @define
-class Induction:
+class InductionResult:
     """The result of induction: the conjuncts of the inductive invariant, and why the others were dropped."""
 
     invariant: list[str]
-    follows: dict[str, list[Proved]] = field(factory=dict)
+    derived: dict[str, list[ClaimProof]] = field(factory=dict)
     """The conjuncts that the others imply in every state, including successors that exceed a bound."""
     tried: set[str] = field(factory=set)
     """The conjuncts that have been tested for being derived."""
     undecided: dict[str, str] = field(factory=dict)
     """The dropped conjuncts, each with the action and the reason."""
-    proved: dict[Place, list[Proved]] = field(factory=dict)
+    proved: dict[ClaimKey, list[ClaimProof]] = field(factory=dict)
     obligations: tuple[Obligation, ...] = ()
     bounds: tuple[str, ...] = ()
     """Descriptions of the bounds beyond which the proof says nothing."""
@@ -57,18 +57,18 @@ class Induction:
     """The lemmas that were not checked, because no goal depends on them."""
 
     @property
-    def proofs(self) -> list[Proved]:
+    def proofs(self) -> list[ClaimProof]:
         """All proofs that the invariant depends on."""
         inductive = [
             proof for (name, _), proofs in self.proved.items() if name in self.invariant for proof in proofs
         ]
         return [
-            *(proof for name, proofs in self.follows.items() if name in self.invariant for proof in proofs),
+            *(proof for name, proofs in self.derived.items() if name in self.invariant for proof in proofs),
             *inductive,
         ]
 
 
-class Inductor:
+class InductionProver:
     """Finds the largest provably inductive subset of the conjuncts that the goals depend on."""
 
     def __init__(
@@ -76,7 +76,7 @@ class Inductor:
         claims: Claims,
         session: Session,
         efforts: Sequence[Sequence[Effort]] = (FIRST, MORE),
-        guesses: Mapping[Place, frozenset[str]] | None = None,
+        guesses: Mapping[ClaimKey, frozenset[str]] | None = None,
     ) -> None:
         self.claims = claims
         self.session = session
@@ -86,7 +86,7 @@ class Inductor:
         self._current_efforts = efforts[0]
         self._boundary = claims.boundary()
 
-    def largest(self, names: Sequence[str], goals: Sequence[str]) -> Induction:
+    def find_inductive_subset(self, names: Sequence[str], goals: Sequence[str]) -> InductionResult:
         """Return the largest provably inductive subset of the conjuncts that the goals need (all of them,
         without goals).
 
@@ -94,15 +94,15 @@ class Inductor:
         `deadlock_freedom`.
         """
         self.session.begin("induction for any size", names, (INITIAL, *self.claims.actions))
-        result = Induction([])
+        result = InductionResult([])
         for efforts in self.efforts:
             self._current_efforts = efforts
-            result = Induction(list(names), result.follows, proved=result.proved)
-            while self._round(result, goals or names):
+            result = InductionResult(list(names), result.derived, proved=result.proved)
+            while self._run_round(result, goals or names):
                 pass
             if set(goals) <= set(result.invariant) or self.session.out_of_budget():
                 break
-        reached = self._reached(result, goals or names)
+        reached = self._dependency_closure(result, goals or names)
         result.unneeded = tuple(name for name in result.invariant if name not in reached)
         result.invariant = [name for name in result.invariant if name in reached]
         result.obligations = tuple(self.session.obligations)
@@ -110,33 +110,35 @@ class Inductor:
 
     # -- the fixpoint --
 
-    def _round(self, result: Induction, goals: Sequence[str]) -> bool:
+    def _run_round(self, result: InductionResult, goals: Sequence[str]) -> bool:
         """Check every conjunct that the goals depend on and that has no valid proof. Return True if one was dropped."""
         before = list(result.invariant)
-        worklist = sorted(goals, key=lambda name: not self._may_follow(name))
+        worklist = sorted(goals, key=lambda name: not self._may_be_derived(name))
         seen = set(worklist)
         while worklist:
             name = worklist.pop(0)
             if name not in result.invariant:
                 continue
-            self._asked(result, name)
-            dependencies = [other for other in result.invariant if other in self._needed(result, name) - seen]
+            self._check_conjunct(result, name)
+            dependencies = [
+                other for other in result.invariant if other in self._dependencies(result, name) - seen
+            ]
             worklist += dependencies
             seen.update(dependencies)
         return result.invariant != before
 
-    def _reached(self, result: Induction, goals: Sequence[str]) -> set[str]:
+    def _dependency_closure(self, result: InductionResult, goals: Sequence[str]) -> set[str]:
         """Return the goals and their transitive dependencies."""
         reached, worklist = set(goals), list(goals)
         while worklist:
-            new = self._needed(result, worklist.pop()) - reached
+            new = self._dependencies(result, worklist.pop()) - reached
             reached |= new
             worklist += new
         return reached
 
-    def _needed(self, result: Induction, name: str) -> set[str]:
+    def _dependencies(self, result: InductionResult, name: str) -> set[str]:
         """Return the conjuncts that the proofs of one conjunct assume."""
-        follows = result.follows.get(name, [])
+        follows = result.derived.get(name, [])
         proofs = [
             proof for (conjunct, _), group in result.proved.items() if conjunct == name for proof in group
         ]
@@ -144,64 +146,64 @@ class Inductor:
             other for proof in (*follows, *([] if follows else proofs)) for other in proof.condition.assumed
         }
 
-    def _may_follow(self, name: str) -> bool:
-        return name in self.claims.here and self.claims.predicates[name].kind == "always"
+    def _may_be_derived(self, name: str) -> bool:
+        return name in self.claims.pre_state and self.claims.predicates[name].kind == "always"
 
-    def _asked(self, result: Induction, name: str) -> None:
+    def _check_conjunct(self, result: InductionResult, name: str) -> None:
         """Prove that a conjunct is derived from the others, or else that it is inductive."""
-        if name in result.follows and not self._stands(result, result.follows[name]):
-            del result.follows[name]
+        if name in result.derived and not self._is_still_valid(result, result.derived[name]):
+            del result.derived[name]
             result.tried.discard(name)
-        if name not in result.follows and name not in result.tried and self._may_follow(name):
+        if name not in result.derived and name not in result.tried and self._may_be_derived(name):
             result.tried.add(name)
-            self._follow(result, name)
+            self._try_to_derive(result, name)
         actions = (EVERY_STATE,) if name == DEADLOCK else (INITIAL, *self.claims.actions)
-        if name not in result.follows:
+        if name not in result.derived:
             existing = {action: result.proved.get((name, action)) for action in actions}
-            self._settle(
+            self._prove_inductive(
                 result,
                 name,
                 [
                     action_name
                     for action_name, proofs in existing.items()
-                    if proofs is None or not self._stands(result, proofs)
+                    if proofs is None or not self._is_still_valid(result, proofs)
                 ],
             )
 
     @staticmethod
-    def _stands(result: Induction, proved: Iterable[Proved]) -> bool:
+    def _is_still_valid(result: InductionResult, proved: Iterable[ClaimProof]) -> bool:
         """True if none of the proofs depends on a dropped conjunct."""
         return all(set(proof.condition.assumed) <= set(result.invariant) for proof in proved)
 
-    def _follow(self, result: Induction, name: str) -> None:
+    def _try_to_derive(self, result: InductionResult, name: str) -> None:
         """Try to derive a conjunct from the conjuncts that are not themselves derived."""
         conditions = partial(self._conditions, result, without=name)
-        in_bounds = [conditions(self.claims.violated(name))]
+        in_bounds = [conditions(self.claims.holds_in_state(name))]
         out_of_bounds = (
             [*conditions(exceeds), *conditions(violates)]
-            for exceeds, violates in self.claims.violated_out_of_bounds(name)
+            for exceeds, violates in self.claims.holds_out_of_bounds(name)
         )
         proofs = []
         for queries in (in_bounds, out_of_bounds):
             try:
-                with closing(self._answers(queries, QUICK)) as answers:
+                with closing(self._prove_each(queries, QUICK)) as answers:
                     for answer in answers:
                         if isinstance(answer, str):
                             return
                         proofs.append(answer)
-            except Outside:
+            except Unsupported:
                 return
-        result.follows[name] = proofs
+        result.derived[name] = proofs
         seconds = sum(proof.seconds for proof in proofs)
         self.session.settle(Obligation(name, EVERY_STATE, "proved", seconds, ("z3",)))
 
     # -- one conjunct --
 
-    def _settle(self, result: Induction, name: str, actions: Sequence[str]) -> None:
+    def _prove_inductive(self, result: InductionResult, name: str, actions: Sequence[str]) -> None:
         """Prove all claims of a conjunct for the given actions, and drop the conjunct at the first failure."""
-        queries_for = cache(partial(self._questions, result, name))
+        queries_for = cache(partial(self._queries, result, name))
         with closing(
-            self._answers(
+            self._prove_each(
                 (entry for action in actions for entry in queries_for(action)[0]), self._current_efforts
             )
         ) as answers:
@@ -220,23 +222,23 @@ class Inductor:
                 seconds = sum(entry.seconds for entry in proved)
                 self.session.settle(Obligation(name, action, "proved", seconds, ("z3",) if proved else ()))
 
-    def _give_up(self, result: Induction, name: str, action: str, reason: str, seconds: float) -> None:
+    def _give_up(self, result: InductionResult, name: str, action: str, reason: str, seconds: float) -> None:
         result.invariant.remove(name)
         result.undecided[name] = f"{action or 'the initial states'}: {reason}"
         self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
 
-    def _questions(self, result: Induction, name: str, action: str) -> tuple[list[list[Condition]], str]:
+    def _queries(self, result: InductionResult, name: str, action: str) -> tuple[list[list[Condition]], str]:
         """Return the alternative conditions for each claim of a conjunct and action, or the reason why there
         are none.
         """
         try:
             return [self._conditions(result, claim) for claim in self._claims(name, action)], ""
-        except Outside as error:
+        except Unsupported as error:
             return [], f"{error} is not supported in a proof for any size"
 
-    def _answers(
+    def _prove_each(
         self, claims: Iterable[Sequence[Condition]], efforts: Sequence[Effort]
-    ) -> Generator[Proved | str, None, None]:
+    ) -> Generator[ClaimProof | str, None, None]:
         return prove_each(self.session, self.claims.model.signature, claims, efforts)
 
     def _claims(self, name: str, action: str) -> Iterable[Claim]:
@@ -244,7 +246,7 @@ class Inductor:
             return self.claims.initially(name)
         return self.claims.no_deadlock() if name == DEADLOCK else self.claims.preserved(name, action)
 
-    def _conditions(self, result: Induction, claim: Claim, without: str = "") -> list[Condition]:
+    def _conditions(self, result: InductionResult, claim: Claim, without: str = "") -> list[Condition]:
         """Return alternative verification conditions for a claim, the most promising first. Any one of them
         proves it.
 
@@ -257,7 +259,9 @@ class Inductor:
         assumed = {
             name: self.claims.hypothesis(name, claim.after)
             for name in result.invariant
-            if name in self.claims.here and (uses_derived or name not in result.follows) and name != without
+            if name in self.claims.pre_state
+            and (uses_derived or name not in result.derived)
+            and name != without
         }
         # A state beyond the boundary has no successors, but its invariants are still checked.
         is_state_claim = claim.action == EVERY_STATE and claim.conjunct != DEADLOCK
@@ -268,7 +272,7 @@ class Inductor:
             hypotheses = {name: self.claims.hypothesis(name) for name in result.invariant if name in guess}
             conditions = [Condition(claim, hypotheses, boundary)]
         if uses_derived:  # derived properties are the most concise hypotheses
-            hypotheses = {name: formula for name, formula in assumed.items() if name in result.follows}
+            hypotheses = {name: formula for name, formula in assumed.items() if name in result.derived}
             conditions = [Condition(claim, hypotheses, boundary)]
         for max_depth in sorted({0, *(_alternation_depth(formula) for formula in assumed.values())}):
             hypotheses = {
@@ -278,23 +282,23 @@ class Inductor:
                 conditions.append(Condition(claim, hypotheses, boundary))
         return conditions
 
-    def bounds_left(self, result: Induction) -> tuple[str, ...]:
+    def find_exceeded_bounds(self, result: InductionResult) -> tuple[str, ...]:
         """Describe the bounds that initial states and actions are not proved to stay within."""
         exceeded: dict[str, None] = {}
         pending: deque[str] = deque()
 
         def queries() -> Iterator[list[Condition]]:
-            for claim in self.claims.begins_beyond_boundary():
+            for claim in self.claims.starts_within_boundary():
                 pending.append("an initial state may lie beyond the boundary")
                 yield self._conditions(result, claim)
             for action in self.claims.actions:
-                for bound, claim in self.claims.leaves_bounds(action):
+                for bound, claim in self.claims.stays_in_bounds(action):
                     text = f"`{action}` may leave {bound}"
                     if text not in exceeded:
                         pending.append(text)
                         yield self._conditions(result, claim)
 
-        for answer in self._answers(queries(), QUICK):
+        for answer in self._prove_each(queries(), QUICK):
             text = pending.popleft()
             if isinstance(answer, str):
                 exceeded[text] = None

@@ -13,8 +13,8 @@ from typing import Any, cast
 
 from attrs import evolve, frozen
 
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.arithmetic import evaluate_condition
-from checker.lang.declarations import Declaration, declare
 from checker.lang.errors import QuorateError
 from checker.lang.hints import Place
 from checker.proofs.first_order.free_constants import FreeConstants
@@ -23,13 +23,13 @@ from checker.temporal.refinement.abstract import abstracts_of
 SIZES = (1, 2, 3, 4)
 """The sort sizes of the small instances."""
 
-MOST_SORTS = 3
+MAX_MIXED_SORTS = 3
 """Mixed sizes are tried only for models with at most this many sorts."""
 
-MOST_GROWTH = 6
+MAX_GROWTH = 6
 """Maximum amount by which a constant of a larger instance exceeds that of the model."""
 
-MOST_TRIES = 64
+MAX_TRIES = 64
 """Maximum number of combinations of increments that are tried for each amount of growth."""
 
 _PLACE = Place("a condition over constants", lambda: None)
@@ -46,7 +46,7 @@ class SmallInstance:
 def small_instances(declaration: Declaration, free: FreeConstants) -> Iterator[SmallInstance]:
     """Yield the small instances that the model accepts, smallest first. Free bounds keep their values."""
     equal = [(size,) * len(free.sizes) for size in SIZES]
-    mixed = product((1, 2), repeat=len(free.sizes)) if len(free.sizes) <= MOST_SORTS else ()
+    mixed = product((1, 2), repeat=len(free.sizes)) if len(free.sizes) <= MAX_MIXED_SORTS else ()
     for sizes in sorted({*equal, *mixed}, key=lambda candidate: (max(candidate, default=0), candidate)):
         for instance in _with_each_quorum(declaration, free, dict(zip(free.sizes, sizes, strict=True))):
             yield SmallInstance(sizes[0] if len(set(sizes)) == 1 else None, instance)
@@ -59,12 +59,12 @@ def larger_instances(
 
     With `refined`, the abstract models of its refinements must accept the constants too.
     """
-    names = (*free.sizes, *free.highest)
-    for amount in range(1, MOST_GROWTH + 1):
+    names = (*free.sizes, *free.upper_bounds)
+    for amount in range(1, MAX_GROWTH + 1):
         growths = (growth for growth in product(range(amount, -1, -1), repeat=len(names)) if amount in growth)
         instances = (
             instance
-            for growth in islice(growths, MOST_TRIES)
+            for growth in islice(growths, MAX_TRIES)
             for instance in _with_each_quorum(
                 declaration,
                 free,

@@ -140,19 +140,19 @@ FALSE = Junction(False, ())
 
 def conj(parts: Iterable[Formula]) -> Formula:
     """Return the simplified conjunction of the formulas."""
-    return _joined(True, parts)
+    return _junction(True, parts)
 
 
 def disj(parts: Iterable[Formula]) -> Formula:
     """Return the simplified disjunction of the formulas."""
-    return _joined(False, parts)
+    return _junction(False, parts)
 
 
 _Unsigned = tuple[Symbol | None, tuple[Term, ...]]
 """An atom without its sign."""
 
 
-def _joined(every: bool, parts: Iterable[Formula]) -> Formula:
+def _junction(every: bool, parts: Iterable[Formula]) -> Formula:
     operands: dict[Formula, None] = {}
     signs: dict[_Unsigned, bool] = {}
     for part in parts:
@@ -168,14 +168,14 @@ def _joined(every: bool, parts: Iterable[Formula]) -> Formula:
                 return FALSE if every else TRUE
             operands[operand] = None
     if signs and len(signs) < len(operands):
-        simplified = [_given(operand, signs) for operand in operands]
+        simplified = [_absorb(operand, signs) for operand in operands]
         if any(operand is None or operand not in operands for operand in simplified):
-            return _joined(every, (operand for operand in simplified if operand is not None))
+            return _junction(every, (operand for operand in simplified if operand is not None))
     kept = tuple(operands)
     return kept[0] if len(kept) == 1 else Junction(every, kept)
 
 
-def _given(formula: Formula, signs: Mapping[_Unsigned, bool]) -> Formula | None:
+def _absorb(formula: Formula, signs: Mapping[_Unsigned, bool]) -> Formula | None:
     """Simplify a nested junction using its sibling atoms; return None if they absorb it.
 
     For example, `p and (q or not p)` becomes `p and q`, and `p and (q or p)` becomes `p`.
@@ -192,7 +192,7 @@ def _given(formula: Formula, signs: Mapping[_Unsigned, bool]) -> Formula | None:
             kept.append(part)
         elif sign == part.positive:
             return None
-    return formula if len(kept) == len(formula.parts) else _joined(formula.every, kept)
+    return formula if len(kept) == len(formula.parts) else _junction(formula.every, kept)
 
 
 def neg(formula: Formula) -> Formula:
@@ -260,14 +260,14 @@ def exists(variables: Iterable[Variable], body: Formula) -> Formula:
         return disj(exists(used, part) for part in body.parts)
     parts = body.parts if isinstance(body, Junction) else (body,)
     for index, part in enumerate(parts):
-        point = _point(part, used)
+        point = _defining_equality(part, used)
         if point is not None:
             rest = conj(substitute(entry, dict([point])) for entry in (*parts[:index], *parts[index + 1 :]))
             return exists([entry for entry in used if entry != point[0]], rest)
-    return conj(_bound(group, conj(conjuncts)) for group, conjuncts in _groups(used, parts))
+    return conj(_bind(group, conj(conjuncts)) for group, conjuncts in _groups(used, parts))
 
 
-def _point(part: Formula, variables: Sequence[Variable]) -> tuple[Variable, Term] | None:
+def _defining_equality(part: Formula, variables: Sequence[Variable]) -> tuple[Variable, Term] | None:
     """If the formula equates one of the variables with a term that does not contain it, return both."""
     if not isinstance(part, Atom) or part.symbol is not None or not part.positive:
         return None
@@ -296,13 +296,13 @@ def _groups(
         yield [entry for entry in wanted if entry in variables], conjuncts
 
 
-def _bound(variables: Sequence[Variable], body: Formula) -> Formula:
+def _bind(variables: Sequence[Variable], body: Formula) -> Formula:
     if not variables:
         return body
     if isinstance(body, Junction) and not body.every:
         return disj(exists(variables, part) for part in body.parts)
     if isinstance(body, Quantified) and not body.every:
-        more, inner = opened(body)
+        more, inner = open_quantifier(body)
         return exists((*variables, *more), inner)
     height = body.height + 1
     renaming = {
@@ -320,19 +320,19 @@ def substitute(formula: Formula, values: Mapping[Variable, Term]) -> Formula:
         return formula
     match formula:
         case Atom(symbol=None):
-            left, right = (replaced(argument, values) for argument in formula.arguments)
+            left, right = (substitute_term(argument, values) for argument in formula.arguments)
             return same(left, right) if formula.positive else neg(same(left, right))
         case Atom():
-            terms = tuple(replaced(argument, values) for argument in formula.arguments)
+            terms = tuple(substitute_term(argument, values) for argument in formula.arguments)
             return Atom(formula.symbol, terms, formula.positive)
         case Junction():
-            return _joined(formula.every, (substitute(part, values) for part in formula.parts))
+            return _junction(formula.every, (substitute(part, values) for part in formula.parts))
         case Quantified():
-            return _requantified(formula, substitute(formula.body, values))
+            return _requantify(formula, substitute(formula.body, values))
     raise TypeError(formula)
 
 
-def _requantified(formula: Quantified, body: Formula) -> Formula:
+def _requantify(formula: Quantified, body: Formula) -> Formula:
     """Rebuild a quantifier around a new body, simplifying it again."""
     if body == formula.body:
         return formula
@@ -341,16 +341,16 @@ def _requantified(formula: Quantified, body: Formula) -> Formula:
     return join(renaming.values(), substitute(body, renaming))
 
 
-def replaced(term: Term, values: Mapping[Variable, Term]) -> Term:
+def substitute_term(term: Term, values: Mapping[Variable, Term]) -> Term:
     """Replace variables in a term by terms."""
     if isinstance(term, Variable):
         return values.get(term, term)
     if term.free.isdisjoint(values):
         return term
-    return Apply(term.symbol, tuple(replaced(argument, values) for argument in term.arguments))
+    return Apply(term.symbol, tuple(substitute_term(argument, values) for argument in term.arguments))
 
 
-def opened(formula: Quantified) -> tuple[tuple[Variable, ...], Formula]:
+def open_quantifier(formula: Quantified) -> tuple[tuple[Variable, ...], Formula]:
     """Open a quantifier: return fresh variables for its bound ones, and its body in terms of them."""
     renaming = {variable: fresh(variable.sort) for variable in formula.variables}
     return tuple(renaming.values()), substitute(formula.body, renaming)
@@ -382,7 +382,7 @@ def symbols(formulas: Iterable[Formula]) -> dict[Symbol, None]:
                 if formula.symbol is not None:
                     used[formula.symbol] = None
                 for term in formula.arguments:
-                    used.update(_in_term(term))
+                    used.update(_term_symbols(term))
             case Junction():
                 stack.extend(reversed(formula.parts))
             case Quantified():
@@ -390,15 +390,15 @@ def symbols(formulas: Iterable[Formula]) -> dict[Symbol, None]:
     return used
 
 
-def _in_term(term: Term) -> dict[Symbol, None]:
+def _term_symbols(term: Term) -> dict[Symbol, None]:
     if isinstance(term, Variable):
         return {}
     used: dict[Symbol, None] = {term.symbol: None}
     for argument in term.arguments:
-        used.update(_in_term(argument))
+        used.update(_term_symbols(argument))
     return used
 
 
-def in_order(variables: Iterable[Variable]) -> list[Variable]:
+def sort_variables(variables: Iterable[Variable]) -> list[Variable]:
     """Sort variables in order of creation, which is deterministic."""
     return sorted(variables, key=lambda variable: (len(variable.name), variable.name))

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.logic import FALSE, TRUE, Apply, Formula, Term, conj, disj, neg, same
-from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.signature import NEXT, PRIOR, Signature, at_most
 from checker.proofs.first_order.values import Number
 
-FAR = 4
+MAX_OFFSET = 4
 """The largest constant offset from a term that can be encoded."""
 
 Compare = Callable[[Signature, Term | None, int, Term | None, int], Formula]
@@ -39,7 +39,7 @@ def total(left: Number, right: Number, sign: int = 1) -> Number:
     """
     if any(term is not None for _, term, _ in right.cases):
         if sign == -1 or any(term is not None for _, term, _ in left.cases):
-            raise Outside("adding or subtracting two integers in the state")
+            raise Unsupported("adding or subtracting two integers in the state")
         left, right = right, left
     return Number(
         tuple(
@@ -55,8 +55,8 @@ def term_of(signature: Signature, term: Term | None, offset: int) -> Term:
     """Return a single term for `term + offset`, using the successor and predecessor functions."""
     if term is None:
         return signature.numeral(offset)
-    if abs(offset) > FAR:
-        raise Outside(f"an offset of {abs(offset)} from an integer in the state")
+    if abs(offset) > MAX_OFFSET:
+        raise Unsupported(f"an offset of {abs(offset)} from an integer in the state")
     for _ in range(abs(offset)):
         term = Apply(NEXT if offset > 0 else PRIOR, (term,))
     return term
@@ -82,7 +82,7 @@ def _less_equal(
     if left == right:
         return TRUE if left_offset <= right_offset else FALSE
     if left is None:
-        return at_most(signature.numeral(left_offset - right_offset), _some(right))
+        return at_most(signature.numeral(left_offset - right_offset), _not_none(right))
     if right is None:
         return at_most(left, signature.numeral(right_offset - left_offset))
     if left_offset == right_offset + 1:
@@ -99,7 +99,7 @@ def _equal(
     if left == right:
         return TRUE if left_offset == right_offset else FALSE
     if left is None:
-        return same(_some(right), signature.numeral(left_offset - right_offset))
+        return same(_not_none(right), signature.numeral(left_offset - right_offset))
     if right is None:
         return same(left, signature.numeral(right_offset - left_offset))
     difference = left_offset - right_offset
@@ -108,6 +108,6 @@ def _equal(
     return same(left, term_of(signature, right, -difference))
 
 
-def _some(term: Term | None) -> Term:
+def _not_none(term: Term | None) -> Term:
     assert term is not None
     return term

@@ -15,18 +15,18 @@ from typing import Any
 from attrs import define, field, frozen
 
 from checker.lang.errors import SpecError
-from checker.proofs.first_order.outside import CODE
-from checker.proofs.solvers.z3_first_order import Refuting
+from checker.proofs.first_order.errors import CODE
+from checker.proofs.solvers.z3_first_order import FirstOrderQuery
 
 STEPS = 200_000
 """Z3's step limit for one query. Queries that succeed take a few hundred steps."""
 
-MOST_MEMBERS = 8
+MAX_MEMBERS = 8
 """The largest lower bound on a quorum's size that an axiom states."""
 
 
 @frozen
-class Quorums:
+class QuorumFamily:
     """A family of quorums. `size` names the constant that is their size, and is empty for minimal majorities."""
 
     members: str
@@ -47,28 +47,28 @@ class QuorumSizes:
     fixed: Mapping[str, Any] = field(factory=dict)
     _cache: dict[str, bool] = field(factory=dict)
 
-    def meet(self, first: Quorums, second: Quorums) -> bool:
+    def intersect(self, first: QuorumFamily, second: QuorumFamily) -> bool:
         """True if every quorum of the first family provably intersects every quorum of the second."""
-        if first == second == Quorums(first.members):
+        if first == second == QuorumFamily(first.members):
             return True
-        return self._follows(f"(> (+ {_size(first)} {_size(second)}) |{first.members}|)")
+        return self._is_implied(f"(> (+ {_size(first)} {_size(second)}) |{first.members}|)")
 
-    def exist(self, quorums: Quorums) -> bool:
+    def exist(self, quorums: QuorumFamily) -> bool:
         """True if the sort provably has enough members for a quorum."""
-        return not quorums.size or self._follows(f"(<= {_size(quorums)} |{quorums.members}|)")
+        return not quorums.size or self._is_implied(f"(<= {_size(quorums)} |{quorums.members}|)")
 
-    def least(self, quorums: Quorums) -> int:
+    def min_size(self, quorums: QuorumFamily) -> int:
         """Return a proved lower bound on the size of a quorum, up to `MAX_MEMBERS`. A majority has at least
         one member.
         """
         if not self.conditions:
             return 1
         bound = 0
-        while bound < MOST_MEMBERS and self._follows(f"(>= {_size(quorums)} {bound + 1})"):
+        while bound < MAX_MEMBERS and self._is_implied(f"(>= {_size(quorums)} {bound + 1})"):
             bound += 1
         return bound
 
-    def _follows(self, claim: str) -> bool:
+    def _is_implied(self, claim: str) -> bool:
         if claim not in self._cache:
             lines = [f"(declare-const |{name}| Int)" for name in self.lowest]
             lines += [
@@ -77,19 +77,19 @@ class QuorumSizes:
                 if least is not None
             ]
             for name in self.lowest:  # a smallest majority of n has n // 2 + 1 members
-                majority = _size(Quorums(name))
+                majority = _size(QuorumFamily(name))
                 lines += [f"(declare-const {majority} Int)", f"(assert (< |{name}| (* 2 {majority})))"]
                 lines.append(f"(assert (<= (* 2 {majority}) (+ |{name}| 2)))")
             lines += [
-                f"(assert {_said(ast.parse(condition, mode='eval').body, self.fixed)})"
+                f"(assert {_to_smtlib(ast.parse(condition, mode='eval').body, self.fixed)})"
                 for condition in self.conditions
             ]
-            answer = Refuting("\n".join([*lines, f"(assert (not {claim}))"]), steps=STEPS).answer()
+            answer = FirstOrderQuery("\n".join([*lines, f"(assert (not {claim}))"]), steps=STEPS).answer()
             self._cache[claim] = answer.status == "unsat"
         return self._cache[claim]
 
 
-def _size(quorums: Quorums) -> str:
+def _size(quorums: QuorumFamily) -> str:
     return f"|{quorums.size}|" if quorums.size else f"|majority of {quorums.members}|"
 
 
@@ -104,7 +104,7 @@ _OPERATORS: dict[type[ast.AST], str] = {
 }  # fmt: skip
 
 
-def _said(node: ast.expr, fixed: Mapping[str, Any]) -> str:
+def _to_smtlib(node: ast.expr, fixed: Mapping[str, Any]) -> str:
     """Translate a condition over constants to SMT-LIB 2."""
     match node:
         case ast.Constant(value=bool() as value):
@@ -112,17 +112,17 @@ def _said(node: ast.expr, fixed: Mapping[str, Any]) -> str:
         case ast.Constant(value=int() as value):
             return _number(value)
         case ast.Name(id=name) if name in fixed:
-            return _said(ast.Constant(fixed[name]), {})
+            return _to_smtlib(ast.Constant(fixed[name]), {})
         case ast.Name(id=name):
             return f"|{name}|"
         case ast.BinOp(left=left, op=op, right=right) if type(op) in _OPERATORS:
-            return f"({_OPERATORS[type(op)]} {_said(left, fixed)} {_said(right, fixed)})"
+            return f"({_OPERATORS[type(op)]} {_to_smtlib(left, fixed)} {_to_smtlib(right, fixed)})"
         case ast.BoolOp(op=op, values=values):
-            return f"({_OPERATORS[type(op)]} {' '.join(_said(value, fixed) for value in values)})"
+            return f"({_OPERATORS[type(op)]} {' '.join(_to_smtlib(value, fixed) for value in values)})"
         case ast.UnaryOp(op=ast.Not(), operand=operand):
-            return f"(not {_said(operand, fixed)})"
+            return f"(not {_to_smtlib(operand, fixed)})"
         case ast.Compare(left=left, ops=[op], comparators=[right]) if type(op) in _OPERATORS:
-            return f"({_OPERATORS[type(op)]} {_said(left, fixed)} {_said(right, fixed)})"
+            return f"({_OPERATORS[type(op)]} {_to_smtlib(left, fixed)} {_to_smtlib(right, fixed)})"
     raise SpecError(
         CODE,
         f"`{ast.unparse(node)}` is not supported in a `Provided` condition in a proof for any size",

@@ -32,7 +32,7 @@ from checker.proofs.first_order.logic import (
     holds,
     implies,
     neg,
-    opened,
+    open_quantifier,
     same,
 )
 from checker.proofs.first_order.signature import INTEGER, LESS_EQUAL, at_most
@@ -44,13 +44,13 @@ def as_relations(formulas: Iterable[Formula]) -> list[Formula]:
     functions: dict[Symbol, None] = {}
     values: dict[Apply, None] = {}
     for formula in formulas:
-        rewritten = _rewritten(formula)
+        rewritten = _rewrite(formula)
         result.append(rewritten.formula)
         functions.update(rewritten.functions)
         values.update(rewritten.values)
     totality = []
     for term in values:
-        rewritten = _valued(term)
+        rewritten = _totality_axiom(term)
         totality.append(rewritten.formula)
         functions.update(rewritten.functions)
     return [*result, *totality, *(axiom for symbol in functions for axiom in _axioms(symbol))]
@@ -67,45 +67,45 @@ class _Rewritten:
     values: dict[Apply, None]
 
 
-MOST_KEPT = 20_000
+CACHE_SIZE = 20_000
 """Size of the rewrite caches. The same hypotheses recur in many queries."""
 
 
-@lru_cache(MOST_KEPT)
-def _rewritten(formula: Formula) -> _Rewritten:
-    relations = _Relations()
-    result = relations.of(formula, frozenset())
+@lru_cache(CACHE_SIZE)
+def _rewrite(formula: Formula) -> _Rewritten:
+    relations = _Rewriter()
+    result = relations.rewrite(formula, frozenset())
     return _Rewritten(result, relations.functions, relations.values)
 
 
-@lru_cache(MOST_KEPT)
-def _valued(term: Apply) -> _Rewritten:
+@lru_cache(CACHE_SIZE)
+def _totality_axiom(term: Apply) -> _Rewritten:
     """Return the totality axiom for one ground term."""
-    relations, value = _Relations(), fresh(term.sort)
-    equals = relations.of(Atom(None, (term, value)), frozenset())
+    relations, value = _Rewriter(), fresh(term.sort)
+    equals = relations.rewrite(Atom(None, (term, value)), frozenset())
     return _Rewritten(exists((value,), equals), relations.functions, {})
 
 
 @define
-class _Relations:
+class _Rewriter:
     """Rewrites one formula, collecting its functions and ground terms."""
 
     functions: dict[Symbol, None] = field(factory=dict)
     values: dict[Apply, None] = field(factory=dict)
     """The ground terms that need a totality axiom."""
 
-    def of(self, formula: Formula, bound: frozenset[Term]) -> Formula:
+    def rewrite(self, formula: Formula, bound: frozenset[Term]) -> Formula:
         """Rewrite a formula in which the variables `bound` are bound."""
         match formula:
             case Atom():
                 return self._atom(formula, bound)
             case Junction():
                 join = conj if formula.every else disj
-                return join(self.of(part, bound) for part in formula.parts)
+                return join(self.rewrite(part, bound) for part in formula.parts)
             case Quantified():
-                variables, body = opened(formula)
+                variables, body = open_quantifier(formula)
                 join_all = forall if formula.every else exists
-                return join_all(variables, self.of(body, bound.union(variables)))
+                return join_all(variables, self.rewrite(body, bound.union(variables)))
         raise TypeError(formula)
 
     def _atom(self, atom: Atom, bound: frozenset[Term]) -> Formula:
@@ -115,41 +115,41 @@ class _Relations:
             if is_function(term) and bound.isdisjoint(term.free):
                 self.values[term] = None  # type: ignore[index]
         if atom.symbol is None or atom.symbol == LESS_EQUAL:
-            return self._compared(atom, bound)
+            return self._comparison(atom, bound)
         index = next(index for index, term in enumerate(atom.arguments) if is_function(term))
         value = fresh(atom.arguments[index].sort)
-        rest = Atom(atom.symbol, _with(atom.arguments, index, value), atom.positive)
+        rest = Atom(atom.symbol, _replace_at(atom.arguments, index, value), atom.positive)
         equals = self._atom(Atom(None, (atom.arguments[index], value)), bound)
         return forall((value,), implies(equals, self._atom(rest, bound.union((value,)))))
 
-    def _compared(self, atom: Atom, bound: frozenset[Term]) -> Formula:
+    def _comparison(self, atom: Atom, bound: frozenset[Term]) -> Formula:
         """Rewrite an equality or inequality that has a function application on at least one side."""
         left, right = atom.arguments
         for index, term in enumerate((left, right)):
             if is_function(term) and any(map(is_function, term.arguments)):  # type: ignore[union-attr]
-                return self._flattened(atom, index, bound)
+                return self._flatten(atom, index, bound)
         if is_function(left) and is_function(right):
-            return self._both(atom, left, right)
+            return self._compare_applications(atom, left, right)
         if is_function(left):
             formula = neg(self._less(right, left)) if atom.symbol else self._equals(left, right)
         else:
             formula = self._at_most(left, right) if atom.symbol else self._equals(right, left)
         return formula if atom.positive else neg(formula)
 
-    def _flattened(self, atom: Atom, index: int, bound: frozenset[Term]) -> Formula:
+    def _flatten(self, atom: Atom, index: int, bound: frozenset[Term]) -> Formula:
         """Flatten a nested function application by introducing a variable for the inner one."""
         outer = atom.arguments[index]
         assert isinstance(outer, Apply)
         inner = next(inner for inner, term in enumerate(outer.arguments) if is_function(term))
         value = fresh(outer.arguments[inner].sort)
-        term = Apply(outer.symbol, _with(outer.arguments, inner, value))
-        rest = Atom(atom.symbol, _with(atom.arguments, index, term), atom.positive)
+        term = Apply(outer.symbol, _replace_at(outer.arguments, inner, value))
+        rest = Atom(atom.symbol, _replace_at(atom.arguments, index, term), atom.positive)
         equals = self._atom(Atom(None, (outer.arguments[inner], value)), bound)
         if bound.isdisjoint(outer.arguments[inner].free):
             self.values[outer.arguments[inner]] = None  # type: ignore[index]
         return forall((value,), implies(equals, self._atom(rest, bound.union((value,)))))
 
-    def _both(self, atom: Atom, left: Term, right: Term) -> Formula:
+    def _compare_applications(self, atom: Atom, left: Term, right: Term) -> Formula:
         """Compare two function applications through the values that are at most, or equal to, each of them."""
         other = fresh(left.sort)
         if left.sort == INTEGER:
@@ -188,7 +188,7 @@ def is_function(term: Term) -> bool:
     return isinstance(term, Apply) and bool(term.arguments)
 
 
-def _with(terms: Sequence[Term], index: int, term: Term) -> tuple[Term, ...]:
+def _replace_at(terms: Sequence[Term], index: int, term: Term) -> tuple[Term, ...]:
     return (*terms[:index], term, *terms[index + 1 :])
 
 
@@ -197,7 +197,7 @@ def _relation(function: Symbol, name: str) -> Symbol:
     return Symbol(f"{function.name}{name}", (*function.arguments, function.result), None, function.label)
 
 
-@lru_cache(MOST_KEPT)
+@lru_cache(CACHE_SIZE)
 def _axioms(function: Symbol) -> Sequence[Formula]:
     """Return the axioms that make the relations describe a single-valued function."""
     keys = tuple(map(fresh, function.arguments))

@@ -21,33 +21,33 @@ from checker.lang.types import (
     UnionType,
     sorted_members,
 )
-from checker.proofs.first_order import counting, numbers
-from checker.proofs.first_order.collections import listed, members_of
-from checker.proofs.first_order.comparing import chosen, equal
+from checker.proofs.first_order import cardinality, numbers
+from checker.proofs.first_order.collections import members_of, set_of
+from checker.proofs.first_order.comparisons import equal, select
+from checker.proofs.first_order.errors import AlwaysStuck, Unsupported
+from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler, expect
 from checker.proofs.first_order.logic import FALSE, TRUE, Formula, Sort, conj, disj, neg
-from checker.proofs.first_order.machine import Environment, Evaluator, Row, expect
-from checker.proofs.first_order.outside import Nowhere, Outside
 from checker.proofs.first_order.shapes import constant
 from checker.proofs.first_order.values import (
-    NOTHING,
+    NONE,
+    CollectionValue,
+    EnumValue,
     Items,
-    Many,
-    Named,
     Number,
     Record,
     Size,
     Table,
     Value,
-    known,
+    cases_with_tag,
+    constant_value,
     number,
     tag_of,
-    tagged,
 )
 
 # -- literals, names and control flow -------------------------------------------------------------
 
 
-def lifted(m: Evaluator, type_: FiniteType, value: Any) -> Value:
+def lift(m: Evaluator, type_: FiniteType, value: Any) -> Value:
     """Return the symbolic constant for a Python value."""
     match type_:
         case BoolType():
@@ -55,27 +55,27 @@ def lifted(m: Evaluator, type_: FiniteType, value: Any) -> Value:
         case IntType():
             return number(None, value)
         case NoneType():
-            return NOTHING
+            return NONE
         case EnumType(cls=cls):
-            return Named(cls, ((value, TRUE),))
+            return EnumValue(cls, ((value, TRUE),))
         case UnionType():
-            return lifted(m, type_.option_of(value), value)
+            return lift(m, type_.option_of(value), value)
         case RecordType(cls=cls, fields=fields):
-            return Record(cls, tuple((name, lifted(m, part, getattr(value, name))) for name, part in fields))
+            return Record(cls, tuple((name, lift(m, part, getattr(value, name))) for name, part in fields))
         case TupleType(items=parts):
-            return Items(tuple(lifted(m, part, element) for part, element in zip(parts, value, strict=True)))
+            return Items(tuple(lift(m, part, element) for part, element in zip(parts, value, strict=True)))
         case SeqType(item=item):
-            return Items(tuple(lifted(m, item, element) for element in value))
+            return Items(tuple(lift(m, item, element) for element in value))
         case SetType(item=item):
-            return listed(m, [lifted(m, item, element) for element in sorted_members(value)])
+            return set_of(m, [lift(m, item, element) for element in sorted_members(value)])
         case MapType(key=key, value=inner):
-            pairs = [(lifted(m, key, element), lifted(m, inner, value[element])) for element in value]
-            return Table(key, lambda at: chosen(m, [(equal(m, element, at), to) for element, to in pairs]))
-    raise Outside(f"a constant of type `{type_}`")
+            pairs = [(lift(m, key, element), lift(m, inner, value[element])) for element in value]
+            return Table(key, lambda at: select(m, [(equal(m, element, at), to) for element, to in pairs]))
+    raise Unsupported(f"a constant of type `{type_}`")
 
 
 def _literal(m: Evaluator, node: nodes.Literal, _: Environment) -> Value:
-    return lifted(m, node.type, node.value)
+    return lift(m, node.type, node.value)
 
 
 def _constant(m: Evaluator, node: nodes.Constant, _: Environment) -> Value:
@@ -83,9 +83,9 @@ def _constant(m: Evaluator, node: nodes.Constant, _: Environment) -> Value:
         return Size(((1, members_of(Sort(m.free.sizes[node.name].__name__, m.free.sizes[node.name]))),))
     if node.name in m.free.quorums:
         return Size((), quorums=((1, node.name),))
-    if node.name in m.free.highest:
+    if node.name in m.free.upper_bounds:
         return number(constant(m, node.name))
-    return lifted(m, *m.constants[node.name])
+    return lift(m, *m.constants[node.name])
 
 
 def _local(_: Evaluator, node: nodes.Local, env: Environment) -> Value:
@@ -98,16 +98,16 @@ def _let(m: Evaluator, node: nodes.Let, env: Environment) -> Value:
 
 def _if(m: Evaluator, node: nodes.If, env: Environment) -> Value:
     test = m.truth(node.test, env)
-    then, other = m.under(test, node.then, env), m.under(neg(test), node.other, env)
+    then, other = m.value_under(test, node.then, env), m.value_under(neg(test), node.other, env)
     if then is None and other is None:
-        raise Nowhere
+        raise AlwaysStuck
     if then is None or other is None:
         return cast(Value, other if then is None else then)
-    return chosen(m, [(test, then), (neg(test), other)])
+    return select(m, [(test, then), (neg(test), other)])
 
 
 def _stuck(_: Evaluator, __: nodes.Stuck, ___: Environment) -> Value:
-    raise Nowhere
+    raise AlwaysStuck
 
 
 def _call(m: Evaluator, node: nodes.Call, env: Environment) -> Value:
@@ -141,46 +141,48 @@ def _or(m: Evaluator, node: nodes.Or, env: Environment) -> Value:
 def _equal(m: Evaluator, node: nodes.Equal, env: Environment) -> Value:
     left, right = m.value(node.left, env), m.value(node.right, env)
     if isinstance(left, Size) or isinstance(right, Size):
-        left, right = _alike(m, left, right)
+        left, right = _unify_numbers(m, left, right)
         if isinstance(left, Size):
-            return counting.number_equal(m, left, right)
+            return cardinality.number_equal(m, left, right)
     return equal(m, left, right)
 
 
-def _alike(m: Evaluator, left: Value, right: Value) -> tuple[Value, Value]:
+def _unify_numbers(m: Evaluator, left: Value, right: Value) -> tuple[Value, Value]:
     """Convert two numbers to the same representation, `Size` or `Number`. The size of a sort can be either."""
-    if isinstance(left, Number) and known(left) is None:
-        return left, _plain(m, right)
-    if isinstance(right, Number) and known(right) is None:
-        return _plain(m, left), right
-    return counting.as_size(left), counting.as_size(right)
+    if isinstance(left, Number) and constant_value(left) is None:
+        return left, _size_to_number(m, right)
+    if isinstance(right, Number) and constant_value(right) is None:
+        return _size_to_number(m, left), right
+    return cardinality.as_size(left), cardinality.as_size(right)
 
 
-def _plain(m: Evaluator, value: Value) -> Value:
+def _size_to_number(m: Evaluator, value: Value) -> Value:
     match value:
-        case Size(sets=((1, Many(all_of=sort)),), halves=(), constant=offset, quorums=()) if sort is not None:
+        case Size(sets=((1, CollectionValue(all_of=sort)),), halves=(), constant=offset, quorums=()) if (
+            sort is not None
+        ):
             name = next(name for name, of in m.free.sizes.items() if of is sort.of)
             return number(constant(m, name), offset)
         case Size():
-            raise Outside("comparing a set's size with an integer in the state", counting.INSTEAD)
+            raise Unsupported("comparing a set's size with an integer in the state", cardinality.INSTEAD)
     return value
 
 
 def less_equal(m: Evaluator, left: Value, right: Value) -> Formula:
     """Return the formula `left <= right`, for numbers or (lexicographically) tuples of numbers."""
     if isinstance(left, Items) and isinstance(right, Items):
-        return _ordered(m, left.items, right.items)
+        return _lexicographic(m, left.items, right.items)
     if isinstance(left, Size) or isinstance(right, Size):
-        left, right = _alike(m, left, right)
+        left, right = _unify_numbers(m, left, right)
         if isinstance(left, Size) and isinstance(right, Size):
-            return counting.less_equal(m, left, right)
+            return cardinality.less_equal(m, left, right)
     return numbers.less_equal(m.signature, expect(Number, left), expect(Number, right))
 
 
-def _ordered(m: Evaluator, left: tuple[Value, ...], right: tuple[Value, ...]) -> Formula:
+def _lexicographic(m: Evaluator, left: tuple[Value, ...], right: tuple[Value, ...]) -> Formula:
     if not left or not right:
         return TRUE if not left else FALSE
-    first, then = less_equal(m, left[0], right[0]), _ordered(m, left[1:], right[1:])
+    first, then = less_equal(m, left[0], right[0]), _lexicographic(m, left[1:], right[1:])
     return conj((first, disj((neg(less_equal(m, right[0], left[0])), then))))
 
 
@@ -194,9 +196,9 @@ def _less(m: Evaluator, node: nodes.Less, env: Environment) -> Value:
 
 def _arithmetic(m: Evaluator, node: nodes.Arithmetic, env: Environment) -> Value:
     left, right = m.value(node.left, env), m.value(node.right, env)
-    left_constant, right_constant = known(left), known(right)
+    left_constant, right_constant = constant_value(left), constant_value(right)
     if left_constant is not None and right_constant is not None:
-        return number(None, _computed(node.operator, left_constant, right_constant))
+        return number(None, _fold_constants(node.operator, left_constant, right_constant))
     if node.operator in ("+", "-"):
         sign = 1 if node.operator == "+" else -1
         if isinstance(left, Number) and right_constant is not None:
@@ -206,17 +208,17 @@ def _arithmetic(m: Evaluator, node: nodes.Arithmetic, env: Environment) -> Value
         if isinstance(left, Number) and isinstance(right, Number):
             return numbers.total(left, right, sign)
         if isinstance(left, Size) or isinstance(right, Size):
-            return counting.combined(counting.as_size(left), counting.as_size(right), sign)
+            return cardinality.combine(cardinality.as_size(left), cardinality.as_size(right), sign)
     if node.operator == "*" and isinstance(right, Size) and left_constant is not None:
-        return counting.scaled(right, left_constant)
+        return cardinality.scale(right, left_constant)
     if node.operator == "*" and isinstance(left, Size) and right_constant is not None:
-        return counting.scaled(left, right_constant)
+        return cardinality.scale(left, right_constant)
     if node.operator == "//" and isinstance(left, Size) and right_constant == 2:
-        return counting.halved(left)
-    raise Outside(f"arithmetic with `{node.operator}`")
+        return cardinality.halve(left)
+    raise Unsupported(f"arithmetic with `{node.operator}`")
 
 
-def _computed(operator: str, left: int, right: int) -> int:
+def _fold_constants(operator: str, left: int, right: int) -> int:
     match operator:
         case "+":
             return left + right
@@ -225,7 +227,7 @@ def _computed(operator: str, left: int, right: int) -> int:
         case "*":
             return left * right
     if (operator in ("//", "%") and right == 0) or (operator == "**" and right < 0):
-        raise Nowhere
+        raise AlwaysStuck
     return left // right if operator == "//" else left % right if operator == "%" else int(left**right)
 
 
@@ -233,7 +235,7 @@ def _extreme(m: Evaluator, node: nodes.Extreme, env: Environment) -> Value:
     best, *others = (m.value(operand, env) for operand in node.operands)
     for other in others:
         kept = less_equal(m, best, other) if node.which == "min" else less_equal(m, other, best)
-        best = chosen(m, [(kept, best), (neg(kept), other)])
+        best = select(m, [(kept, best), (neg(kept), other)])
     return best
 
 
@@ -262,8 +264,8 @@ def _cases_of(m: Evaluator, union: Expr, option: FiniteType, env: Environment) -
     """Return the cases in which a union value has the given option."""
     wanted = tag_of(option)
     if sum(tag_of(each) == wanted for each in options(union.type)) > 1:
-        raise Outside(f"distinguishing the options of `{union.type}`")
-    return tagged(m.value(union, env), wanted)
+        raise Unsupported(f"distinguishing the options of `{union.type}`")
+    return cases_with_tag(m.value(union, env), wanted)
 
 
 def _is(m: Evaluator, node: nodes.Is, env: Environment) -> Value:
@@ -274,8 +276,8 @@ def _as(m: Evaluator, node: nodes.As, env: Environment) -> Value:
     cases = _cases_of(m, node.value, node.type, env)
     m.fail(neg(disj(condition for condition, _ in cases)))
     if not cases:
-        raise Nowhere
-    return chosen(m, cases)
+        raise AlwaysStuck
+    return select(m, cases)
 
 
 def _coerce(m: Evaluator, node: nodes.Coerce, env: Environment) -> Value:
@@ -291,7 +293,7 @@ def _item(m: Evaluator, node: nodes.Item, env: Environment) -> Value:
     return expect(Items, m.value(node.tuple, env)).items[node.place]
 
 
-SCALARS: dict[type[Expr], Row] = {
+SCALARS: dict[type[Expr], Handler] = {
     nodes.Literal: _literal,
     nodes.Constant: _constant,
     nodes.Local: _local,

@@ -28,6 +28,8 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.proofs.first_order import numbers
+from checker.proofs.first_order.errors import Unsupported
+from checker.proofs.first_order.evaluator import Evaluator, expect
 from checker.proofs.first_order.free_constants import BoundOf, contains, parts_of
 from checker.proofs.first_order.logic import (
     FALSE,
@@ -44,27 +46,25 @@ from checker.proofs.first_order.logic import (
     implies,
     neg,
 )
-from checker.proofs.first_order.machine import Evaluator, expect
-from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.signature import INTEGER, at_most
 from checker.proofs.first_order.values import (
-    NOTHING,
+    NONE,
+    CollectionValue,
+    EnumValue,
     Items,
-    Many,
     Member,
-    Named,
-    Nothing,
+    MemberGenerator,
+    NoneValue,
     Number,
     Options,
     Record,
     Size,
     Table,
     Value,
-    Way,
+    cases_with_tag,
     member,
     number,
     tag_of,
-    tagged,
 )
 
 
@@ -76,27 +76,27 @@ def sort_of(type_: SortType) -> Sort:
 # -- every value of a type ------------------------------------------------------------------------
 
 
-def every(m: Evaluator, type_: FiniteType) -> list[Way]:
+def every(m: Evaluator, type_: FiniteType) -> list[MemberGenerator]:
     """Return generators for all values of a type, one per shape."""
     match type_:
         case SortType():
             element = fresh(sort_of(type_))
-            return [Way((element,), TRUE, member(element))]
+            return [MemberGenerator((element,), TRUE, member(element))]
         case IntType():
             integer = fresh(INTEGER)
-            return [Way((integer,), within(m, type_, number(integer)), number(integer))]
+            return [MemberGenerator((integer,), within(m, type_, number(integer)), number(integer))]
         case BoolType():
-            return [Way((), TRUE, FALSE), Way((), TRUE, TRUE)]
+            return [MemberGenerator((), TRUE, FALSE), MemberGenerator((), TRUE, TRUE)]
         case NoneType():
-            return [Way((), TRUE, NOTHING)]
+            return [MemberGenerator((), TRUE, NONE)]
         case EnumType(cls=cls):
-            return [Way((), TRUE, Named(cls, ((element, TRUE),))) for element in cls]
+            return [MemberGenerator((), TRUE, EnumValue(cls, ((element, TRUE),))) for element in cls]
         case UnionType(options=parts):
             return [generator for part in parts for generator in every(m, part)]
         case RecordType(cls=cls, fields=fields):
             names = [name for name, _ in fields]
             return [
-                _together(
+                _combine_generators(
                     generators,
                     Record(
                         cls, tuple(zip(names, [generator.value for generator in generators], strict=True))
@@ -106,15 +106,15 @@ def every(m: Evaluator, type_: FiniteType) -> list[Way]:
             ]
         case TupleType(items=parts):
             return [
-                _together(generators, Items(tuple(generator.value for generator in generators)))
+                _combine_generators(generators, Items(tuple(generator.value for generator in generators)))
                 for generators in product(*(every(m, part) for part in parts))
             ]
-    raise Outside(f"enumerating the values of type `{type_}`")
+    raise Unsupported(f"enumerating the values of type `{type_}`")
 
 
-def _together(generators: tuple[Way, ...], value: Value) -> Way:
+def _combine_generators(generators: tuple[MemberGenerator, ...], value: Value) -> MemberGenerator:
     variables = tuple(variable for generator in generators for variable in generator.variables)
-    return Way(variables, conj(generator.condition for generator in generators), value)
+    return MemberGenerator(variables, conj(generator.condition for generator in generators), value)
 
 
 # -- type and bounds checks -------- -----------------------------------------------------------------
@@ -123,11 +123,11 @@ def _together(generators: tuple[Way, ...], value: Value) -> Way:
 def constant(m: Evaluator, name: str) -> Term:
     """Return the integer term for a free constant, registering its lower bound as an axiom."""
     symbol = Symbol(name, (), INTEGER)
-    if symbol not in m.signature.known:
-        least = 1 if name in m.free.sizes else m.free.highest.get(name)
-        m.signature.known[symbol] = []
+    if symbol not in m.signature.symbol_axioms:
+        least = 1 if name in m.free.sizes else m.free.upper_bounds.get(name)
+        m.signature.symbol_axioms[symbol] = []
         if least is not None:
-            m.signature.learn(symbol, at_most(m.signature.numeral(least), Apply(symbol)))
+            m.signature.add_axiom(symbol, at_most(m.signature.numeral(least), Apply(symbol)))
     return Apply(symbol)
 
 
@@ -145,7 +145,7 @@ def within(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[str
     return disj(
         conj((condition, _within(m, option, inner, ignored)))
         for option in (type_.options if isinstance(type_, UnionType) else (type_,))
-        for condition, inner in tagged(value, tag_of(option))
+        for condition, inner in cases_with_tag(value, tag_of(option))
     )
 
 
@@ -164,12 +164,12 @@ def _within(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[st
                 TRUE if high is None else numbers.less_equal(m.signature, value, _bound(m, high)),
             ))  # fmt: skip
         case IntType(), Size():
-            raise Outside("using a set's size as a key or as a bounded integer")
+            raise Unsupported("using a set's size as a key or as a bounded integer")
         case RecordType(fields=fields), Record():
             return conj(inside(part, value[name]) for name, part in fields)
         case TupleType(items=parts), Items(items=items):
             return conj(map(inside, parts, items)) if len(parts) == len(items) else FALSE
-        case SetType(item=item, capacity=None), Many():
+        case SetType(item=item, capacity=None), CollectionValue():
             return conj(
                 forall(generator.variables, implies(generator.condition, inside(item, generator.value)))
                 for generator in value.generators()
@@ -183,7 +183,7 @@ def _within(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[st
                 )
                 for generator in every(m, type_.key)
             )
-    raise Outside(f"checking a value against the bounds of `{type_}`")
+    raise Unsupported(f"checking a value against the bounds of `{type_}`")
 
 
 def may_exceed(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
@@ -193,7 +193,7 @@ def may_exceed(m: Evaluator, type_: FiniteType, value: Value, ignored: Container
     """
     try:
         return neg(within(m, type_, value, ignored))
-    except Outside:
+    except Unsupported:
         return TRUE
 
 
@@ -203,7 +203,7 @@ def require_same_keys(m: Evaluator, left: FiniteType, right: FiniteType) -> None
     The compiler treats `Between(0, 3)` and `Between(0, "top")` as the same type when `top` is 3.
     """
     if domain_of(m, left) != domain_of(m, right):
-        raise Outside(
+        raise Unsupported(
             f"a map with the keys `{right}` in place of one with the keys `{left}`",
             "Use one type of keys for both maps.",
         )
@@ -222,7 +222,7 @@ def require_keys(m: Evaluator, type_: FiniteType, value: Value) -> None:
     a bound.
     """
     for option in type_.options if isinstance(type_, UnionType) else (type_,):
-        for _, inner in tagged(value, tag_of(option)) if contains(option, MapType) else ():
+        for _, inner in cases_with_tag(value, tag_of(option)) if contains(option, MapType) else ():
             match option, inner:
                 case MapType(), Table():
                     require_same_keys(m, option.key, inner.key)
@@ -235,7 +235,7 @@ def require_keys(m: Evaluator, type_: FiniteType, value: Value) -> None:
                     for part, item in zip(parts, items, strict=True):
                         require_keys(m, part, item)
                 case _:
-                    raise Outside(f"a map inside `{option}`")
+                    raise Unsupported(f"a map inside `{option}`")
 
 
 # -- values as terms ------------------------------------------------------------------------------
@@ -246,7 +246,7 @@ Label = tuple[Any, ...]
 HOLE: Label = (...,)
 
 
-def shown(label: Label) -> str:
+def format_label(label: Label) -> str:
     """Format a label as the suffix of a symbol name."""
     words = [
         getattr(part, "name", None) or getattr(part, "__name__", str(part))
@@ -257,7 +257,7 @@ def shown(label: Label) -> str:
 
 
 @frozen
-class Taken:
+class Decomposition:
     """One case of a decomposed value: when `condition` holds, the value has this label and these terms."""
 
     condition: Formula
@@ -265,53 +265,59 @@ class Taken:
     terms: tuple[Term, ...]
 
 
-def taken_apart(m: Evaluator, value: Value) -> list[Taken]:
+def decompose(m: Evaluator, value: Value) -> list[Decomposition]:
     """Decompose a value into its possible shapes. Exactly one of their conditions holds."""
-    return [case for case in _apart(m, value) if case.condition != FALSE]
+    return [case for case in _decompose(m, value) if case.condition != FALSE]
 
 
-def _apart(m: Evaluator, value: Value) -> Iterator[Taken]:
+def _decompose(m: Evaluator, value: Value) -> Iterator[Decomposition]:
     match value:
         case Formula():
-            yield Taken(value, ("true",), ())
-            yield Taken(neg(value), ("false",), ())
+            yield Decomposition(value, ("true",), ())
+            yield Decomposition(neg(value), ("false",), ())
         case Member(cases=cases):
-            yield from (Taken(condition, HOLE, (term,)) for condition, term in cases)
+            yield from (Decomposition(condition, HOLE, (term,)) for condition, term in cases)
         case Number(cases=numbered):
             for condition, term, offset in numbered:
-                yield Taken(condition, HOLE, (numbers.term_of(m.signature, term, offset),))
-        case Named(cases=named):
-            yield from (Taken(condition, (part,), ()) for part, condition in named)
-        case Nothing():
-            yield Taken(TRUE, (None,), ())
+                yield Decomposition(condition, HOLE, (numbers.term_of(m.signature, term, offset),))
+        case EnumValue(cases=named):
+            yield from (Decomposition(condition, (part,), ()) for part, condition in named)
+        case NoneValue():
+            yield Decomposition(TRUE, (None,), ())
         case Options(cases=options):
             for condition, inner in options:
-                yield from (_also(condition, part) for part in _apart(m, inner))
+                yield from (_add_condition(condition, part) for part in _decompose(m, inner))
         case Record(cls=cls, fields=fields):
-            yield from _parts(m, (cls,), tuple(inner for _, inner in fields))
+            yield from _decompose_product(m, (cls,), tuple(inner for _, inner in fields))
         case Items(items=items):
-            yield from _parts(m, (len(items),), items)
+            yield from _decompose_product(m, (len(items),), items)
         case _:
-            what = "a set" if isinstance(value, Many) else "a map" if isinstance(value, Table) else "a count"
-            raise Outside(f"{what} as a member of a set or as a key")
+            what = (
+                "a set"
+                if isinstance(value, CollectionValue)
+                else "a map"
+                if isinstance(value, Table)
+                else "a count"
+            )
+            raise Unsupported(f"{what} as a member of a set or as a key")
 
 
-def _parts(m: Evaluator, label: Label, values: tuple[Value, ...]) -> Iterator[Taken]:
-    for combination in product(*(taken_apart(m, inner) for inner in values)):
+def _decompose_product(m: Evaluator, label: Label, values: tuple[Value, ...]) -> Iterator[Decomposition]:
+    for combination in product(*(decompose(m, inner) for inner in values)):
         condition = conj(case.condition for case in combination)
         if condition != FALSE:
             labels = tuple(part for case in combination for part in case.label)
-            yield Taken(
+            yield Decomposition(
                 condition, (*label, *labels), tuple(term for case in combination for term in case.terms)
             )
 
 
-def _also(condition: Formula, case: Taken) -> Taken:
-    return Taken(conj((condition, case.condition)), case.label, case.terms)
+def _add_condition(condition: Formula, case: Decomposition) -> Decomposition:
+    return Decomposition(conj((condition, case.condition)), case.label, case.terms)
 
 
 def as_number(value: Value) -> Number:
     """Return the value as a `Number`. Raises `Unsupported` for a cardinality or any other value."""
     if isinstance(value, Size):
-        raise Outside("using a set's size as an ordinary integer")
+        raise Unsupported("using a set's size as an ordinary integer")
     return expect(Number, value)

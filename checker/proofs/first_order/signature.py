@@ -38,7 +38,7 @@ from checker.proofs.first_order.logic import (
     same,
     symbols,
 )
-from checker.proofs.first_order.quorum_sizes import Quorums, QuorumSizes
+from checker.proofs.first_order.quorum_sizes import QuorumFamily, QuorumSizes
 
 INTEGER = Sort("Integer", int)
 """The sort of integers. Only their order, successor and predecessor are axiomatised."""
@@ -62,12 +62,12 @@ class Signature:
     """The symbols of one model, with their axioms."""
 
     numerals: dict[Symbol, int] = field(factory=dict)
-    quorums: dict[Symbol, Quorums] = field(factory=dict)
+    quorums: dict[Symbol, QuorumFamily] = field(factory=dict)
     """The quorum family of each membership relation."""
     quorum_sizes: QuorumSizes = field(factory=QuorumSizes)
-    counted: dict[Any, str] = field(factory=dict)
+    size_constants: dict[Any, str] = field(factory=dict)
     """Maps the class of each sort to the name of the constant that is its size."""
-    known: dict[Symbol, list[Formula]] = field(factory=dict)
+    symbol_axioms: dict[Symbol, list[Formula]] = field(factory=dict)
     """The axioms about each symbol, which come from its type or its definition."""
     definitions: dict[Symbol, tuple[tuple[Variable, ...], Formula]] = field(factory=dict)
     """The parameters and the defining formula of each defined symbol."""
@@ -85,17 +85,17 @@ class Signature:
         """
         quorums = Sort(f"Quorum.{size or members.name}", (members.of, size))
         membership = Symbol(f"in.{quorums.name}", (members, quorums), None)
-        self.quorums[membership] = Quorums(self.counted.get(members.of, members.name), size)
+        self.quorums[membership] = QuorumFamily(self.size_constants.get(members.of, members.name), size)
         return quorums, membership
 
-    def learn(self, symbol: Symbol, axiom: Formula) -> None:
+    def add_axiom(self, symbol: Symbol, axiom: Formula) -> None:
         """Add an axiom about a symbol. It must hold in every finite instance."""
-        self.known.setdefault(symbol, []).append(axiom)
+        self.symbol_axioms.setdefault(symbol, []).append(axiom)
 
     def define(self, symbol: Symbol, variables: Iterable[Variable], definition: Formula) -> None:
         """Define a symbol by a formula over its parameters. Every finite instance must have such a function."""
         self.definitions[symbol] = tuple(variables), definition
-        self.learn(symbol, forall(variables, definition))
+        self.add_axiom(symbol, forall(variables, definition))
 
     def axioms(self, formulas: Iterable[Formula]) -> list[Formula]:
         """Return the axioms for the symbols in the formulas, and transitively for the symbols in those axioms."""
@@ -110,30 +110,30 @@ class Signature:
             ):
                 new = [LESS_EQUAL, *(symbol for symbol in new if symbol != LESS_EQUAL)]
             used.update(dict.fromkeys(new))
-            pending = [axiom for symbol in new for axiom in self._about(symbol)]
+            pending = [axiom for symbol in new for axiom in self._axioms_for(symbol)]
             axioms += pending
         quorums = [symbol for symbol in used if symbol in self.quorums]
         axioms += [
-            self._meeting(symbol, other)
+            self._intersection_axiom(symbol, other)
             for symbol, other in combinations(quorums, 2)
             if symbol.arguments[0] == other.arguments[0]
-            and self.quorum_sizes.meet(self.quorums[symbol], self.quorums[other])
+            and self.quorum_sizes.intersect(self.quorums[symbol], self.quorums[other])
         ]
-        return axioms + self._between(symbol for symbol in used if symbol in self.numerals)
+        return axioms + self._numeral_axioms(symbol for symbol in used if symbol in self.numerals)
 
-    def _about(self, symbol: Symbol) -> list[Formula]:
+    def _axioms_for(self, symbol: Symbol) -> list[Formula]:
         if symbol in self.quorums:
-            return self._quorum(symbol)
-        return _INTEGERS[symbol]() if symbol in _INTEGERS else self.known.get(symbol, [])
+            return self._quorum_axioms(symbol)
+        return _INTEGER_AXIOMS[symbol]() if symbol in _INTEGER_AXIOMS else self.symbol_axioms.get(symbol, [])
 
-    def _quorum(self, membership: Symbol) -> list[Formula]:
+    def _quorum_axioms(self, membership: Symbol) -> list[Formula]:
         """Return the intersection and minimum-size axioms that are justified for one quorum family."""
         family = self.quorums[membership]
-        intersect, least = self.quorum_sizes.meet(family, family), self.quorum_sizes.least(family)
-        axioms = [self._meeting(membership, membership)] if intersect else []
-        return [*axioms, *([self._members(membership, least)] if least > intersect else [])]
+        intersect, least = self.quorum_sizes.intersect(family, family), self.quorum_sizes.min_size(family)
+        axioms = [self._intersection_axiom(membership, membership)] if intersect else []
+        return [*axioms, *([self._size_axiom(membership, least)] if least > intersect else [])]
 
-    def _meeting(self, membership: Symbol, other: Symbol) -> Formula:
+    def _intersection_axiom(self, membership: Symbol, other: Symbol) -> Formula:
         """Return the quorum intersection axiom. The caller must have proved that the sizes add up to more
         than the sort's.
         """
@@ -144,7 +144,7 @@ class Signature:
             exists((member,), conj((holds(membership, member, first), holds(other, member, second)))),
         )
 
-    def _members(self, membership: Symbol, count: int) -> Formula:
+    def _size_axiom(self, membership: Symbol, count: int) -> Formula:
         """Return the axiom that each quorum has `count` distinct members. The caller must have proved that
         lower bound.
         """
@@ -156,7 +156,7 @@ class Signature:
             exists(witnesses, conj([*(holds(membership, one, quorum) for one in witnesses), *distinct])),
         )
 
-    def _between(self, used: Iterable[Symbol]) -> list[Formula]:
+    def _numeral_axioms(self, used: Iterable[Symbol]) -> list[Formula]:
         """Return axioms that order the numerals, and say that no integer lies between consecutive ones."""
         axioms = []
         number = fresh(INTEGER)
@@ -169,7 +169,7 @@ class Signature:
 
 
 @cache
-def _order() -> list[Formula]:
+def _order_axioms() -> list[Formula]:
     """Return the axioms of a total order."""
     x, y, z = (fresh(INTEGER) for _ in range(3))
     return [
@@ -180,7 +180,7 @@ def _order() -> list[Formula]:
     ]
 
 
-def _next() -> list[Formula]:
+def _successor_axioms() -> list[Formula]:
     """Return the axioms that `next(x)` is the least integer greater than `x`."""
     x, y = fresh(INTEGER), fresh(INTEGER)
     after = Apply(NEXT, (x,))
@@ -190,7 +190,7 @@ def _next() -> list[Formula]:
     ]
 
 
-def _prior() -> list[Formula]:
+def _predecessor_axioms() -> list[Formula]:
     """Return the axioms that `prior(x)` is the greatest integer less than `x`."""
     x, y = fresh(INTEGER), fresh(INTEGER)
     before = Apply(PRIOR, (x,))
@@ -200,4 +200,8 @@ def _prior() -> list[Formula]:
     ]
 
 
-_INTEGERS: dict[Symbol, Callable[[], list[Formula]]] = {LESS_EQUAL: _order, NEXT: _next, PRIOR: _prior}
+_INTEGER_AXIOMS: dict[Symbol, Callable[[], list[Formula]]] = {
+    LESS_EQUAL: _order_axioms,
+    NEXT: _successor_axioms,
+    PRIOR: _predecessor_axioms,
+}

@@ -18,7 +18,7 @@ from checker.proofs.first_order.logic import (
     Symbol,
     Term,
     Variable,
-    in_order,
+    sort_variables,
     symbols,
 )
 
@@ -41,7 +41,9 @@ class _Names:
         return self.given[entity]
 
 
-def smtlib(named: Mapping[str, Formula], others: Sequence[Formula], comments: Iterable[str] = ()) -> str:
+def format_smtlib(
+    named: Mapping[str, Formula], others: Sequence[Formula], comments: Iterable[str] = ()
+) -> str:
     """Return an SMT-LIB script that checks the satisfiability of the formulas. Free variables become constants.
 
     Each formula in `named` is guarded by a Boolean constant, so that the solver can report an unsat core.
@@ -52,7 +54,7 @@ def smtlib(named: Mapping[str, Formula], others: Sequence[Formula], comments: It
     lines += ["(set-info :status unsat)"] if lines else []
     lines.append("(set-logic UF)")
     used = list(symbols(formulas))
-    constants = in_order(frozenset().union(*(formula.free for formula in formulas)))
+    constants = sort_variables(frozenset().union(*(formula.free for formula in formulas)))
     sorts: dict[Sort, None] = {}
     for symbol in used:
         sorts.update(dict.fromkeys((*symbol.arguments, *([symbol.result] if symbol.result else []))))
@@ -66,8 +68,10 @@ def smtlib(named: Mapping[str, Formula], others: Sequence[Formula], comments: It
         lines.append(f"(declare-fun {names.of(symbol)} ({arguments}) {result})")
     lines += [f"(declare-fun {names.of(entry)} () {names.of(entry.sort)})" for entry in constants]
     lines += [f"(declare-fun |{ASSUMED}{name}| () Bool)" for name in named]
-    lines += [f"(assert (=> |{ASSUMED}{name}| {_formula(names, entry)}))" for name, entry in named.items()]
-    lines += [f"(assert {_formula(names, formula)})" for formula in others]
+    lines += [
+        f"(assert (=> |{ASSUMED}{name}| {_format_formula(names, entry)}))" for name, entry in named.items()
+    ]
+    lines += [f"(assert {_format_formula(names, formula)})" for formula in others]
     return "\n".join([*lines, "(check-sat)", ""])
 
 
@@ -81,28 +85,30 @@ def _bound_sorts(formula: Formula) -> Iterable[Sort]:
             yield from _bound_sorts(body)
 
 
-def _formula(names: _Names, formula: Formula) -> str:
+def _format_formula(names: _Names, formula: Formula) -> str:
     match formula:
         case Atom(symbol=symbol, arguments=arguments):
             head = "=" if symbol is None else names.of(symbol)
-            text = f"({head} {' '.join(_term(names, term) for term in arguments)})" if arguments else head
+            text = (
+                f"({head} {' '.join(_format_term(names, term) for term in arguments)})" if arguments else head
+            )
             return text if formula.positive else f"(not {text})"
         case Junction(parts=()):
             return "true" if formula.every else "false"
         case Junction(parts=parts):
-            return f"({'and' if formula.every else 'or'} {' '.join(_formula(names, part) for part in parts)})"
+            return f"({'and' if formula.every else 'or'} {' '.join(_format_formula(names, part) for part in parts)})"
         case Quantified(variables=variables):
             bound = " ".join(f"({names.of(term)} {names.of(term.sort)})" for term in variables)
-            return f"({'forall' if formula.every else 'exists'} ({bound}) {_formula(names, formula.body)})"
+            return f"({'forall' if formula.every else 'exists'} ({bound}) {_format_formula(names, formula.body)})"
     raise TypeError(formula)
 
 
-def _term(names: _Names, term: Term) -> str:
+def _format_term(names: _Names, term: Term) -> str:
     if isinstance(term, Variable):
         return names.of(term)
     text = names.of(term.symbol)
     return (
-        f"({text} {' '.join(_term(names, argument) for argument in term.arguments)})"
+        f"({text} {' '.join(_format_term(names, argument) for argument in term.arguments)})"
         if term.arguments
         else text
     )

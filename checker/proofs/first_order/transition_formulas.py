@@ -15,20 +15,27 @@ from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.program import Choice, Predicate, Program, Transition
 from checker.lang.errors import InternalError
 from checker.lang.types import MapType, SetType
-from checker.proofs.first_order.collections import COLLECTIONS, gathered, ways_of
-from checker.proofs.first_order.comparing import equal, included
+from checker.proofs.first_order.collections import COLLECTIONS, from_generators, generators_of
+from checker.proofs.first_order.comparisons import equal, is_subset
+from checker.proofs.first_order.errors import Unsupported
+from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler, expect
 from checker.proofs.first_order.free_constants import FreeConstants, contains
-from checker.proofs.first_order.logic import FALSE, TRUE, Formula, conj, disj, exists, in_order, neg
-from checker.proofs.first_order.machine import Environment, Evaluator, Row, expect
-from checker.proofs.first_order.outside import Outside
-from checker.proofs.first_order.ranging import RANGING
+from checker.proofs.first_order.fresh_values import fresh_value
+from checker.proofs.first_order.iteration import ITERATION
+from checker.proofs.first_order.logic import FALSE, TRUE, Formula, conj, disj, exists, neg, sort_variables
 from checker.proofs.first_order.scalars import SCALARS
 from checker.proofs.first_order.shapes import every, may_exceed, require_keys, within
 from checker.proofs.first_order.signature import Signature
-from checker.proofs.first_order.unknown import unknown
-from checker.proofs.first_order.values import Many, Nothing, Record, Value, Way, options
+from checker.proofs.first_order.values import (
+    CollectionValue,
+    MemberGenerator,
+    NoneValue,
+    Record,
+    Value,
+    options,
+)
 
-ROWS: dict[type[Expr], Row] = {**SCALARS, **COLLECTIONS, **RANGING}
+HANDLERS: dict[type[Expr], Handler] = {**SCALARS, **COLLECTIONS, **ITERATION}
 """The evaluator's handler for each class of IR expression."""
 
 
@@ -50,7 +57,7 @@ class Steps:
 
 
 @frozen
-class Question:
+class EncodedPredicate:
     """An encoded predicate: the formula that it holds, and the condition that evaluating it may raise.
 
     `holds` is true if the predicate returns True, and false if it returns False.
@@ -60,7 +67,7 @@ class Question:
     stuck: Formula
 
     @property
-    def wrong(self) -> Formula:
+    def violation(self) -> Formula:
         """The condition that the predicate is false or may raise."""
         return disj((neg(self.holds), self.stuck))
 
@@ -83,14 +90,14 @@ class FormulaModel:
         self._is_abstract = is_abstract
         self.program = program
         self.signature = signature or Signature(
-            quorum_sizes=free.quorum_sizes, counted={sort: name for name, sort in free.sizes.items()}
+            quorum_sizes=free.quorum_sizes, size_constants={sort: name for name, sort in free.sizes.items()}
         )
-        self.machine = Evaluator(program, free, self.signature, ROWS)
+        self.machine = Evaluator(program, free, self.signature, HANDLERS)
 
     @cached_property
     def state(self) -> Record:
         """An arbitrary state, constrained only by its type."""
-        return cast(Record, unknown(self.machine, self.program.state, "s"))
+        return cast(Record, fresh_value(self.machine, self.program.state, "s"))
 
     def steps(self, transition: Transition, state: Value | None) -> Steps:
         """Encode an action from `state`, or an initialiser if `state` is None. Raises `Unsupported`."""
@@ -104,19 +111,19 @@ class FormulaModel:
             paths = [
                 extended
                 for path, scope in paths
-                for extended in self._chosen(transition, choice, path, scope)
+                for extended in self._bind_choice(transition, choice, path, scope)
             ]
         steps = []
         for path, scope in paths:
-            outcome = m.under(path, transition.body, scope)
+            outcome = m.value_under(path, transition.body, scope)
             for condition, successor in () if outcome is None else options(outcome):
                 taken = conj((path, condition))
-                if taken != FALSE and not isinstance(successor, Nothing):
+                if taken != FALSE and not isinstance(successor, NoneValue):
                     require_keys(m, self.program.state, successor)
                     steps.append(Step(taken, expect(Record, successor)))
         return Steps(transition.name, tuple(steps), m.stuck)
 
-    def _chosen(
+    def _bind_choice(
         self, transition: Transition, choice: Choice, path: Formula, env: Environment
     ) -> list[tuple[Formula, Environment]]:
         paths = []
@@ -128,25 +135,31 @@ class FormulaModel:
 
     def _options(
         self, transition: Transition, choice: Choice, path: Formula, env: Environment
-    ) -> Sequence[Way]:
+    ) -> Sequence[MemberGenerator]:
         m, name = self.machine, f"{transition.name}({choice.name})"  # cannot clash with a field of the state
         if choice.domain is None:
             if contains(choice.type, SetType, MapType):
-                value = unknown(m, choice.type, name)
-                return [Way((), within(m, choice.type, value) if self._is_abstract else TRUE, value)]
+                value = fresh_value(m, choice.type, name)
+                return [
+                    MemberGenerator((), within(m, choice.type, value) if self._is_abstract else TRUE, value)
+                ]
             return every(m, choice.type)
-        domain = m.under(path, choice.domain, env)
+        domain = m.value_under(path, choice.domain, env)
         if domain is None:
             return []
-        generators = ways_of(m, domain)
+        generators = generators_of(m, domain)
         item = cast(SetType, choice.type).item if choice.subsets else choice.type
         for generator in generators:
             m.fail(conj((path, generator.condition, may_exceed(m, item, generator.value))))
         if not choice.subsets:
             return generators
-        value = unknown(m, choice.type, name)
-        members = domain if isinstance(domain, Many) else gathered(m, lambda: ways_of(m, domain))
-        return [Way((), included(value, members), value)]
+        value = fresh_value(m, choice.type, name)
+        members = (
+            domain
+            if isinstance(domain, CollectionValue)
+            else from_generators(m, lambda: generators_of(m, domain))
+        )
+        return [MemberGenerator((), is_subset(value, members), value)]
 
     def enabled(self, transition: Transition, state: Value) -> Formula:
         """Return the formula that an action is enabled for some parameters, not counting those for which it raises.
@@ -160,19 +173,19 @@ class FormulaModel:
             choice.subsets or (choice.domain is None and contains(choice.type, SetType, MapType))
             for choice in transition.choices
         ):
-            raise Outside(
+            raise Unsupported(
                 "deciding whether an action with a set or map parameter is enabled", at=transition.at
             )
         encoded = self.steps(transition, state)
         possible = [conj((step.taken, neg(encoded.stuck))) for step in encoded.steps]
-        return disj(exists(in_order(taken.free), taken) for taken in possible)
+        return disj(exists(sort_variables(taken.free), taken) for taken in possible)
 
-    def ask(self, predicate: Predicate, *states: Value) -> Question:
+    def encode(self, predicate: Predicate, *states: Value) -> EncodedPredicate:
         """Encode a predicate over the given states. Raises `Unsupported`."""
         m = self.machine
         m.stuck = FALSE
         holds = m.truth_under(TRUE, predicate.body, dict(zip(predicate.states, states, strict=True)))
-        return Question(holds, m.stuck)
+        return EncodedPredicate(holds, m.stuck)
 
     def same(self, left: Value, right: Value) -> Formula:
         """Return the formula that two states are equal."""

@@ -46,7 +46,7 @@ class Number:
 
 
 @frozen
-class Named:
+class EnumValue:
     """An Enum value: each possible member, with the condition that the value is that member."""
 
     cls: type[Enum]
@@ -54,7 +54,7 @@ class Named:
 
 
 @frozen
-class Nothing:
+class NoneValue:
     """The value None."""
 
 
@@ -84,7 +84,7 @@ class Options:
 
 
 @frozen
-class Way:
+class MemberGenerator:
     """A generator of collection members: the set `{value for variables if condition}`."""
 
     variables: tuple[Variable, ...]
@@ -93,7 +93,7 @@ class Way:
 
 
 @frozen(eq=False)
-class Many:
+class CollectionValue:
     """A set, or a sequence of unknown length. `generators` describes all its members, with fresh variables on
     each call.
 
@@ -102,9 +102,9 @@ class Many:
     """
 
     has: Callable[[Value], Formula]
-    generators: Callable[[], Sequence[Way]]
+    generators: Callable[[], Sequence[MemberGenerator]]
     all_of: Sort | None = None
-    counted: Many | None = None
+    counted: CollectionValue | None = None
 
 
 @frozen(eq=False)
@@ -123,15 +123,27 @@ class Size:
     of quorum-size constants (`quorums`).
     """
 
-    sets: tuple[tuple[int, Many], ...]
+    sets: tuple[tuple[int, CollectionValue], ...]
     halves: tuple[tuple[int, Sort], ...] = ()
     constant: int = 0
     quorums: tuple[tuple[int, str], ...] = ()
 
 
-Value = Formula | Member | Number | Named | Nothing | Record | Items | Options | Many | Table | Size
+Value = (
+    Formula
+    | Member
+    | Number
+    | EnumValue
+    | NoneValue
+    | Record
+    | Items
+    | Options
+    | CollectionValue
+    | Table
+    | Size
+)
 
-NOTHING = Nothing()
+NONE = NoneValue()
 
 
 def member(term: Term) -> Member:
@@ -144,7 +156,7 @@ def number(term: Term | None, offset: int = 0) -> Number:
     return Number(((TRUE, term, offset),))
 
 
-def known(value: Value) -> int | None:
+def constant_value(value: Value) -> int | None:
     """Return the value of a constant integer, or None for any other value."""
     if isinstance(value, Number) and len(value.cases) == 1 and value.cases[0][1] is None:
         return value.cases[0][2]
@@ -162,13 +174,13 @@ def tag(value: Value) -> Any:
             return int
         case Member():
             return value.cases[0][1].sort.of
-        case Named() | Record():
+        case EnumValue() | Record():
             return value.cls
-        case Nothing():
+        case NoneValue():
             return type(None)
         case Items():
             return tuple
-        case Many():
+        case CollectionValue():
             return frozenset if value.counted is None else tuple
         case Table():
             return dict
@@ -192,7 +204,7 @@ def tag_of(type_: FiniteType) -> Any:
     return type_.cls if isinstance(type_, EnumType | SortType | RecordType) else _TAGS[type(type_)]
 
 
-def tagged(value: Value, wanted: Any) -> list[tuple[Formula, Value]]:
+def cases_with_tag(value: Value, wanted: Any) -> list[tuple[Formula, Value]]:
     """Return the cases of a value that have the given tag."""
     return [(condition, inner) for condition, inner in options(value) if tag(inner) == wanted]
 

@@ -28,8 +28,8 @@ from checker.compiler.ir.nodes import (
     Or,
     Quantifier,
 )
-from checker.compiler.ir.typing import same
-from checker.compiler.ir.walk import binders, everything, transformed
+from checker.compiler.ir.traversal import binders, iter_subexpressions, rewrite_bottom_up
+from checker.compiler.ir.typing import same_type
 from checker.lang.types import FiniteType, SetType
 
 
@@ -96,7 +96,7 @@ class Atom:
     """
 
     source: str
-    denied: str
+    negated: str
     expr: Expr = field(repr=False)
     uses: frozenset[str] = frozenset()
     words: tuple[str, ...] = ()
@@ -117,10 +117,10 @@ class SignedAtom:
     @property
     def source(self) -> str:
         """The literal as Python source."""
-        return self.atom.source if self.holds else self.atom.denied
+        return self.atom.source if self.holds else self.atom.negated
 
     @property
-    def parts(self) -> tuple[str, ...]:
+    def disjuncts(self) -> tuple[str, ...]:
         """The literal's disjuncts as Python source: the guard, if there is one, and then the test."""
         guard = self.atom.guard
         if guard is None or not self.holds:
@@ -128,7 +128,7 @@ class SignedAtom:
         return (guard.source, self.source.removeprefix(f"{guard.source} or "))
 
     @property
-    def premise(self) -> bool:
+    def is_premise(self) -> bool:
         """True for a negative literal, which acts as a premise when the clause is read as an implication."""
         return self.holds == self.atom.negative
 
@@ -144,7 +144,7 @@ class SignedAtom:
 def as_type(term: Term, type_: FiniteType) -> Expr:
     """Return the term's expression, coerced to a type that includes all of its values."""
     expr = term.expr
-    if same(expr.type, type_):
+    if same_type(expr.type, type_):
         return expr
     if isinstance(expr, Literal):
         return evolve(expr, type=type_)
@@ -206,7 +206,7 @@ def empty(collection: Term) -> Atom:
                 ("no", *collection.words), collection.weight + 1)  # fmt: skip
 
 
-def truth(term: Term, *, may_raise: bool = False) -> Atom:
+def bool_atom(term: Term, *, may_raise: bool = False) -> Atom:
     """Build an atom from a Boolean term."""
     return Atom(term.source, f"not {term.source}", term.expr, term.uses, term.words, term.weight, may_raise)
 
@@ -225,16 +225,16 @@ def length_of(collection: Term) -> Term:
                   words=("number", "of", *collection.words), weight=collection.weight + 1)  # fmt: skip
 
 
-def guarded(guard: Guard, atom: Atom) -> Iterator[Atom]:
+def add_guard(guard: Guard, atom: Atom) -> Iterator[Atom]:
     """Yield the atoms `guard or atom` and `guard or not atom`."""
     for source, expr, negative in ((atom.source, atom.expr, False),
-                                   (atom.denied, Not(atom.expr, type=BOOL), True)):  # fmt: skip
+                                   (atom.negated, Not(atom.expr, type=BOOL), True)):  # fmt: skip
         whole = f"{guard.source} or {source}"
-        yield evolve(atom, source=whole, denied=f"not ({whole})", expr=Or((guard.expr, expr), type=BOOL),
+        yield evolve(atom, source=whole, negated=f"not ({whole})", expr=Or((guard.expr, expr), type=BOOL),
                      weight=atom.weight + 1, flipped=("", ""), guard=guard, negative=negative)  # fmt: skip
 
 
-def of_all(variable: Variable, literal: SignedAtom) -> Atom:
+def for_all(variable: Variable, literal: SignedAtom) -> Atom:
     """Build the atom `all(literal for variable in self.every(...))`."""
     body, atom = literal.expr, literal.atom
     expr = Quantifier("all", (For(variable.name, variable.every),), body, type=BOOL)
@@ -248,9 +248,9 @@ def of_all(variable: Variable, literal: SignedAtom) -> Atom:
 # -- names in expressions -------------------------------------------------------------------------
 
 
-def apart(expr: Expr, suffix: str) -> Expr:
+def rename_bound(expr: Expr, suffix: str) -> Expr:
     """Add a suffix to every name that the expression binds, so that the literals of a clause bind distinct names."""
-    bound = {name for node in everything(expr) for name in binders(node)}
+    bound = {name for node in iter_subexpressions(expr) for name in binders(node)}
 
     def rename(node: Expr) -> Expr:
         if isinstance(node, Local) and node.name in bound:
@@ -261,4 +261,4 @@ def apart(expr: Expr, suffix: str) -> Expr:
             return evolve(node, qualifiers=loops)
         return node
 
-    return transformed(expr, rename) if bound else expr
+    return rewrite_bottom_up(expr, rename) if bound else expr

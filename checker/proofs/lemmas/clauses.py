@@ -20,26 +20,26 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.proofs.lemmas.atoms import Atom, SignedAtom
-from checker.proofs.lemmas.evaluating import Evaluator, Frame, frames
-from checker.proofs.lemmas.hitting import Clause, Table, minimal_clauses
+from checker.proofs.lemmas.evaluator import Evaluator, Frame, frames
+from checker.proofs.lemmas.hitting_sets import Clause, Table, minimal_clauses
 from checker.proofs.lemmas.instances import Instance
 from checker.proofs.lemmas.random_states import random_value
 from checker.proofs.lemmas.scope import Scope
-from checker.proofs.lemmas.truth_tables import Truths
-from checker.proofs.vocabulary import vocabulary
+from checker.proofs.lemmas.truth_tables import TruthTables
+from checker.proofs.vocabulary import generate_atoms
 
-LONGEST = 3
+MAX_LITERALS = 3
 """Maximum number of literals in a clause."""
 
 RANDOM_STATES = 400
 """Number of random, possibly unreachable states that are used to detect tautologies."""
 
-OFTEN = 10.0
+MIN_EXPECTED_FAILURES = 10.0
 """A clause counts as a tautology if it never fails in random states despite this many expected failures."""
 
-MOST_KEPT = 400_000
+MAX_CLAUSES = 400_000
 """The search stops after finding this many clauses."""
 
 
@@ -62,16 +62,16 @@ class ClauseSearch:
         seconds = max(0.0, until - time.monotonic()) / 4
         random_states = _random_states(instance)
         evaluator = Evaluator(scope, instance.model)
-        variable_sets = {part for frame in frames(scope) for part in frame.parts}
-        candidates = [atom for atom in vocabulary(scope) if atom.uses in variable_sets]
-        atoms = evaluator.evaluable(candidates, [*instance.states, *random_states])
+        variable_sets = {part for frame in frames(scope) for part in frame.subsets}
+        candidates = [atom for atom in generate_atoms(scope) if atom.uses in variable_sets]
+        atoms = evaluator.select_evaluable(candidates, [*instance.states, *random_states])
         try:
-            self._reached = Truths(evaluator, atoms, instance.states, seconds)
-            self._random = Truths(evaluator, atoms, random_states, seconds)
+            self._reached = TruthTables(evaluator, atoms, instance.states, seconds)
+            self._random = TruthTables(evaluator, atoms, random_states, seconds)
         except Exception:  # a method of the spec raised in a state outside the pilot sample
             atoms = [atom for atom in atoms if not atom.may_raise]
-            self._reached = Truths(evaluator, atoms, instance.states, seconds)
-            self._random = Truths(evaluator, atoms, random_states, seconds)
+            self._reached = TruthTables(evaluator, atoms, instance.states, seconds)
+            self._random = TruthTables(evaluator, atoms, random_states, seconds)
 
     def simplest(self, limit: int) -> list[FrameClause]:
         """Return up to `limit` clauses, simplest first. The result is deterministic unless the search stops early."""
@@ -79,32 +79,32 @@ class ClauseSearch:
         clauses: list[FrameClause] = []
         for index, frame in enumerate(all_frames):
             now = time.monotonic()
-            if now >= self._until or self._stopped() or len(clauses) > MOST_KEPT:
+            if now >= self._until or self._stopped() or len(clauses) > MAX_CLAUSES:
                 break
             frame_deadline = now + (self._until - now) / (len(all_frames) - index)
-            clauses.extend(self._in_frame(frame, frame_deadline, MOST_KEPT - len(clauses)))
+            clauses.extend(self._search_frame(frame, frame_deadline, MAX_CLAUSES - len(clauses)))
         return heapq.nsmallest(limit, clauses, key=lambda clause: clause.cost)
 
-    def _in_frame(self, frame: Frame, until: float, limit: int) -> Iterator[FrameClause]:
+    def _search_frame(self, frame: Frame, until: float, limit: int) -> Iterator[FrameClause]:
         atoms = self._reached.atoms(frame)
         unused = [2 * index + 1 for index, atom in enumerate(atoms) if atom.guard is not None]
         reached = Table(len(atoms), sorted(set(self._reached.columns(frame))), unused)
         random_table = Table(len(atoms), self._random.columns(frame))
         variants = _Variants(frame, atoms)
-        for count, clause in enumerate(minimal_clauses(reached, LONGEST, until)):
+        for count, clause in enumerate(minimal_clauses(reached, MAX_LITERALS, until)):
             if count > limit or (not count & 255 and self._stopped()):
                 return
             used = frozenset(name for literal in clause for name in atoms[literal // 2].uses)
-            if used != frame.names or not variants.is_first(clause) or _says_nothing(random_table, clause):
+            if used != frame.names or not variants.is_first(clause) or _is_tautology(random_table, clause):
                 continue
             literals = tuple(SignedAtom(atoms[literal // 2], literal % 2 == 0) for literal in clause)
-            if any(_tells_apart(frame, signed) for signed in literals):
+            if any(_is_disequality(frame, signed) for signed in literals):
                 continue
             weight = len(frame.variables) + sum(signed.atom.weight for signed in literals)
             yield FrameClause((len(literals), weight), frame, literals)
 
 
-def _tells_apart(frame: Frame, literal: SignedAtom) -> bool:
+def _is_disequality(frame: Frame, literal: SignedAtom) -> bool:
     """True if the literal is `a != b`, which makes the clause equivalent to one over a single variable."""
     if literal.holds or len(frame.variables) < 2:
         return False
@@ -122,11 +122,11 @@ def _random_states(instance: Instance) -> list[Any]:
         return []  # an unbounded type, or a class that rejects some values
 
 
-def _says_nothing(random_table: Table, clause: Clause) -> bool:
+def _is_tautology(random_table: Table, clause: Clause) -> bool:
     """True if the clause holds in all random states, although independent literals would often fail together."""
     if not random_table.columns or not random_table.holds(clause):
         return False
-    return len(clause) == 1 or random_table.expected(clause) >= OFTEN
+    return len(clause) == 1 or random_table.expected_failures(clause) >= MIN_EXPECTED_FAILURES
 
 
 class _Variants:
@@ -137,7 +137,7 @@ class _Variants:
         types = {variable.type for variable in frame.variables}
         if len(frame.variables) == 2 and len(types) == 1:
             first, second = (variable.name for variable in frame.variables)
-            self._swapped = _exchanged(atoms, first, second)
+            self._swapped = _swap_variables(atoms, first, second)
 
     def is_first(self, clause: Clause) -> bool:
         """True if the clause sorts no later than the clause with its variables swapped."""
@@ -147,18 +147,18 @@ class _Variants:
         return None in swapped or clause <= tuple(sorted(index for index in swapped if index is not None))
 
 
-def _exchanged(atoms: Sequence[Atom], first: str, second: str) -> dict[int, int]:
+def _swap_variables(atoms: Sequence[Atom], first: str, second: str) -> dict[int, int]:
     """Map each literal to the literal that results from swapping the two variables."""
     literal_by_source: dict[str, int] = {}
     for index, atom in enumerate(atoms):
-        for source, literal in ((atom.source, 2 * index), (atom.denied, 2 * index + 1),
+        for source, literal in ((atom.source, 2 * index), (atom.negated, 2 * index + 1),
                                 (atom.flipped[0], 2 * index), (atom.flipped[1], 2 * index + 1)):  # fmt: skip
             literal_by_source.setdefault(source, literal)
     names = re.compile(rf"(?<![.\w])({first}|{second})(?!\w)")
     swap = {first: second, second: first}
     mapping = {}
     for index, atom in enumerate(atoms):
-        for literal, source in ((2 * index, atom.source), (2 * index + 1, atom.denied)):
+        for literal, source in ((2 * index, atom.source), (2 * index + 1, atom.negated)):
             changed = names.sub(lambda match: swap[match.group()], source)
             if changed in literal_by_source:
                 mapping[literal] = literal_by_source[changed]

@@ -18,8 +18,8 @@ from attrs import frozen
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks, Search
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.bounds import SizeOf
-from checker.lang.declarations import Declaration, declare
 from checker.lang.errors import CallError, SpecError
 from checker.lang.hints import field_hints
 from checker.lang.model import Model
@@ -50,7 +50,7 @@ def small_instance(
     """Return the best small instance of a model, preferring one that can be fully explored in a few seconds."""
     instances: list[Instance] = []
     deadline = time.monotonic() + seconds
-    for model in _shrunk(declaration.model):
+    for model in _shrink_sorts(declaration.model):
         time_left = max(PYTHON_S / 2, deadline - time.monotonic())
         instances.append(reachable_states(model, limit=limit, seconds=time_left, stopped=stopped))
         if instances[-1].complete or len(instances[-1].states) >= limit:
@@ -84,7 +84,7 @@ def reachable_states(
     if complete or time_left <= 0 or (stopped is not None and stopped()):
         return instance
     # Imported lazily: the native engine takes 0.1 s to load, and most proofs do not need it.
-    from checker.proofs.lemmas.enumeration import CannotStart, enumerated
+    from checker.proofs.lemmas.native_sampling import CannotStart, enumerated
 
     try:
         states, complete = enumerated(declaration, limit, time_left, stopped)
@@ -94,7 +94,7 @@ def reachable_states(
     return Instance(model, states, complete) if better else instance
 
 
-def _shrunk(model: Model[Any]) -> Iterator[Model[Any]]:
+def _shrink_sorts(model: Model[Any]) -> Iterator[Model[Any]]:
     """Yield the model with smaller sorts, skipping sizes that its class rejects. Fall back to the model itself."""
     seen: list[Model[Any]] = []
     sizes = _sizes(model)

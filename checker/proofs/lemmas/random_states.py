@@ -26,16 +26,16 @@ from checker.lang.types import (
 )
 from checker.lang.values import Bag, Map
 
-MOST_LISTED = 256
+MAX_ENUMERATED = 256
 """Sets and bags are drawn from a full enumeration of their item type if it has at most this many values."""
 
-LONGEST = 3
+MAX_ITEMS = 3
 """Maximum number of items in a random sequence or bag."""
 
 
 def random_value(type_: FiniteType, rng: Random) -> Any:
     """Return a random value of a type. Raises OverflowError if the type is unbounded."""
-    generator = _ROWS.get(type(type_))
+    generator = _GENERATORS.get(type(type_))
     return rng.choice(list(type_.members())) if generator is None else generator(type_, rng)
 
 
@@ -61,28 +61,28 @@ def _tuple(type_: TupleType, rng: Random) -> tuple[Any, ...]:
 
 
 def _sequence(type_: SeqType, rng: Random) -> tuple[Any, ...]:
-    max_length = LONGEST if type_.limit is None else min(LONGEST, type_.limit)
+    max_length = MAX_ITEMS if type_.limit is None else min(MAX_ITEMS, type_.limit)
     return tuple(random_value(type_.item, rng) for _ in range(rng.randint(0, max_length)))
 
 
 def _set(type_: SetType, rng: Random) -> frozenset[Any]:
-    return frozenset(_drawn(type_.item, type_.capacity, rng))
+    return frozenset(_draw_distinct(type_.item, type_.capacity, rng))
 
 
 def _bag(type_: BagType, rng: Random) -> Bag[Any]:
-    max_size = LONGEST if type_.capacity is None else min(LONGEST, type_.capacity)
+    max_size = MAX_ITEMS if type_.capacity is None else min(MAX_ITEMS, type_.capacity)
     if type_.max_count is not None:
-        return Bag(dict.fromkeys(_drawn(type_.item, max_size, rng)) if type_.max_count else ())
+        return Bag(dict.fromkeys(_draw_distinct(type_.item, max_size, rng)) if type_.max_count else ())
     return Bag(random_value(type_.item, rng) for _ in range(rng.randint(0, max_size)))
 
 
-def _drawn(item: FiniteType, capacity: int | None, rng: Random) -> list[Any]:
+def _draw_distinct(item: FiniteType, capacity: int | None, rng: Random) -> list[Any]:
     """Return distinct random values of a type, at most `capacity` of them."""
-    if item.count() <= MOST_LISTED:
+    if item.count() <= MAX_ENUMERATED:
         density = rng.choice([0.0, 0.15, 0.5, 0.5, 0.85, 1.0])
         drawn = [value for value in item.members() if rng.random() < density]
     else:
-        drawn = list({random_value(item, rng): None for _ in range(rng.randint(0, LONGEST))})
+        drawn = list({random_value(item, rng): None for _ in range(rng.randint(0, MAX_ITEMS))})
     rng.shuffle(drawn)
     return drawn if capacity is None else drawn[:capacity]
 
@@ -94,7 +94,7 @@ def _map(type_: MapType, rng: Random) -> Map[Any, Any]:
     return Map({key: random_value(type_.value, rng) for key in keys})
 
 
-_ROWS: dict[type[Any], Callable[..., Any]] = {
+_GENERATORS: dict[type[Any], Callable[..., Any]] = {
     IntType: _integer,
     RecordType: _record,
     UnionType: _union,

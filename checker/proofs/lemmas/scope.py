@@ -18,7 +18,7 @@ from attrs import frozen
 
 from checker.compiler.ir.nodes import Local
 from checker.compiler.ir.program import Program
-from checker.lang.declarations import Declaration
+from checker.frontend.declarations import Declaration
 from checker.lang.errors import CallError, SpecError
 from checker.lang.hints import Place, evaluate_hint, is_alias, sort_sizes
 from checker.lang.introspection import own_annotations
@@ -37,15 +37,15 @@ from checker.lang.types import (
 )
 from checker.proofs.lemmas.atoms import Term, Variable
 
-MOST_INTEGERS = 8
+MAX_INTEGERS = 8
 """Maximum size of an integer type that variables range over."""
 
-UNCLEAR = "lios"
+AVOIDED_LETTERS = "lios"
 """Letters not used as variable names, because they look like digits or conventionally name the state."""
 
 
 @frozen
-class Kind:
+class Domain:
     """A type to quantify over, with two variables for the lemma itself and one for a nested `all(...)`."""
 
     first: Variable
@@ -64,17 +64,17 @@ class Scope:
 
     program: Program
     cls: type[Any]
-    known: Mapping[str, Any]
+    namespace: Mapping[str, Any]
     state: Term
     annotation: str
-    kinds: tuple[Kind, ...]
+    domains: tuple[Domain, ...]
 
-    def spelled(self, cls: type[Any]) -> str | None:
+    def class_name(self, cls: type[Any]) -> str | None:
         """Return the name of a class in the model's module, or None if it is not visible there."""
-        return cls.__name__ if self.known.get(cls.__name__) is cls else None
+        return cls.__name__ if self.namespace.get(cls.__name__) is cls else None
 
 
-def visible(cls: type[Any]) -> dict[str, Any]:
+def visible_names(cls: type[Any]) -> dict[str, Any]:
     """Return the global names of the model's module and of the modules of its base classes."""
     namespace: dict[str, Any] = {}
     for base in cls.__mro__:
@@ -83,9 +83,9 @@ def visible(cls: type[Any]) -> dict[str, Any]:
     return namespace
 
 
-def imports(cls: type[Any], source: str) -> list[str]:
+def missing_imports(cls: type[Any], source: str) -> list[str]:
     """Return the import lines that the model's module needs for the names in a lemma's source."""
-    own, namespace = vars(sys.modules[cls.__module__]), visible(cls)
+    own, namespace = vars(sys.modules[cls.__module__]), visible_names(cls)
     missing: dict[str, set[str]] = {}
     for name in set(re.findall(r"[A-Za-z_]\w*", source)) - set(own):
         module = getattr(namespace.get(name), "__module__", None)
@@ -97,11 +97,11 @@ def imports(cls: type[Any], source: str) -> list[str]:
 def scope_of(program: Program, declaration: Declaration) -> Scope:
     """Build the scope for lemmas of a model."""
     cls = type(declaration.model)
-    namespace = visible(cls)
+    namespace = visible_names(cls)
     name, annotation = _state_parameter(declaration)
     state = Term(name, Local(name, type=program.state), weight=0)
     taken = {name, "self", *namespace}
-    return Scope(program, cls, namespace, state, annotation, tuple(_kinds(program, declaration, taken)))
+    return Scope(program, cls, namespace, state, annotation, tuple(_domains(program, declaration, taken)))
 
 
 def _state_parameter(declaration: Declaration) -> tuple[str, str]:
@@ -115,17 +115,17 @@ def _state_parameter(declaration: Declaration) -> tuple[str, str]:
     return "s", declaration.state.cls.__name__
 
 
-def _kinds(program: Program, declaration: Declaration, taken: set[str]) -> Iterator[Kind]:
+def _domains(program: Program, declaration: Declaration, taken: set[str]) -> Iterator[Domain]:
     types = [*_sorts(declaration, taken), *_integers(program, declaration)]
-    letters = _Letters(taken)
+    letters = _VariableNames(taken)
     for type_, text in types:
         initial = "a" if len(types) == 1 else text[0].lower()
         first = Variable(letters.next(initial), type_, text)
         second = Variable(letters.next(first.name), type_, text)
-        yield Kind(first, second, Variable(letters.word(text), type_, text))
+        yield Domain(first, second, Variable(letters.word(text), type_, text))
 
 
-class _Letters:
+class _VariableNames:
     """Allocates variable names that do not shadow any name in the module."""
 
     def __init__(self, taken: set[str]) -> None:
@@ -135,7 +135,7 @@ class _Letters:
         """Return the first free letter from `start_letter` on, or a longer name if none is free."""
         start = ascii_lowercase.find(start_letter)
         letters = ascii_lowercase[start:] + ascii_lowercase[:start]
-        letter = next((x for x in letters if x not in self._taken and x not in UNCLEAR), None)
+        letter = next((x for x in letters if x not in self._taken and x not in AVOIDED_LETTERS), None)
         return self._take(letter or start_letter + "x")
 
     def word(self, text: str) -> str:
@@ -152,7 +152,7 @@ class _Letters:
 def _sorts(declaration: Declaration, known: set[str]) -> Iterator[tuple[FiniteType, str]]:
     """Yield the model's sorts that are visible in its module, with their names."""
     model = declaration.model
-    module = visible(type(model))
+    module = visible_names(type(model))
     for cls, size in sort_sizes(type(model), constants_of(model)).items():
         if module.get(cls.__name__) is cls:
             yield SortType(cls, size), cls.__name__
@@ -160,9 +160,11 @@ def _sorts(declaration: Declaration, known: set[str]) -> Iterator[tuple[FiniteTy
 
 def _integers(program: Program, declaration: Declaration) -> Iterator[tuple[FiniteType, str]]:
     """Yield the small integer types that serve as identifiers, with their names in the module."""
-    identifiers = {(type_.low, type_.high, type_.text) for type_ in _identifying(program.state, inside=False)}
+    identifiers = {
+        (type_.low, type_.high, type_.text) for type_ in _identifier_types(program.state, inside=False)
+    }
     resolve = resolver(declaration.model).resolve
-    for name, hint in visible(type(declaration.model)).items():
+    for name, hint in visible_names(type(declaration.model)).items():
         if get_origin(hint) is not Annotated and not is_alias(hint):
             continue
         place = Place(name, lambda: None)
@@ -175,22 +177,22 @@ def _integers(program: Program, declaration: Declaration) -> Iterator[tuple[Fini
             yield type_, name
 
 
-def _identifying(type_: FiniteType, *, inside: bool) -> Iterator[IntType]:
+def _identifier_types(type_: FiniteType, *, inside: bool) -> Iterator[IntType]:
     """Yield the small integer types that occur in map keys or in the items of sets, bags and sequences."""
     match type_:
         case IntType(low=int(), high=int()):
-            if inside and 2 <= type_.count() <= MOST_INTEGERS:
+            if inside and 2 <= type_.count() <= MAX_INTEGERS:
                 yield type_
         case SetType(item=item) | BagType(item=item) | SeqType(item=item):
-            yield from _identifying(item, inside=True)
+            yield from _identifier_types(item, inside=True)
         case MapType(key=key, value=value):
-            yield from _identifying(key, inside=True)
-            yield from _identifying(value, inside=inside)
+            yield from _identifier_types(key, inside=True)
+            yield from _identifier_types(value, inside=inside)
         case RecordType(fields=fields):
             for _, part in fields:
-                yield from _identifying(part, inside=inside)
+                yield from _identifier_types(part, inside=inside)
         case UnionType(options=parts) | TupleType(items=parts):
             for part in parts:
-                yield from _identifying(part, inside=inside)
+                yield from _identifier_types(part, inside=inside)
         case _:
             pass

@@ -28,13 +28,13 @@ from checker.lang.types import (
 from checker.proofs.lemmas.atoms import Guard, Term, Variable, as_type, constant_term
 from checker.proofs.lemmas.scope import Scope
 
-MOST_VALUES = 24
+MAX_VALUES = 24
 """A type that would give more value terms than this gives none."""
 
-MOST_NUMBERS = 4
+MAX_NUMBERS = 4
 """Integer types up to this size are enumerated. Larger ones contribute only their bounds, 0 and 1."""
 
-DEEPEST = 4
+MAX_DEPTH = 4
 """Maximum nesting depth of a state component."""
 
 
@@ -45,35 +45,37 @@ class Terms:
         self._scope = scope
         self._variables = [Term(v.name, v.local, frozenset({v.name})) for v in variables]
 
-    def ranging(self, type_: FiniteType) -> list[Term]:
+    def variables_of(self, type_: FiniteType) -> list[Term]:
         """Return the variables that range over a type."""
-        return [term for term in self._variables if _one_range(term.type, type_)]
+        return [term for term in self._variables if _has_same_range(term.type, type_)]
 
-    def numerals(self) -> list[Term]:
+    def integer_variables(self) -> list[Term]:
         """Return the integer variables."""
         return [term for term in self._variables if isinstance(term.type, IntType)]
 
     # -- state components --
 
-    def parts(self) -> list[Term]:
+    def components(self) -> list[Term]:
         """Return the leaf components of the state: those that are not records, tuples or maps."""
-        return list(self._parts(self._scope.state, DEEPEST))
+        return list(self._components(self._scope.state, MAX_DEPTH))
 
-    def _parts(self, term: Term, depth: int) -> Iterator[Term]:
+    def _components(self, term: Term, depth: int) -> Iterator[Term]:
         if depth < 0:
             return
         match term.type:
             case RecordType(fields=fields):
                 for name, type_ in fields:
                     expr = Field(term.expr, name, type=type_)
-                    yield from self._parts(_part(term, f"{term.source}.{name}", expr, (name,)), depth - 1)
+                    yield from self._components(
+                        _child_term(term, f"{term.source}.{name}", expr, (name,)), depth - 1
+                    )
             case TupleType(items=items):
                 for index, type_ in enumerate(items):
                     item = Item(term.expr, index, type=type_)
-                    yield from self._parts(_part(term, f"{term.source}[{index}]", item), depth - 1)
+                    yield from self._components(_child_term(term, f"{term.source}[{index}]", item), depth - 1)
             case MapType():
                 for part in self._entries(term, term.type):
-                    yield from self._parts(part, depth - 1)
+                    yield from self._components(part, depth - 1)
             case _:
                 yield term
 
@@ -82,7 +84,7 @@ class Terms:
         for key in self.values(type_.key):
             subscript = key.source[1:-1] if isinstance(type_.key, TupleType) else key.source
             expr = Get(term.expr, as_type(key, type_.key), type=type_.value)
-            entry = _part(term, f"{term.source}[{subscript}]", expr, key.words)
+            entry = _child_term(term, f"{term.source}[{subscript}]", expr, key.words)
             yield attrs.evolve(entry, uses=entry.uses | key.uses)
 
     def optional(self, parts: Iterable[Term]) -> Iterator[Term]:
@@ -94,20 +96,20 @@ class Terms:
         for part in parts:
             if isinstance(part.type, UnionType):
                 for option in part.type.options:
-                    if isinstance(option, RecordType | IntType) and not self._written(option):
+                    if isinstance(option, RecordType | IntType) and not self._is_expressible(option):
                         yield from self._inside(part, option, part.type)
 
     def _inside(self, part: Term, option: FiniteType, type_: UnionType) -> Iterator[Term]:
         guard = self._guard(part, option, type_)
         if guard is not None:
             inside = attrs.evolve(part, expr=As(part.expr, type=option), guard=guard)
-            yield from (term for term in self._parts(inside, 1) if not isinstance(term.type, UnionType))
+            yield from (term for term in self._components(inside, 1) if not isinstance(term.type, UnionType))
 
-    def _written(self, option: RecordType | IntType) -> bool:
+    def _is_expressible(self, option: RecordType | IntType) -> bool:
         """True if there are variables for every integer and sort in a union option."""
         types = [option] if isinstance(option, IntType) else [type_ for _, type_ in option.fields]
         return all(
-            self.ranging(type_) for type_ in types if isinstance(type_, IntType | SortType)
+            self.variables_of(type_) for type_ in types if isinstance(type_, IntType | SortType)
         ) and not any(isinstance(type_, RecordType) for type_ in types)
 
     def _guard(self, part: Term, option: FiniteType, type_: UnionType) -> Guard | None:
@@ -115,7 +117,7 @@ class Terms:
         none = next((member for member in type_.options if isinstance(member, NoneType)), None)
         if none is not None and len(type_.options) == 2:
             return Guard(f"{part.source} is None", Is(part.expr, none, type=BOOL))
-        name = self._scope.spelled(option.cls) if isinstance(option, RecordType) else None
+        name = self._scope.class_name(option.cls) if isinstance(option, RecordType) else None
         if name is None:
             return None
         other = Not(Is(part.expr, option, type=BOOL), type=BOOL)
@@ -128,10 +130,10 @@ class Terms:
         too many.
         """
         terms = list(self._values(type_))
-        return terms if len(terms) <= MOST_VALUES else []
+        return terms if len(terms) <= MAX_VALUES else []
 
     def _values(self, type_: FiniteType) -> Iterable[Term]:
-        ranging = self.ranging(type_)
+        ranging = self.variables_of(type_)
         if ranging or isinstance(type_, SortType):
             return ranging
         match type_:
@@ -156,7 +158,7 @@ class Terms:
 
     def members(self, type_: EnumType) -> list[Term]:
         """Return a term for each member of an Enum."""
-        name = self._scope.spelled(type_.cls)
+        name = self._scope.class_name(type_.cls)
         if name is None:
             return []
         return [constant_term(m, f"{name}.{m.name}", type_, m.name.lower()) for m in type_.members()]
@@ -165,51 +167,51 @@ class Terms:
         """Return terms for all values of a small integer type, or for the bounds, 0 and 1 of a larger one."""
         if type_.low is None or type_.high is None:
             return []
-        is_small = type_.count() <= MOST_NUMBERS
+        is_small = type_.count() <= MAX_NUMBERS
         samples = range(type_.low, type_.high + 1) if is_small else sorted({type_.low, 0, 1, type_.high})
         inside = [number for number in samples if type_.low <= number <= type_.high]
         return [constant_term(n, str(n), type_, str(n).replace("-", "minus_")) for n in inside]
 
     def _records(self, type_: RecordType) -> Iterator[Term]:
-        name = self._scope.spelled(type_.cls)
+        name = self._scope.class_name(type_.cls)
         if name is None:
             return
-        choices = self._chosen([part for _, part in type_.fields])
+        choices = self._combinations([part for _, part in type_.fields])
         for fields in choices:
             exprs = tuple(as_type(term, part) for term, (_, part) in zip(fields, type_.fields, strict=True))
             source = f"{name}({', '.join(term.source for term in fields)})"
             words = (name.lower(), *(word for term in fields for word in term.words))
-            yield _whole(source, MakeRecord(exprs, type=type_), words, fields)
+            yield _compound_term(source, MakeRecord(exprs, type=type_), words, fields)
 
     def _tuples(self, type_: TupleType, items: tuple[FiniteType, ...]) -> Iterator[Term]:
-        for elements in self._chosen(list(items)):
+        for elements in self._combinations(list(items)):
             exprs = tuple(as_type(term, part) for term, part in zip(elements, items, strict=True))
             words = tuple(word for term in elements for word in term.words)
             source = "(" + ", ".join(term.source for term in elements) + ")"
-            yield _whole(source, MakeTuple(exprs, type=type_), words, elements)
+            yield _compound_term(source, MakeTuple(exprs, type=type_), words, elements)
 
-    def _chosen(self, types: list[FiniteType]) -> list[tuple[Term, ...]]:
+    def _combinations(self, types: list[FiniteType]) -> list[tuple[Term, ...]]:
         """Return every combination of value terms for the types; empty if there are too many."""
         values = [self.values(type_) for type_ in types]
         total = 1
         for terms in values:
             total *= len(terms)
-        return list(product(*values)) if total <= MOST_VALUES else []
+        return list(product(*values)) if total <= MAX_VALUES else []
 
 
-def _one_range(left: FiniteType, right: FiniteType) -> bool:
+def _has_same_range(left: FiniteType, right: FiniteType) -> bool:
     """True if a variable of the left type ranges over exactly the values of the right type."""
     if isinstance(left, IntType) and isinstance(right, IntType):
         return (left.low, left.high, left.text) == (right.low, right.high, right.text)
     return left == right
 
 
-def _part(parent: Term, source: str, expr: Expr, words: tuple[str, ...] = ()) -> Term:
+def _child_term(parent: Term, source: str, expr: Expr, words: tuple[str, ...] = ()) -> Term:
     return Term(
         source, expr, parent.uses, (*parent.words, *words), parent.weight + (parent.weight == 0), parent.guard
     )
 
 
-def _whole(source: str, expr: Expr, words: tuple[str, ...], parts: Sequence[Term]) -> Term:
+def _compound_term(source: str, expr: Expr, words: tuple[str, ...], parts: Sequence[Term]) -> Term:
     uses = frozenset(name for term in parts for name in term.uses)
     return Term(source, expr, uses, words, 1)

@@ -12,21 +12,21 @@ from itertools import product
 from typing import Any
 
 from checker.proofs.lemmas.atoms import Atom
-from checker.proofs.lemmas.evaluating import PILOT_STATES, Evaluator, Frame, grouped, scattered
+from checker.proofs.lemmas.evaluator import PILOT_STATES, Evaluator, Frame, group_by_variables, scatter
 
-FEWEST_STATES = 100
+MIN_STATES = 100
 """Minimum number of states to evaluate, regardless of the time budget."""
 
 
-class Truths:
+class TruthTables:
     """The truth values of atoms on as many of the states as the time budget allows."""
 
     def __init__(
         self, evaluator: Evaluator, atoms: Sequence[Atom], states: Sequence[Any], seconds: float
     ) -> None:
         self._values = evaluator.values
-        self._groups = grouped(atoms)
-        sample = self._afforded(evaluator, scattered(states), seconds)
+        self._groups = group_by_variables(atoms)
+        sample = self._fit_budget(evaluator, scatter(states), seconds)
         self._states = len(sample)
         self._cells = {uses: evaluator.cells(group, sample) for uses, group in self._groups.items()}
 
@@ -50,11 +50,11 @@ class Truths:
             shift += len(group)
         return masks
 
-    def _afforded(self, evaluator: Evaluator, states: Sequence[Any], seconds: float) -> Sequence[Any]:
+    def _fit_budget(self, evaluator: Evaluator, states: Sequence[Any], seconds: float) -> Sequence[Any]:
         """Return the longest prefix of the states that can be evaluated in about `seconds`."""
         pilot = states[:PILOT_STATES]
         started = time.monotonic()
         for group in self._groups.values():
             evaluator.cells(group, pilot)
         seconds_per_state = (time.monotonic() - started) / max(1, len(pilot))
-        return states[: max(FEWEST_STATES, int(seconds / max(seconds_per_state, 1e-9)))]
+        return states[: max(MIN_STATES, int(seconds / max(seconds_per_state, 1e-9)))]

@@ -16,7 +16,7 @@ from checker.diagnostics import Diagnostic, StopReason
 
 T = TypeVar("T")
 
-STACKS = (512 << 20, 64 << 20, 8 << 20)
+STACK_SIZES = (512 << 20, 64 << 20, 8 << 20)
 """Stack sizes for the solver thread, in bytes, tried in order. Only the pages that are touched use memory."""
 
 POLL_S = 0.05
@@ -44,14 +44,14 @@ class Stopwatch:
             return Diagnostic(StopReason.INTERRUPTED, "interrupted")
         return ""
 
-    def nap(self) -> float:
+    def poll_interval(self) -> float:
         """Return the number of seconds to wait before polling again."""
         if self._timeout is None:
             return POLL_S
         return max(0.0, min(POLL_S, self._timeout - self.seconds))
 
 
-class Watched(Generic[T]):
+class SolverThread(Generic[T]):
     """One interruptible solver call, running in its own thread.
 
     `interrupt` is called repeatedly until the thread ends, because a solver ignores an interrupt that arrives
@@ -79,7 +79,7 @@ class Watched(Generic[T]):
         reason = ""
         try:
             while self.running and not reason:
-                self._ended.wait(watch.nap())
+                self._ended.wait(watch.poll_interval())
                 if self.running:
                     reason = watch.reason_to_stop()
         finally:
@@ -94,13 +94,13 @@ class Watched(Generic[T]):
             before = threading.stack_size()
             try:
                 self._started = True
-                for size in STACKS:
+                for size in STACK_SIZES:
                     threading.stack_size(size)
                     thread = threading.Thread(target=self._run, name="solver", daemon=True)
                     try:
                         thread.start()
                     except RuntimeError:
-                        if size == STACKS[-1]:
+                        if size == STACK_SIZES[-1]:
                             self._started = False
                             raise
                     else:

@@ -27,7 +27,7 @@ _ANSWERS: dict[str, Status] = {"sat": "sat", "unsat": "unsat", "unknown": "unkno
 
 
 @frozen
-class Rechecked:
+class RecheckAnswer:
     """A solver's answer for one file. `reason` explains an "unknown".
 
     `unlimited` says why the solver had no memory limit, on systems that cannot set one.
@@ -61,7 +61,7 @@ def recheck(
     timeout_s: float | None = None,
     memory_mb: int = DEFAULT_MEMORY_MB,
     stopped: Callable[[], bool] | None = None,
-) -> Rechecked:
+) -> RecheckAnswer:
     """Run a solver on the single query in a file. Raises CallError if the solver is not installed."""
     require_solver(solver)
     watch = Stopwatch(timeout_s, stopped)
@@ -77,10 +77,10 @@ def recheck(
         first, _, output = process.stdout.read().partition("\n")
         version, _, unlimited = first.partition("\t")
         code = process.wait()
-    status, explanation = _judged(code, output.strip(), memory_mb)
+    status, explanation = _parse_outcome(code, output.strip(), memory_mb)
     if reason:
         status, explanation = "unknown", reason
-    return Rechecked(solver, version, status, watch.seconds, explanation, unlimited)
+    return RecheckAnswer(solver, version, status, watch.seconds, explanation, unlimited)
 
 
 def _wait(process: subprocess.Popen[str], watch: Stopwatch) -> str:
@@ -89,11 +89,11 @@ def _wait(process: subprocess.Popen[str], watch: Stopwatch) -> str:
         reason = watch.reason_to_stop()
         if reason:
             return reason
-        time.sleep(min(watch.nap(), 0.01))
+        time.sleep(min(watch.poll_interval(), 0.01))
     return ""
 
 
-def _judged(code: int, output: str, memory_mb: int) -> tuple[Status, str]:
+def _parse_outcome(code: int, output: str, memory_mb: int) -> tuple[Status, str]:
     """Derive the status and its reason from the exit code and output of the solver process."""
     if code == OUT_OF_MEMORY or "memory" in output or "bad_alloc" in output:
         return "unknown", f"memory: more than {memory_mb} MB"

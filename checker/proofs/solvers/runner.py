@@ -27,7 +27,7 @@ SOLVERS: dict[str, tuple[Callable[[], str], Callable[[str, int], str]]] = {
 
 def main(name: str, seed: str, memory_mb: str, file: str) -> int:
     """Print the version and the answer on two lines. Return 0, or `OUT_OF_MEMORY`."""
-    unlimited = _limit(int(memory_mb) << 20)
+    unlimited = _limit_resources(int(memory_mb) << 20)
     version, answer = SOLVERS[name]
     print(*([version(), unlimited] if unlimited else [version()]), sep="\t", flush=True)
     try:
@@ -39,17 +39,17 @@ def main(name: str, seed: str, memory_mb: str, file: str) -> int:
     return 0
 
 
-def _limit(memory: int) -> str:
+def _limit_resources(memory: int) -> str:
     """Limit the address space and enlarge the stack. Return the reason if the memory limit cannot be set."""
     try:
         import resource
     except ImportError:
         return "Python has no module `resource` here"
-    _set(resource, "RLIMIT_STACK", _STACK)  # if this fails, a deep formula is reported as a crash
-    return _set(resource, "RLIMIT_AS", memory)
+    _set_limit(resource, "RLIMIT_STACK", _STACK)  # if this fails, a deep formula is reported as a crash
+    return _set_limit(resource, "RLIMIT_AS", memory)
 
 
-def _set(resource: ModuleType, name: str, limit: int) -> str:
+def _set_limit(resource: ModuleType, name: str, limit: int) -> str:
     """Set a soft resource limit, capped at the hard limit. Return the reason if that fails."""
     try:
         resource_id = getattr(resource, name)

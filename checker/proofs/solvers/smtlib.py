@@ -14,13 +14,13 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from checker.proofs.solvers.solver import Status, gates_below
 from checker.proofs.symbolic.circuit import TRUE, Circuit, Lit
 
-_WORDS = {"and": "and", "if": "ite", "same": "="}
+_OPERATORS = {"and": "and", "if": "ite", "same": "="}
 _UNPRINTABLE = re.compile(r"[^ -~]")
 _UNQUOTABLE = re.compile(r"[^ -~]|[|\\]")
 _COULD_BE_A_WORD = re.compile(r"[A-Za-z0-9+\-/*=%?!.$_~&^<>@]*|[@.].*")
 
 
-def smtlib(
+def format_smtlib(
     circuit: Circuit,
     asserted: Sequence[Lit],
     *,
@@ -33,7 +33,7 @@ def smtlib(
     `comments` form the header, and `expected` is the declared status. `names` maps literals to readable
     names, which are defined if an assertion depends on them.
     """
-    lines = [f"; {_UNPRINTABLE.sub(_spelled, line)}" for text in comments for line in text.splitlines()]
+    lines = [f"; {_UNPRINTABLE.sub(_escape, line)}" for text in comments for line in text.splitlines()]
     if expected is not None:
         lines.append(f"(set-info :status {expected})")
     lines.append("(set-logic QF_UF)")
@@ -57,11 +57,11 @@ class _Writer:
         """Yield the declarations and definitions that the roots depend on, inputs first, each followed by its
         aliases.
         """
-        gates, term = self._circuit.gates, self._word
+        gates, term = self._circuit.gates, self._term
         by_number: dict[int, list[Lit]] = {}
         for lit in self._aliases:
             by_number.setdefault(abs(lit), []).append(lit)
-        yield from self._named(by_number.get(TRUE, ()))
+        yield from self._define_aliases(by_number.get(TRUE, ()))
         for number in gates_below(self._circuit, roots, {TRUE: True}):
             gate = gates.get(number)
             if gate is None:
@@ -70,9 +70,9 @@ class _Writer:
             else:
                 self._terms[number] = f"g{number}"
                 inputs = " ".join([term(lit) for lit in gate.inputs])
-                yield f"(define-fun g{number} () Bool ({_WORDS[gate.kind]} {inputs}))"
+                yield f"(define-fun g{number} () Bool ({_OPERATORS[gate.kind]} {inputs}))"
             if number in by_number:
-                yield from self._named(by_number[number])
+                yield from self._define_aliases(by_number[number])
 
     def asserted(self, lit: Lit) -> str:
         """Return the term for a literal, using its readable name if it has one."""
@@ -80,20 +80,20 @@ class _Writer:
             return self._aliases[lit]
         if -lit in self._aliases:
             return f"(not {self._aliases[-lit]})"
-        return self._word(lit)
+        return self._term(lit)
 
-    def _named(self, lits: Iterable[Lit]) -> Iterator[str]:
+    def _define_aliases(self, lits: Iterable[Lit]) -> Iterator[str]:
         for lit in lits:
-            yield f"(define-fun {self._aliases[lit]} () Bool {self._word(lit)})"
+            yield f"(define-fun {self._aliases[lit]} () Bool {self._term(lit)})"
 
-    def _word(self, lit: Lit) -> str:
+    def _term(self, lit: Lit) -> str:
         term = self._terms.get(lit)
         if term is None:
             term = self._terms[lit] = f"(not {self._terms[-lit]})"
         return term
 
     def _symbol(self, name: str) -> str:
-        text = _UNQUOTABLE.sub(_spelled, name)
+        text = _UNQUOTABLE.sub(_escape, name)
         if _COULD_BE_A_WORD.fullmatch(text):
             text = f"'{text}"
         unique, count = text, 1
@@ -104,5 +104,5 @@ class _Writer:
         return f"|{unique}|"
 
 
-def _spelled(match: re.Match[str]) -> str:
+def _escape(match: re.Match[str]) -> str:
     return f"{{{ord(match[0]):x}}}"

@@ -13,16 +13,16 @@ from typing import Any
 from attrs import frozen
 
 from checker.lang.errors import InternalError
-from checker.proofs.solvers.deadlines import Stopwatch, Watched
+from checker.proofs.solvers.deadlines import SolverThread, Stopwatch
 from checker.proofs.solvers.solver import Status
-from checker.proofs.solvers.z3_library import Address, Z3Failed, library
+from checker.proofs.solvers.z3_library import Address, Z3Error, library
 
 Options = Mapping[str, bool | int]
 """Z3 solver parameters, by name."""
 
 
 @frozen
-class Refutation:
+class FirstOrderAnswer:
     """Z3's answer to a first-order query. For "unsat", `core` names the assumptions in the unsat core."""
 
     status: Status
@@ -31,7 +31,7 @@ class Refutation:
     core: frozenset[str] = frozenset()
 
 
-class Refuting:
+class FirstOrderQuery:
     """A query that Z3 starts solving at once, in its own thread and context, until `answer` or `close` is called.
 
     The query asks whether the assertions in `text` are satisfiable when the Boolean constants named in
@@ -57,21 +57,23 @@ class Refuting:
         z3.set_error_handler(context, None)
         self._solver: Address = z3.mk_simple_solver(context)
         z3.solver_inc_ref(context, self._solver)
-        self._thread = Watched(self._check, lambda: z3.interrupt(context))
-        self._refused: Refutation | None = None
+        self._thread = SolverThread(self._check, lambda: z3.interrupt(context))
+        self._refused: FirstOrderAnswer | None = None
         try:
-            _set(z3, context, self._solver, {"random_seed": seed, "rlimit": steps, "max_memory": memory_mb})
+            _set_options(
+                z3, context, self._solver, {"random_seed": seed, "rlimit": steps, "max_memory": memory_mb}
+            )
             z3.solver_from_string(context, self._solver, text.encode())
             z3.raise_error(context)
-            self._terms = {_truth(z3, context, name): name for name in assumed}
+            self._terms = {_bool_constant(z3, context, name): name for name in assumed}
             self._thread.start()
-        except Z3Failed as error:
-            self._refused = self._given_up(error)
+        except Z3Error as error:
+            self._refused = self._unknown_answer(error)
         except BaseException:
             self.close()
             raise
 
-    def answer(self) -> Refutation:
+    def answer(self) -> FirstOrderAnswer:
         """Wait for the answer, then close the query. Call this at most once."""
         z3, context, solver = self._z3, self._context, self._solver
         if not context:
@@ -82,11 +84,11 @@ class Refuting:
             (code, seconds), reason = self._thread.result(self._watch)
             if code:
                 core = _core(z3, context, solver, self._terms) if code < 0 else frozenset()
-                return Refutation("sat" if code > 0 else "unsat", seconds, core=core)
+                return FirstOrderAnswer("sat" if code > 0 else "unsat", seconds, core=core)
             message = z3.solver_get_reason_unknown(context, solver).decode(errors="replace")
-            return Refutation("unknown", seconds, reason or f"Z3 gave up: {message}")
-        except Z3Failed as error:
-            return self._given_up(error)
+            return FirstOrderAnswer("unknown", seconds, reason or f"Z3 gave up: {message}")
+        except Z3Error as error:
+            return self._unknown_answer(error)
         finally:
             if not self._thread.running:  # it can still be running after a second Ctrl-C
                 self.close()
@@ -106,11 +108,11 @@ class Refuting:
         self._z3.raise_error(self._context)
         return code, self._watch.seconds
 
-    def _given_up(self, error: Z3Failed) -> Refutation:
-        return Refutation("unknown", self._watch.seconds, f"Z3 gave up: {error}")
+    def _unknown_answer(self, error: Z3Error) -> FirstOrderAnswer:
+        return FirstOrderAnswer("unknown", self._watch.seconds, f"Z3 gave up: {error}")
 
 
-def _set(z3: Any, context: Address, solver: Address, options: Options) -> None:
+def _set_options(z3: Any, context: Address, solver: Address, options: Options) -> None:
     params = z3.mk_params(context)
     z3.params_inc_ref(context, params)
     for name, value in options.items():
@@ -125,7 +127,7 @@ def _set(z3: Any, context: Address, solver: Address, options: Options) -> None:
     z3.params_dec_ref(context, params)
 
 
-def _truth(z3: Any, context: Address, name: str) -> Address:
+def _bool_constant(z3: Any, context: Address, name: str) -> Address:
     """Return the Boolean constant that the script declares under the given name."""
     symbol = z3.mk_string_symbol(context, name.encode())
     constant: Address = z3.mk_const(context, symbol, z3.mk_bool_sort(context))

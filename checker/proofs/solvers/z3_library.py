@@ -17,7 +17,7 @@ from checker.lang.errors import InternalError
 Address = int
 """A pointer to a Z3 context, term, solver or model."""
 
-_KINDS: dict[str, Any] = {
+_C_TYPES: dict[str, Any] = {
     "p": ctypes.c_void_p, "i": ctypes.c_int, "u": ctypes.c_uint, "b": ctypes.c_bool, "s": ctypes.c_char_p,
     "q": ctypes.c_uint64, "-": None,
 }  # fmt: skip
@@ -42,7 +42,7 @@ _SIGNATURES = {
 }  # fmt: skip
 
 
-class Z3Failed(Exception):
+class Z3Error(Exception):
     """Raised when Z3 reports an error, with Z3's message."""
 
 
@@ -53,7 +53,7 @@ class Library:
         from z3 import z3core
 
         for name, signature in _SIGNATURES.items():
-            result, *arguments = (_KINDS[letter] for letter in signature)
+            result, *arguments = (_C_TYPES[letter] for letter in signature)
             prototype = ctypes.CFUNCTYPE(result, *arguments)
             setattr(self, name, prototype(_address(getattr(z3core, f"Z3_{name}"))))
 
@@ -64,7 +64,7 @@ class Library:
         """Raise `Z3Error` if the last call on the context failed."""
         code = self.get_error_code(context)
         if code:
-            raise Z3Failed(self.get_error_msg(context, code).decode(errors="replace"))
+            raise Z3Error(self.get_error_msg(context, code).decode(errors="replace"))
 
 
 def _address(function: Any) -> int:

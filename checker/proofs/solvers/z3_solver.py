@@ -13,9 +13,9 @@ from typing import Any
 
 from checker.diagnostics import Diagnostic, StopReason
 from checker.lang.errors import InternalError
-from checker.proofs.solvers.deadlines import Stopwatch, Watched
+from checker.proofs.solvers.deadlines import SolverThread, Stopwatch
 from checker.proofs.solvers.solver import Answer, gates_below
-from checker.proofs.solvers.z3_library import Address, Z3Failed, library
+from checker.proofs.solvers.z3_library import Address, Z3Error, library
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Gate, Lit
 
 DEFAULT_MEMORY_MB = 4000
@@ -54,7 +54,7 @@ class Z3Solver:
         self._solver: Address = _new_solver(self._z3, self._context, seed, memory_mb)
         self._pending: list[Lit] = []
         self._proxies: dict[Lit, Address] = {}
-        self._thread: Watched[int] | None = None
+        self._thread: SolverThread[int] | None = None
 
     def require(self, lit: Lit) -> None:
         """Assert a literal for all later checks. The next check loads it into Z3."""
@@ -73,15 +73,15 @@ class Z3Solver:
             return Answer("unsat", watch.seconds, core=(FALSE,))
         distinct = list(dict.fromkeys(lit for lit in assumptions if lit != TRUE))
         try:
-            reason = self._take_in([*self._pending, *distinct], watch)
+            reason = self._load([*self._pending, *distinct], watch)
             if reason:
                 return Answer("unknown", watch.seconds, reason)
-            self._assert_waiting()
+            self._assert_pending()
             proxies = {self._proxy(lit): lit for lit in distinct}
             code, reason = self._run(list(proxies), watch)
             return self._answer(code, reason, proxies, watch)
-        except (OutOfMemory, Z3Failed) as error:
-            return Answer("unknown", watch.seconds, self._said(str(error)))
+        except (OutOfMemory, Z3Error) as error:
+            return Answer("unknown", watch.seconds, self._format_reason(str(error)))
 
     def close(self) -> None:
         """Release the Z3 context, unless Z3 ignored Ctrl-C and is still running."""
@@ -102,7 +102,7 @@ class Z3Solver:
 
     # -- loading --
 
-    def _take_in(self, lits: Iterable[Lit], watch: Stopwatch) -> str:
+    def _load(self, lits: Iterable[Lit], watch: Stopwatch) -> str:
         """Build the terms that the literals depend on. Return the reason if that was interrupted."""
         numbers = gates_below(self._circuit, lits, self._terms.of)
         for start in range(0, len(numbers), _CHUNK):
@@ -114,7 +114,7 @@ class Z3Solver:
                 return reason
         return ""
 
-    def _assert_waiting(self) -> None:
+    def _assert_pending(self) -> None:
         while self._pending:
             self._z3.solver_assert(self._context, self._solver, self._terms.term(self._pending[-1]))
             self._z3.raise_error(self._context)
@@ -143,7 +143,7 @@ class Z3Solver:
             z3.raise_error(context)
             return code
 
-        self._thread = Watched(work, lambda: z3.interrupt(context))
+        self._thread = SolverThread(work, lambda: z3.interrupt(context))
         return self._thread.result(watch)
 
     def _answer(self, code: int, reason: str, proxies: dict[Address, Lit], watch: Stopwatch) -> Answer:
@@ -153,10 +153,10 @@ class Z3Solver:
             return Answer("unsat", watch.seconds, core=self._core(proxies))
         if not reason:
             message = self._z3.solver_get_reason_unknown(self._context, self._solver)
-            reason = self._said(message.decode(errors="replace"))
+            reason = self._format_reason(message.decode(errors="replace"))
         return Answer("unknown", watch.seconds, reason)
 
-    def _said(self, text: str) -> str:
+    def _format_reason(self, text: str) -> str:
         if any(word in text.lower() for word in _MEMORY_WORDS):
             return Diagnostic(StopReason.MEMORY_LIMIT, f"memory: more than {self._memory_mb} MB")
         return f"Z3 gave up: {text}"

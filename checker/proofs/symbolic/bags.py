@@ -6,12 +6,12 @@ from typing import Any
 
 from checker.lang.types import FiniteType
 from checker.proofs.symbolic import integers
-from checker.proofs.symbolic.choosing import loose_counts
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
-from checker.proofs.symbolic.comparing import copies_of, different, equal
-from checker.proofs.symbolic.expanding import expand
+from checker.proofs.symbolic.comparisons import copies_of, distinct_members, equal
+from checker.proofs.symbolic.expansion import expand
 from checker.proofs.symbolic.fresh import MAX_UNIVERSE, counts_of
-from checker.proofs.symbolic.lifting import countable, lift
+from checker.proofs.symbolic.lifting import cardinality, lift
+from checker.proofs.symbolic.selection import symbolic_counts
 from checker.proofs.symbolic.values import BagOf, Number, SetOf, Value
 
 MAX_EXPANSION = 64
@@ -35,50 +35,50 @@ def support(c: Circuit, bag: BagOf) -> SetOf:
     )
 
 
-def number_of_different(c: Circuit, item: FiniteType, bag: BagOf) -> Number:
+def count_distinct(c: Circuit, item: FiniteType, bag: BagOf) -> Number:
     """Return the number of distinct members in a bag."""
-    return integers.count(c, different(c, item, support(c, bag)))
+    return integers.count(c, distinct_members(c, item, support(c, bag)))
 
 
-def added(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Number) -> BagOf:
+def add(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Number) -> BagOf:
     """Return the bag with `copies` more copies of an item."""
-    limit = 1 if bag.symbolic or countable(type_) > MAX_UNIVERSE // 4 else MAX_EXPANSION
+    limit = 1 if bag.symbolic or cardinality(type_) > MAX_UNIVERSE // 4 else MAX_EXPANSION
     expanded = expand(c, type_, item, limit)
     if expanded is None:
-        return _combined(c, bag, BagOf({}, ((item, copies),)))
+        return _merge(c, bag, BagOf({}, ((item, copies),)))
     table = {value: integers.total(c, [(lit, copies)]) for value, lit in expanded.items()}
-    return _combined(c, bag, BagOf(table))
+    return _merge(c, bag, BagOf(table))
 
 
 def sum_of(c: Circuit, _: FiniteType, left: BagOf, right: BagOf) -> BagOf:
     """Return the sum of two bags."""
-    return _combined(c, left, right)
+    return _merge(c, left, right)
 
 
-def _combined(c: Circuit, left: BagOf, right: BagOf) -> BagOf:
+def _merge(c: Circuit, left: BagOf, right: BagOf) -> BagOf:
     known = dict(left.concrete)
     for item, copies in right.concrete.items():
         known[item] = integers.add(c, known[item], copies) if item in known else copies
-    symbolic = loose_counts(c, BagOf({}, left.symbolic + right.symbolic))
-    return _some(known, symbolic)
+    symbolic = symbolic_counts(c, BagOf({}, left.symbolic + right.symbolic))
+    return _drop_empty(known, symbolic)
 
 
-def _some(known: dict[Any, Number], symbolic: dict[Value, Number]) -> BagOf:
+def _drop_empty(known: dict[Any, Number], symbolic: dict[Value, Number]) -> BagOf:
     return BagOf(
         {item: copies for item, copies in known.items() if copies != ZERO},
         tuple((member, copies) for member, copies in symbolic.items() if copies != ZERO),
     )
 
 
-def without(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Number) -> BagOf:
+def remove(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Number) -> BagOf:
     """Return the bag with `copies` fewer copies of an item, taking them from each matching entry in turn."""
     wanted = copies
     known: dict[Any, Number] = {}
     symbolic: list[tuple[Value, Number]] = []
     for value, count in bag.concrete.items():
-        known[value], wanted = _taken(c, equal(c, type_, item, lift(type_, value)), count, wanted)
+        known[value], wanted = _take_copies(c, equal(c, type_, item, lift(type_, value)), count, wanted)
     for value, count in bag.symbolic:
-        remaining, wanted = _taken(c, equal(c, type_, item, value), count, wanted)
+        remaining, wanted = _take_copies(c, equal(c, type_, item, value), count, wanted)
         symbolic.append((value, remaining))
     return BagOf(
         {value: count for value, count in known.items() if count != ZERO},
@@ -86,7 +86,7 @@ def without(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Numb
     )
 
 
-def _taken(c: Circuit, matches: Lit, available: Number, wanted: Number) -> tuple[Number, Number]:
+def _take_copies(c: Circuit, matches: Lit, available: Number, wanted: Number) -> tuple[Number, Number]:
     """Remove as many of the wanted copies as possible from one entry. Return the copies left and the copies
     still wanted.
     """
@@ -106,5 +106,5 @@ def difference(c: Circuit, type_: FiniteType, left: BagOf, right: BagOf) -> BagO
     result = left
     for item, copies in [*((lift(type_, known), n) for known, n in right.concrete.items()), *right.symbolic]:
         removed = integers.extreme(c, "min", [copies_of(c, type_, item, result), copies])
-        result = without(c, type_, result, item, removed)
+        result = remove(c, type_, result, item, removed)
     return result

@@ -19,7 +19,7 @@ from checker.proofs.symbolic.values import Cases
 MAX_CASES = 64
 """Maximum number of cases in the result of an operation."""
 
-MOST_PAIRS = 4_096
+MAX_PAIRS = 4_096
 """Maximum number of pairs of cases that an operation combines."""
 
 R = TypeVar("R", bound=Hashable)
@@ -28,18 +28,18 @@ Rectangles = dict[frozenset[int], list[int]]
 """A set of pairs of cases: maps each set of right values to the left values that pair with all of them."""
 
 
-def of(conditions: Mapping[int, Lit]) -> Cases:
+def from_cases(conditions: Mapping[int, Lit]) -> Cases:
     """Build a number from its cases, dropping impossible ones. A single remaining case becomes a constant."""
     kept = {value: lit for value, lit in conditions.items() if lit != FALSE}
     return Cases(dict.fromkeys(kept, TRUE)) if len(kept) == 1 else Cases(kept)
 
 
-def known(number: Cases) -> int | None:
+def constant_value(number: Cases) -> int | None:
     """Return the value of a constant, or None if the number is not constant."""
     return next(iter(number.cases)) if len(number.cases) == 1 else None
 
 
-def some(c: Circuit, number: Cases, wanted: Collection[int]) -> Lit:
+def is_one_of(c: Circuit, number: Cases, wanted: Collection[int]) -> Lit:
     """Return the condition that the number is in `wanted`, which must be a subset of its cases."""
     cases = number.cases
     if len(wanted) == len(cases):
@@ -50,7 +50,7 @@ def some(c: Circuit, number: Cases, wanted: Collection[int]) -> Lit:
     return -c.any(lit for value, lit in cases.items() if value not in inside)
 
 
-def combined(
+def combine(
     c: Circuit, left: Cases, right: Cases, operation: Callable[[int, int], R], most: int = MAX_CASES
 ) -> dict[R, Lit] | None:
     """Apply an operation to every pair of cases. Return each result with its condition, or None if there are
@@ -61,9 +61,10 @@ def combined(
         return None
     if left == right:
         return {
-            result: some(c, left, list(chain(*rectangles.values()))) for result, rectangles in groups.items()
+            result: is_one_of(c, left, list(chain(*rectangles.values())))
+            for result, rectangles in groups.items()
         }
-    return {result: _covered(c, left, right, rectangles) for result, rectangles in groups.items()}
+    return {result: _encode_rectangles(c, left, right, rectangles) for result, rectangles in groups.items()}
 
 
 def _rectangles(
@@ -71,7 +72,7 @@ def _rectangles(
 ) -> dict[R, Rectangles] | None:
     """Group the pairs of cases by their result. If the operands are identical, only equal cases are paired."""
     identical = left == right
-    if not identical and len(left.cases) * len(right.cases) > MOST_PAIRS:
+    if not identical and len(left.cases) * len(right.cases) > MAX_PAIRS:
         return None
     groups: dict[R, Rectangles] = {}
     for left_value in left.cases:
@@ -85,9 +86,9 @@ def _rectangles(
     return groups
 
 
-def _covered(c: Circuit, left: Cases, right: Cases, rectangles: Rectangles) -> Lit:
+def _encode_rectangles(c: Circuit, left: Cases, right: Cases, rectangles: Rectangles) -> Lit:
     return c.any(
-        c.both(some(c, left, left_values), some(c, right, right_values))
+        c.both(is_one_of(c, left, left_values), is_one_of(c, right, right_values))
         for right_values, left_values in rectangles.items()
     )
 
@@ -99,25 +100,25 @@ def equal(c: Circuit, left: Cases, right: Cases) -> Lit:
     common = [value for value in left.cases if value in right.cases]
     if len(common) == len(left.cases) == len(right.cases) == 2:
         return c.same(left.cases[common[0]], right.cases[common[0]])
-    return c.any(c.both(some(c, left, [value]), some(c, right, [value])) for value in common)
+    return c.any(c.both(is_one_of(c, left, [value]), is_one_of(c, right, [value])) for value in common)
 
 
 def less(c: Circuit, left: Cases, right: Cases, *, strict: bool) -> Lit:
     """Return the condition `left < right`, or `left <= right` if not `strict`, using a linear number of gates."""
     if left == right:
         return FALSE if strict else TRUE
-    bottom, top = known(left), known(right)
+    bottom, top = constant_value(left), constant_value(right)
     if bottom is not None:
-        return some(c, right, [v for v in right.cases if bottom < v or (bottom == v and not strict)])
+        return is_one_of(c, right, [v for v in right.cases if bottom < v or (bottom == v and not strict)])
     if top is not None:
-        return some(c, left, [v for v in left.cases if v < top or (v == top and not strict)])
-    later = _from_here_on(c, right, sorted(right.cases), 1)
+        return is_one_of(c, left, [v for v in left.cases if v < top or (v == top and not strict)])
+    later = _order_encoding(c, right, sorted(right.cases), 1)
     groups: dict[Lit, list[int]] = {}
     for value in left.cases:
         above = [v for v in right.cases if value < v or (value == v and not strict)]
         if above:
             groups.setdefault(later[min(above)], []).append(value)
-    return c.any(c.both(some(c, left, values), reached) for reached, values in groups.items())
+    return c.any(c.both(is_one_of(c, left, values), reached) for reached, values in groups.items())
 
 
 def extreme(c: Circuit, numbers: Sequence[Cases], *, greatest: bool) -> Cases | None:
@@ -130,13 +131,15 @@ def extreme(c: Circuit, numbers: Sequence[Cases], *, greatest: bool) -> Cases | 
     if len(values) > MAX_CASES:
         return None
     order = sorted(values, reverse=greatest)
-    later = [_from_here_on(c, number, order, sign) for number in numbers]
+    later = [_order_encoding(c, number, order, sign) for number in numbers]
     reached = [c.all(encoding[value] for encoding in later) for value in order]
     beyond = [*reached[1:], FALSE]
-    return of({v: c.both(at_least, -past) for v, at_least, past in zip(order, reached, beyond, strict=True)})
+    return from_cases(
+        {v: c.both(at_least, -past) for v, at_least, past in zip(order, reached, beyond, strict=True)}
+    )
 
 
-def _from_here_on(c: Circuit, number: Cases, order: Sequence[int], sign: int) -> dict[int, Lit]:
+def _order_encoding(c: Circuit, number: Cases, order: Sequence[int], sign: int) -> dict[int, Lit]:
     """Return the order encoding: for each value, the condition that the number is at or past that value.
 
     `order` is ascending if `sign` is 1 and descending if it is -1. Cases beyond its last value count as past
@@ -151,16 +154,16 @@ def _from_here_on(c: Circuit, number: Cases, order: Sequence[int], sign: int) ->
     return encoding
 
 
-def masked(c: Circuit, present: Lit, number: Cases) -> Cases:
+def mask(c: Circuit, present: Lit, number: Cases) -> Cases:
     """Return the number if `present` holds, otherwise 0."""
     if present == TRUE:
         return number
     nonzero = [value for value in number.cases if value]
-    cases = {value: c.both(present, some(c, number, [value])) for value in nonzero}
-    return of({0: -c.any(cases.values()), **cases})
+    cases = {value: c.both(present, is_one_of(c, number, [value])) for value in nonzero}
+    return from_cases({0: -c.any(cases.values()), **cases})
 
 
-def sums(numbers: Iterable[Cases]) -> set[int] | None:
+def possible_sums(numbers: Iterable[Cases]) -> set[int] | None:
     """Return the possible sums of the numbers, or None if there are too many."""
     totals = {0}
     for number in numbers:
@@ -170,9 +173,9 @@ def sums(numbers: Iterable[Cases]) -> set[int] | None:
     return totals
 
 
-def counted(c: Circuit, lits: Sequence[Lit], offset: int) -> Cases:
+def count(c: Circuit, lits: Sequence[Lit], offset: int) -> Cases:
     """Return `offset` plus the number of true literals."""
-    at_least = [TRUE, *c.sums(lits)]
+    at_least = [TRUE, *c.unary_count(lits)]
     beyond = [*at_least[1:], FALSE]
     pairs = zip(at_least, beyond, strict=True)
-    return of({offset + number: c.both(enough, -more) for number, (enough, more) in enumerate(pairs)})
+    return from_cases({offset + number: c.both(enough, -more) for number, (enough, more) in enumerate(pairs)})

@@ -144,24 +144,24 @@ class Circuit:
 
     def exactly_one(self, lits: Iterable[Lit]) -> Lit:
         """Return the condition that exactly one of the literals holds."""
-        at_least_one, at_most_one = self._one(list(lits))
+        at_least_one, at_most_one = self._cardinality_one(list(lits))
         return self.both(at_least_one, at_most_one)
 
-    def _one(self, lits: list[Lit]) -> tuple[Lit, Lit]:
+    def _cardinality_one(self, lits: list[Lit]) -> tuple[Lit, Lit]:
         """Return the conditions "at least one holds" and "at most one holds", by divide and conquer."""
         if len(lits) <= 4:
             pairs = [(lits[i], lits[j]) for i in range(len(lits)) for j in range(i)]
             return self.any(lits), self.all(-self.both(left, right) for left, right in pairs)
         middle = len(lits) // 2
-        left, right = self._one(lits[:middle]), self._one(lits[middle:])
+        left, right = self._cardinality_one(lits[:middle]), self._cardinality_one(lits[middle:])
         at_least_one = self.either(left[0], right[0])
         return at_least_one, self.all((left[1], right[1], -self.both(left[0], right[0])))
 
     def at_least(self, count: int, lits: Iterable[Lit]) -> Lit:
         """Return the condition that at least `count` of the literals hold."""
-        return self.sums(lits, count)[count - 1] if count > 0 else TRUE
+        return self.unary_count(lits, count)[count - 1] if count > 0 else TRUE
 
-    def sums(self, lits: Iterable[Lit], most: int | None = None) -> list[Lit]:
+    def unary_count(self, lits: Iterable[Lit], most: int | None = None) -> list[Lit]:
         """Return a unary counter: item i is the condition that more than i literals hold. It has `most` items
         if given.
         """
@@ -197,7 +197,7 @@ class Circuit:
                 if missing:
                     stack.extend(missing)
                     continue
-                values[number] = _computed(gate, values)
+                values[number] = _evaluate_gate(gate, values)
                 stack.pop()
         return values
 
@@ -225,7 +225,7 @@ def holds(values: Mapping[int, bool], lit: Lit) -> bool:
     return values[lit] if lit > 0 else not values[-lit]
 
 
-def _computed(gate: Gate, values: Mapping[int, bool]) -> bool:
+def _evaluate_gate(gate: Gate, values: Mapping[int, bool]) -> bool:
     inputs = [holds(values, lit) for lit in gate.inputs]
     if gate.kind == "and":
         return all(inputs)

@@ -9,25 +9,25 @@ from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr
 from checker.lang.types import FiniteType, MapType, SetType
 from checker.proofs.symbolic import bags, integers, sequences
-from checker.proofs.symbolic.bags import number_of_different, support
-from checker.proofs.symbolic.choosing import choose, select
+from checker.proofs.symbolic.bags import count_distinct, support
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, TooLarge
-from checker.proofs.symbolic.comparing import (
-    bag_included,
+from checker.proofs.symbolic.comparisons import (
     copies_of,
-    different,
+    distinct_members,
     entries_of,
     equal,
-    included,
-    keyed,
+    is_subbag,
+    is_subset,
+    key_indices,
     member,
 )
+from checker.proofs.symbolic.evaluator import Evaluator, Handler
 from checker.proofs.symbolic.lifting import lift, members
-from checker.proofs.symbolic.machine import Evaluator, Row
-from checker.proofs.symbolic.sets import gather
-from checker.proofs.symbolic.strict import named, strict
+from checker.proofs.symbolic.selection import choose, select
+from checker.proofs.symbolic.sets import build_set
+from checker.proofs.symbolic.strict import operand_fields, strict
 from checker.proofs.symbolic.values import (
-    NOWHERE,
+    UNDEFINED,
     BagOf,
     Cases,
     Number,
@@ -39,14 +39,14 @@ from checker.proofs.symbolic.values import (
     Value,
 )
 
-SUBSETS = 4096
+MAX_SUBSETS = 4096
 """Maximum number of subsets of a set that are enumerated."""
 
-NUMBERS = 100_000
+MAX_RANGE = 100_000
 """Maximum number of integers in a range."""
 
 
-def item_of(type_: FiniteType) -> FiniteType:
+def item_type_of(type_: FiniteType) -> FiniteType:
     """Return the item type of a collection type, or the key type of a map."""
     return type_.key if isinstance(type_, MapType) else cast(SetType, type_).item
 
@@ -65,13 +65,13 @@ def _concat(m: Evaluator, _: nodes.Concat, *parts: Seq) -> Value:
 
 
 def _index(m: Evaluator, _: nodes.Index, sequence: Seq, index: Number) -> Value:
-    value, in_range = sequences.at_place(m.circuit, sequence, index)
+    value, in_range = sequences.item_at(m.circuit, sequence, index)
     m.fail(-in_range)
     return value
 
 
 def _slice(m: Evaluator, _: nodes.Slice, sequence: Seq, low: Number | None, high: Number | None) -> Value:
-    return sequences.sliced(m.circuit, sequence, low, high)
+    return sequences.slice_of(m.circuit, sequence, low, high)
 
 
 def _range(m: Evaluator, node: nodes.Range, low: Number, high: Number) -> Value:
@@ -89,7 +89,7 @@ def _range(m: Evaluator, node: nodes.Range, low: Number, high: Number) -> Value:
         first_values = [(min(starts) if step > 0 else max(starts), TRUE)]
     last = max(ends) if step > 0 else min(ends)
     count = sum(max(0, -((begin - last) // step)) for begin, _ in first_values)
-    if count > NUMBERS:
+    if count > MAX_RANGE:
         raise TooLarge(f"a range has up to {count:,} numbers")
     entries: list[tuple[Lit, Value]] = []
     for begin, chosen in first_values:
@@ -105,7 +105,7 @@ def _range(m: Evaluator, node: nodes.Range, low: Number, high: Number) -> Value:
 
 
 def _zip(m: Evaluator, node: nodes.Zip, *parts: Seq) -> Value:
-    c, dense = m.circuit, [sequences.densified(m.circuit, part) for part in parts]
+    c, dense = m.circuit, [sequences.compact(m.circuit, part) for part in parts]
     shortest = min(len(part.entries) for part in dense)
     entries = [
         (
@@ -121,7 +121,7 @@ def _zip(m: Evaluator, node: nodes.Zip, *parts: Seq) -> Value:
 
 
 def _enumerate(m: Evaluator, node: nodes.Enumerate, sequence: Seq) -> Value:
-    dense = sequences.densified(m.circuit, sequence)
+    dense = sequences.compact(m.circuit, sequence)
     return Seq(
         tuple(
             (lit, Product((integers.constant(node.start + index), value)))
@@ -140,15 +140,15 @@ def _length(m: Evaluator, node: nodes.Length, collection: Value) -> Value:
         case Seq():
             return sequences.length(c, collection)
         case SetOf():
-            return integers.count(c, different(c, item_of(type_), collection))
+            return integers.count(c, distinct_members(c, item_type_of(type_), collection))
         case BagOf():
-            return number_of_different(c, item_of(type_), collection)
+            return count_distinct(c, item_type_of(type_), collection)
         case _:
-            return integers.constant(len(members(item_of(type_))))
+            return integers.constant(len(members(item_type_of(type_))))
 
 
 def _member(m: Evaluator, node: nodes.Member, item: Value, collection: Value) -> Value:
-    c, type_ = m.circuit, item_of(node.collection.type)
+    c, type_ = m.circuit, item_type_of(node.collection.type)
     match collection:
         case Seq():
             return Truth(
@@ -159,33 +159,36 @@ def _member(m: Evaluator, node: nodes.Member, item: Value, collection: Value) ->
         case BagOf():
             return Truth(member(c, type_, item, support(c, collection)))
         case _:
-            return Truth(c.any(lit for _, lit in keyed(c, cast(MapType, node.collection.type), item)))
+            return Truth(c.any(lit for _, lit in key_indices(c, cast(MapType, node.collection.type), item)))
 
 
 # -- sets -----------------------------------------------------------------------------------------
 
 
 def _every(_: Evaluator, node: nodes.Every) -> Value:
-    return SetOf(dict.fromkeys(members(item_of(node.type)), TRUE))
+    return SetOf(dict.fromkeys(members(item_type_of(node.type)), TRUE))
 
 
 def _make_set(m: Evaluator, node: nodes.MakeSet, *items: Value) -> Value:
-    return gather(m.circuit, item_of(node.type), [(TRUE, item) for item in items])
+    return build_set(m.circuit, item_type_of(node.type), [(TRUE, item) for item in items])
 
 
 def _set_operation(m: Evaluator, node: nodes.SetOperation, left: SetOf, right: SetOf) -> Value:
-    c, item = m.circuit, item_of(node.type)
+    c, item = m.circuit, item_type_of(node.type)
     if node.operator == "|":
-        return gather(c, item, left.symbolic + right.symbolic, [left.concrete, right.concrete])
+        return build_set(c, item, left.symbolic + right.symbolic, [left.concrete, right.concrete])
     if node.operator == "&":
-        return kept(m, item, left, right, inside=True)
+        return filter_members(m, item, left, right, inside=True)
     if node.operator == "-":
-        return kept(m, item, left, right, inside=False)
-    one, other = kept(m, item, left, right, inside=False), kept(m, item, right, left, inside=False)
-    return gather(c, item, one.symbolic + other.symbolic, [one.concrete, other.concrete])
+        return filter_members(m, item, left, right, inside=False)
+    one, other = (
+        filter_members(m, item, left, right, inside=False),
+        filter_members(m, item, right, left, inside=False),
+    )
+    return build_set(c, item, one.symbolic + other.symbolic, [one.concrete, other.concrete])
 
 
-def kept(m: Evaluator, item: FiniteType, left: SetOf, right: SetOf, *, inside: bool) -> SetOf:
+def filter_members(m: Evaluator, item: FiniteType, left: SetOf, right: SetOf, *, inside: bool) -> SetOf:
     """Return the members of `left` that are in `right` (if `inside`) or not in `right` (otherwise)."""
     c = m.circuit
     known = {}
@@ -203,10 +206,10 @@ def kept(m: Evaluator, item: FiniteType, left: SetOf, right: SetOf, *, inside: b
 
 
 def _subset(m: Evaluator, node: nodes.Subset, left: SetOf, right: SetOf) -> Value:
-    c, item = m.circuit, item_of(node.left.type)
-    result = included(c, item, left, right)
+    c, item = m.circuit, item_type_of(node.left.type)
+    result = is_subset(c, item, left, right)
     if node.strict:
-        result = c.both(result, -included(c, item, right, left))
+        result = c.both(result, -is_subset(c, item, right, left))
     return Truth(result)
 
 
@@ -214,8 +217,8 @@ def _subsets(m: Evaluator, node: nodes.Subsets, base: SetOf, size: Number | None
     c, inner = m.circuit, cast(SetType, node.type).item
     if size is not None:
         m.fail(integers.less(c, size, integers.constant(0), strict=True))
-    if base.symbolic or 1 << len(base.concrete) > SUBSETS:
-        return _loose_subsets(m, inner, base, size)
+    if base.symbolic or 1 << len(base.concrete) > MAX_SUBSETS:
+        return _symbolic_subsets(m, inner, base, size)
     subsets: dict[Any, Lit] = {}
     names = list(base.concrete)
     for count in range(len(names) + 1):
@@ -229,19 +232,21 @@ def _subsets(m: Evaluator, node: nodes.Subsets, base: SetOf, size: Number | None
     return SetOf(subsets)
 
 
-def _loose_subsets(m: Evaluator, inner: FiniteType, base: SetOf, size: Number | None) -> Value:
+def _symbolic_subsets(m: Evaluator, inner: FiniteType, base: SetOf, size: Number | None) -> Value:
     """Return the subsets of a set that has symbolic members."""
-    c, item = m.circuit, item_of(inner)
+    c, item = m.circuit, item_type_of(inner)
     entries = entries_of(item, base)
-    if 1 << len(entries) > SUBSETS:
+    if 1 << len(entries) > MAX_SUBSETS:
         raise TooLarge(f"a set of up to {len(entries)} members has too many subsets")
     symbolic = []
     for count in range(len(entries) + 1):
         for chosen in combinations(entries, count):
-            subset = gather(c, item, [(TRUE, nested) for _, nested in chosen])
+            subset = build_set(c, item, [(TRUE, nested) for _, nested in chosen])
             lit = c.all(lit for lit, _ in chosen)
             if size is not None:
-                lit = c.both(lit, integers.equal(c, size, integers.count(c, different(c, item, subset))))
+                lit = c.both(
+                    lit, integers.equal(c, size, integers.count(c, distinct_members(c, item, subset)))
+                )
             if lit != FALSE:
                 symbolic.append((lit, cast(Value, subset)))
     return SetOf({}, tuple(symbolic))
@@ -255,16 +260,16 @@ def _fill(_: Evaluator, node: nodes.Fill, value: Value) -> Value:
 
 
 def _get(m: Evaluator, node: nodes.Get, table: Table, key: Value) -> Value:
-    slots = keyed(m.circuit, cast(MapType, node.map.type), key)
+    slots = key_indices(m.circuit, cast(MapType, node.map.type), key)
     m.fail(-m.circuit.any(lit for _, lit in slots))
     return select(m.circuit, [(lit, table.values[index]) for index, lit in slots])
 
 
 def _put(m: Evaluator, node: nodes.Put, table: Table, key: Value, value: Value) -> Value:
-    slots = keyed(m.circuit, cast(MapType, node.map.type), key)
+    slots = key_indices(m.circuit, cast(MapType, node.map.type), key)
     m.fail(-m.circuit.any(lit for _, lit in slots))
     if not slots:
-        return NOWHERE
+        return UNDEFINED
     values = list(table.values)
     for index, lit in slots:
         values[index] = choose(m.circuit, lit, value, values[index])
@@ -279,31 +284,31 @@ def _keys(_: Evaluator, node: nodes.Keys, __: Table) -> Value:
 
 
 def _count_of(m: Evaluator, node: nodes.CountOf, bag: BagOf, item: Value) -> Value:
-    return copies_of(m.circuit, item_of(node.bag.type), item, bag)
+    return copies_of(m.circuit, item_type_of(node.bag.type), item, bag)
 
 
 def _bag_add(m: Evaluator, node: nodes.BagAdd, bag: BagOf, item: Value, copies: Number) -> Value:
     m.fail(integers.less(m.circuit, copies, integers.constant(0), strict=True))
-    return bags.added(m.circuit, item_of(node.type), bag, item, copies)
+    return bags.add(m.circuit, item_type_of(node.type), bag, item, copies)
 
 
 def _bag_remove(m: Evaluator, node: nodes.BagRemove, bag: BagOf, item: Value, copies: Number) -> Value:
     """Remove copies from a bag. A negative count adds copies, as it does in CPython."""
-    c, type_, zero = m.circuit, item_of(node.type), integers.constant(0)
+    c, type_, zero = m.circuit, item_type_of(node.type), integers.constant(0)
     m.fail(integers.less(c, copies_of(c, type_, item, bag), copies, strict=True))
     fewer = integers.extreme(c, "max", [copies, zero])
     more = integers.extreme(c, "max", [integers.subtract(c, zero, copies), zero])
-    result = bags.without(c, type_, bag, item, fewer)
-    return result if more == zero else bags.added(c, type_, result, item, more)
+    result = bags.remove(c, type_, bag, item, fewer)
+    return result if more == zero else bags.add(c, type_, result, item, more)
 
 
 def _bag_operation(m: Evaluator, node: nodes.BagOperation, left: BagOf, right: BagOf) -> Value:
     combine = bags.sum_of if node.operator == "+" else bags.difference
-    return combine(m.circuit, item_of(node.type), left, right)
+    return combine(m.circuit, item_type_of(node.type), left, right)
 
 
 def _bag_included(m: Evaluator, node: nodes.BagIncluded, left: BagOf, right: BagOf) -> Value:
-    return Truth(bag_included(m.circuit, item_of(node.left.type), left, right))
+    return Truth(is_subbag(m.circuit, item_type_of(node.left.type), left, right))
 
 
 def _total(m: Evaluator, _: nodes.Total, bag: BagOf) -> Value:
@@ -318,30 +323,30 @@ def _no_operands(_: Any) -> tuple[Expr | None, ...]:
     return ()
 
 
-COLLECTIONS: dict[type[Any], Row] = {
-    nodes.MakeSeq: strict(named("items"), _make_seq),
-    nodes.Concat: strict(named("parts"), _concat),
-    nodes.Index: strict(named("sequence", "index"), _index),
-    nodes.Slice: strict(named("sequence", "low", "high"), _slice),
-    nodes.Range: strict(named("low", "high"), _range),
-    nodes.Zip: strict(named("sequences"), _zip),
-    nodes.Enumerate: strict(named("sequence"), _enumerate),
-    nodes.Length: strict(named("collection"), _length),
-    nodes.Member: strict(named("item", "collection"), _member),
+COLLECTIONS: dict[type[Any], Handler] = {
+    nodes.MakeSeq: strict(operand_fields("items"), _make_seq),
+    nodes.Concat: strict(operand_fields("parts"), _concat),
+    nodes.Index: strict(operand_fields("sequence", "index"), _index),
+    nodes.Slice: strict(operand_fields("sequence", "low", "high"), _slice),
+    nodes.Range: strict(operand_fields("low", "high"), _range),
+    nodes.Zip: strict(operand_fields("sequences"), _zip),
+    nodes.Enumerate: strict(operand_fields("sequence"), _enumerate),
+    nodes.Length: strict(operand_fields("collection"), _length),
+    nodes.Member: strict(operand_fields("item", "collection"), _member),
     nodes.Every: strict(_no_operands, _every),
-    nodes.MakeSet: strict(named("items"), _make_set),
-    nodes.SetOperation: strict(named("left", "right"), _set_operation),
-    nodes.Subset: strict(named("left", "right"), _subset),
-    nodes.Subsets: strict(named("base", "size"), _subsets),
-    nodes.Fill: strict(named("value"), _fill),
-    nodes.Get: strict(named("map", "key"), _get),
-    nodes.Put: strict(named("map", "key", "value"), _put),
-    nodes.Keys: strict(named("map"), _keys),
-    nodes.CountOf: strict(named("bag", "item"), _count_of),
-    nodes.BagAdd: strict(named("bag", "item", "copies"), _bag_add),
-    nodes.BagRemove: strict(named("bag", "item", "copies"), _bag_remove),
-    nodes.BagOperation: strict(named("left", "right"), _bag_operation),
-    nodes.BagIncluded: strict(named("left", "right"), _bag_included),
-    nodes.Total: strict(named("bag"), _total),
-    nodes.Support: strict(named("bag"), _support),
+    nodes.MakeSet: strict(operand_fields("items"), _make_set),
+    nodes.SetOperation: strict(operand_fields("left", "right"), _set_operation),
+    nodes.Subset: strict(operand_fields("left", "right"), _subset),
+    nodes.Subsets: strict(operand_fields("base", "size"), _subsets),
+    nodes.Fill: strict(operand_fields("value"), _fill),
+    nodes.Get: strict(operand_fields("map", "key"), _get),
+    nodes.Put: strict(operand_fields("map", "key", "value"), _put),
+    nodes.Keys: strict(operand_fields("map"), _keys),
+    nodes.CountOf: strict(operand_fields("bag", "item"), _count_of),
+    nodes.BagAdd: strict(operand_fields("bag", "item", "copies"), _bag_add),
+    nodes.BagRemove: strict(operand_fields("bag", "item", "copies"), _bag_remove),
+    nodes.BagOperation: strict(operand_fields("left", "right"), _bag_operation),
+    nodes.BagIncluded: strict(operand_fields("left", "right"), _bag_included),
+    nodes.Total: strict(operand_fields("bag"), _total),
+    nodes.Support: strict(operand_fields("bag"), _support),
 }

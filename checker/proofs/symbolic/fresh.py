@@ -27,8 +27,8 @@ from checker.lang.types import (
 )
 from checker.proofs.symbolic import integers
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit, TooLarge
-from checker.proofs.symbolic.comparing import equal
-from checker.proofs.symbolic.lifting import countable, members
+from checker.proofs.symbolic.comparisons import equal
+from checker.proofs.symbolic.lifting import cardinality, members
 from checker.proofs.symbolic.values import (
     BagOf,
     Cases,
@@ -45,10 +45,10 @@ from checker.proofs.symbolic.values import (
 MAX_UNIVERSE = 1024
 """Maximum size of an item type for which a set has one variable per possible member; a quarter of this for bags."""
 
-SPARSE = 64
+SPARSE_RATIO = 64
 """A set uses symbolic slots if its item type has more than this many values per slot."""
 
-KEYS = 4096
+MAX_KEYS = 4096
 """Maximum number of keys in a map."""
 
 
@@ -86,13 +86,13 @@ def one_of(c: Circuit, values: list[Any], name: str) -> tuple[Cases, Lit]:
     if len(values) == 1:
         return Cases({values[0]: TRUE}), TRUE
     if len(values) == 2:
-        lit = c.variable(f"{name} = {shown(values[1])}")
+        lit = c.variable(f"{name} = {format_value(values[1])}")
         return Cases({values[0]: -lit, values[1]: lit}), TRUE
-    lits = {value: c.variable(f"{name} = {shown(value)}") for value in values}
+    lits = {value: c.variable(f"{name} = {format_value(value)}") for value in values}
     return Cases(lits), c.exactly_one(lits.values())
 
 
-def shown(value: Any) -> str:
+def format_value(value: Any) -> str:
     """Format a value for use in a variable name."""
     return value.name if isinstance(value, Enum) else str(value)
 
@@ -132,28 +132,30 @@ def _fresh_sequence(c: Circuit, type_: SeqType, name: str) -> tuple[Value, Lit]:
 
 
 def _fresh_map(c: Circuit, type_: MapType, name: str) -> tuple[Value, Lit]:
-    if countable(type_.key) > KEYS:
-        raise TooLarge(f"{name} has more than {KEYS:,} keys")
-    entries = [fresh(c, type_.value, f"{name}[{shown(key)}]") for key in members(type_.key)]
+    if cardinality(type_.key) > MAX_KEYS:
+        raise TooLarge(f"{name} has more than {MAX_KEYS:,} keys")
+    entries = [fresh(c, type_.value, f"{name}[{format_value(key)}]") for key in members(type_.key)]
     return Table(tuple(value for value, _ in entries)), c.all(valid for _, valid in entries)
 
 
 def _fresh_set(c: Circuit, type_: SetType, name: str) -> tuple[Value, Lit]:
-    possible = countable(type_.item)
-    sparse = type_.capacity is not None and possible > max(MAX_UNIVERSE // 4, SPARSE * type_.capacity)
+    possible = cardinality(type_.item)
+    sparse = type_.capacity is not None and possible > max(MAX_UNIVERSE // 4, SPARSE_RATIO * type_.capacity)
     if possible <= MAX_UNIVERSE and not sparse:
-        known = {member: c.variable(f"{shown(member)} in {name}") for member in members(type_.item)}
+        known = {member: c.variable(f"{format_value(member)} in {name}") for member in members(type_.item)}
         within_capacity = TRUE
         if type_.capacity is not None and type_.capacity < len(known):
             within_capacity = -c.at_least(type_.capacity + 1, known.values())
         return SetOf(known), within_capacity
     if type_.capacity is None:
-        raise TooLarge(f"{name} may have any of {countable(type_.item):,} members, and has no capacity")
-    slots, valid = _slots(c, type_.item, type_.capacity, name)
+        raise TooLarge(f"{name} may have any of {cardinality(type_.item):,} members, and has no capacity")
+    slots, valid = _fresh_slots(c, type_.item, type_.capacity, name)
     return SetOf({}, slots), valid
 
 
-def _slots(c: Circuit, item: FiniteType, count: int, name: str) -> tuple[tuple[tuple[Lit, Value], ...], Lit]:
+def _fresh_slots(
+    c: Circuit, item: FiniteType, count: int, name: str
+) -> tuple[tuple[tuple[Lit, Value], ...], Lit]:
     """Create `count` symbolic slots, constrained so that the occupied ones come first and are distinct."""
     slots: list[tuple[Lit, Value]] = []
     conditions = []
@@ -173,17 +175,17 @@ def _fresh_bag(c: Circuit, type_: BagType, name: str) -> tuple[Value, Lit]:
     if not limits:
         raise TooLarge(f"{name} is a bag without bounds")
     max_copies = min(limits)
-    if countable(type_.item) <= MAX_UNIVERSE // 4:
+    if cardinality(type_.item) <= MAX_UNIVERSE // 4:
         counts = {
-            item: integers.fresh(c, 0, max_copies, f"copies of {shown(item)} in {name}")
+            item: integers.fresh(c, 0, max_copies, f"copies of {format_value(item)} in {name}")
             for item in members(type_.item)
         }
         bag = BagOf({item: number for item, (number, _) in counts.items()})
         conditions = [valid for _, valid in counts.values()]
     else:
         if type_.capacity is None:
-            raise TooLarge(f"{name} may have any of {countable(type_.item):,} members, and has no capacity")
-        slots, valid = _slots(c, type_.item, type_.capacity, name)
+            raise TooLarge(f"{name} may have any of {cardinality(type_.item):,} members, and has no capacity")
+        slots, valid = _fresh_slots(c, type_.item, type_.capacity, name)
         conditions, symbolic = [valid], []
         for index, (present, value) in enumerate(slots):
             copies, valid = integers.fresh(c, 1, max_copies, f"copies of {name}#{index + 1}")

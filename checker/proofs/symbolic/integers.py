@@ -13,15 +13,15 @@ from itertools import product
 from typing import Literal
 
 from checker.lang.errors import InternalError
-from checker.proofs.symbolic import binary, casewise
-from checker.proofs.symbolic.binary import Word
+from checker.proofs.symbolic import bit_vectors, casewise
+from checker.proofs.symbolic.bit_vectors import Word
 from checker.proofs.symbolic.casewise import MAX_CASES
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit, TooLarge, holds
 from checker.proofs.symbolic.values import Bits, Cases, Number
 
 Operation = Callable[[int, int], int]
 
-MOST_INDICES = 1_000_000
+MAX_INDICES = 1_000_000
 """Maximum size of the range that `cases_of` enumerates."""
 
 
@@ -34,9 +34,9 @@ def to_bits(c: Circuit, number: Number) -> Bits:
     """Convert a number to a bit vector, which is 0 if none of its cases holds."""
     if isinstance(number, Bits):
         return number
-    size = binary.width(*_bounds(number))
+    size = bit_vectors.width(*_bounds(number))
     values_by_bit = ([value for value in number.cases if value >> index & 1] for index in range(size))
-    return Bits(tuple(casewise.some(c, number, wanted) for wanted in values_by_bit))
+    return Bits(tuple(casewise.is_one_of(c, number, wanted) for wanted in values_by_bit))
 
 
 def _word(c: Circuit, number: Number) -> Word:
@@ -46,15 +46,15 @@ def _word(c: Circuit, number: Number) -> Word:
 def _bounds(number: Number) -> tuple[int, int]:
     """Return the minimum and maximum possible value of a number."""
     if isinstance(number, Bits):
-        return binary.bounds(number.bits)
+        return bit_vectors.bounds(number.bits)
     return min(number.cases, default=0), max(number.cases, default=0)
 
 
-def _within(word: Word, results: Collection[int]) -> Number:
+def _narrow(word: Word, results: Collection[int]) -> Number:
     """Narrow a word to the fewest bits that cover the range of `results`. A constant word becomes a constant."""
-    size = binary.width(min(results), max(results))
-    word = binary.trimmed(binary.resized(word, size))
-    low, high = binary.bounds(word)
+    size = bit_vectors.width(min(results), max(results))
+    word = bit_vectors.trim(bit_vectors.resize(word, size))
+    low, high = bit_vectors.bounds(word)
     return constant(low) if low == high else Bits(word)
 
 
@@ -67,8 +67,8 @@ def _by_cases(c: Circuit, left: Number, right: Number, operation: Operation) -> 
     """Compute the result case by case, or return None if it or an operand has too many cases."""
     if isinstance(left, Bits) or isinstance(right, Bits):
         return None
-    cases = casewise.combined(c, left, right, operation)
-    return None if cases is None else casewise.of(cases)
+    cases = casewise.combine(c, left, right, operation)
+    return None if cases is None else casewise.from_cases(cases)
 
 
 # -- sums and products ----------------------------------------------------------------------------
@@ -89,8 +89,8 @@ def _linear(c: Circuit, left: Number, right: Number, operation: Operation, facto
     if cases is not None:
         return cases
     results = _corners(left, right, operation)
-    terms = binary.weighed(_word(c, left)) + binary.weighed(_word(c, right), factor)
-    return _within(binary.summed(c, terms, binary.width(min(results), max(results))), results)
+    terms = bit_vectors.weighted_bits(_word(c, left)) + bit_vectors.weighted_bits(_word(c, right), factor)
+    return _narrow(bit_vectors.sum_bits(c, terms, bit_vectors.width(min(results), max(results))), results)
 
 
 def multiply(c: Circuit, left: Number, right: Number) -> Number:
@@ -101,33 +101,33 @@ def multiply(c: Circuit, left: Number, right: Number) -> Number:
     results = _corners(left, right, operator.mul)
     if left == right:
         results = [0, *(end * end for end in _bounds(left))]
-    size = binary.width(min(results), max(results))
-    return _within(binary.product(c, _word(c, left), _word(c, right), size), results)
+    size = bit_vectors.width(min(results), max(results))
+    return _narrow(bit_vectors.product(c, _word(c, left), _word(c, right), size), results)
 
 
 def total(c: Circuit, parts: Sequence[tuple[Lit, Number]]) -> Number:
     """Return the sum of the numbers whose conditions hold."""
     possible = [(present, number) for present, number in parts if present != FALSE]
-    cases = [casewise.masked(c, present, n) for present, n in possible if isinstance(n, Cases)]
-    if len(cases) == len(possible) and casewise.sums(cases) is not None:
-        return _halved(c, cases)
+    cases = [casewise.mask(c, present, n) for present, n in possible if isinstance(n, Cases)]
+    if len(cases) == len(possible) and casewise.possible_sums(cases) is not None:
+        return _sum_tree(c, cases)
     ranges = [(*_bounds(number), present == TRUE) for present, number in possible]
     low = sum(minimum if always else min(minimum, 0) for minimum, _, always in ranges)
     high = sum(maximum if always else max(maximum, 0) for _, maximum, always in ranges)
     terms = [
         (weight, c.both(present, bit))
         for present, number in possible
-        for weight, bit in binary.weighed(_word(c, number))
+        for weight, bit in bit_vectors.weighted_bits(_word(c, number))
     ]
-    return _within(binary.summed(c, terms, binary.width(low, high)), (low, high))
+    return _narrow(bit_vectors.sum_bits(c, terms, bit_vectors.width(low, high)), (low, high))
 
 
-def _halved(c: Circuit, numbers: Sequence[Cases]) -> Number:
+def _sum_tree(c: Circuit, numbers: Sequence[Cases]) -> Number:
     """Sum the numbers as a balanced tree, which keeps the intermediate results small."""
     if len(numbers) < 2:
         return numbers[0] if numbers else constant(0)
     middle = len(numbers) // 2
-    return add(c, _halved(c, numbers[:middle]), _halved(c, numbers[middle:]))
+    return add(c, _sum_tree(c, numbers[:middle]), _sum_tree(c, numbers[middle:]))
 
 
 def count(c: Circuit, lits: Sequence[Lit]) -> Number:
@@ -135,10 +135,10 @@ def count(c: Circuit, lits: Sequence[Lit]) -> Number:
     true_count = sum(lit == TRUE for lit in lits)
     symbolic = [lit for lit in lits if lit not in (TRUE, FALSE)]
     if len(symbolic) < MAX_CASES:
-        return casewise.counted(c, symbolic, true_count)
+        return casewise.count(c, symbolic, true_count)
     results = (true_count, true_count + len(symbolic))
     terms = [(1, lit) for lit in symbolic]
-    return _within(binary.summed(c, terms, binary.width(*results), true_count), results)
+    return _narrow(bit_vectors.sum_bits(c, terms, bit_vectors.width(*results), true_count), results)
 
 
 # -- quotients and powers -------------------------------------------------------------------------
@@ -146,29 +146,29 @@ def count(c: Circuit, lits: Sequence[Lit]) -> Number:
 
 def floor_divide(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
     """Return `left // right`, and the condition that the divisor is 0."""
-    divisor, stuck = _without(c, right, lambda value: value == 0)
+    divisor, stuck = _exclude(c, right, lambda value: value == 0)
     cases = _by_cases(c, left, divisor, operator.floordiv)
     if cases is not None:
         return cases, stuck
     low, high = _bounds(divisor)
     divisors = [value for value in (low, high, -1, 1) if value and low <= value <= high]
     results = [one // other for one, other in product(_bounds(left), divisors)] or [0]
-    return _within(binary.divided(c, _word(c, left), _word(c, divisor))[0], results), stuck
+    return _narrow(bit_vectors.divide(c, _word(c, left), _word(c, divisor))[0], results), stuck
 
 
 def modulo(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
     """Return `left % right`, and the condition that the divisor is 0."""
-    divisor, stuck = _without(c, right, lambda value: value == 0)
+    divisor, stuck = _exclude(c, right, lambda value: value == 0)
     cases = _by_cases(c, left, divisor, operator.mod)
     if cases is not None:
         return cases, stuck
     (least, most), (low, high) = _bounds(left), _bounds(divisor)
     results = [min(low + 1, 0), max(high - 1, 0)]
     results[1] = min(results[1], most) if least >= 0 and low >= 0 else results[1]
-    return _within(binary.divided(c, _word(c, left), _word(c, divisor))[1], results), stuck
+    return _narrow(bit_vectors.divide(c, _word(c, left), _word(c, divisor))[1], results), stuck
 
 
-def _without(c: Circuit, number: Number, excluded: Callable[[int], bool]) -> tuple[Number, Lit]:
+def _exclude(c: Circuit, number: Number, excluded: Callable[[int], bool]) -> tuple[Number, Lit]:
     """Remove the excluded cases from a number, and return the condition that one of them holds.
 
     A bit vector is returned unchanged, with the condition that it is 0.
@@ -177,22 +177,22 @@ def _without(c: Circuit, number: Number, excluded: Callable[[int], bool]) -> tup
         return number, equal(c, number, constant(0))
     invalid = [value for value in number.cases if excluded(value)]
     kept = {value: lit for value, lit in number.cases.items() if value not in invalid}
-    return casewise.of(kept), casewise.some(c, number, invalid)
+    return casewise.from_cases(kept), casewise.is_one_of(c, number, invalid)
 
 
 def power(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
     """Return `left ** right`, and the condition that the exponent is negative. Raises `TooLarge` for huge results."""
     if isinstance(right, Bits):
         raise TooLarge(f"a power has an exponent with more than {MAX_CASES} possible values")
-    exponent, stuck = _without(c, right, lambda value: value < 0)
+    exponent, stuck = _exclude(c, right, lambda value: value < 0)
     assert isinstance(exponent, Cases)
     for base, times in product(_bounds(left), exponent.cases):
-        if abs(base) > 1 and times * (base.bit_length() - 1) > binary.WIDEST:
-            raise TooLarge(f"a power has more than {binary.WIDEST:,} bits")
+        if abs(base) > 1 and times * (base.bit_length() - 1) > bit_vectors.MAX_WIDTH:
+            raise TooLarge(f"a power has more than {bit_vectors.MAX_WIDTH:,} bits")
     if isinstance(left, Cases):
-        results = casewise.combined(c, left, exponent, operator.pow, most=casewise.MOST_PAIRS)
+        results = casewise.combine(c, left, exponent, operator.pow, most=casewise.MAX_PAIRS)
         if results is not None:
-            cases = casewise.of(results)
+            cases = casewise.from_cases(results)
             return cases if len(results) <= MAX_CASES else to_bits(c, cases), stuck
     return select(c, _powers(c, left, exponent)), stuck
 
@@ -203,12 +203,12 @@ def _powers(c: Circuit, base: Number, exponent: Cases) -> list[tuple[Lit, Number
     running: Number = constant(1)
     times, ends = 0, _bounds(base)
     for wanted in sorted(exponent.cases):
-        if wanted > binary.WIDEST:
-            raise TooLarge(f"a power has an exponent beyond {binary.WIDEST:,}")
+        if wanted > bit_vectors.MAX_WIDTH:
+            raise TooLarge(f"a power has an exponent beyond {bit_vectors.MAX_WIDTH:,}")
         while times < wanted:
             times += 1
-            running = _within(_word(c, multiply(c, running, base)), [0, *(end**times for end in ends)])
-        powers.append((casewise.some(c, exponent, [wanted]), running))
+            running = _narrow(_word(c, multiply(c, running, base)), [0, *(end**times for end in ends)])
+        powers.append((casewise.is_one_of(c, exponent, [wanted]), running))
     return powers
 
 
@@ -222,7 +222,7 @@ def equal(c: Circuit, left: Number, right: Number) -> Lit:
     (least, most), (other_least, other_most) = _bounds(left), _bounds(right)
     if most < other_least or other_most < least:
         return FALSE
-    return binary.equal(c, _word(c, left), _word(c, right))
+    return bit_vectors.equal(c, _word(c, left), _word(c, right))
 
 
 def less(c: Circuit, left: Number, right: Number, strict: bool) -> Lit:
@@ -234,14 +234,14 @@ def less(c: Circuit, left: Number, right: Number, strict: bool) -> Lit:
         return FALSE
     if isinstance(left, Cases) and isinstance(right, Cases):
         return casewise.less(c, left, right, strict=strict)
-    return binary.less(c, _word(c, left), _word(c, right), strict=strict)
+    return bit_vectors.less(c, _word(c, left), _word(c, right), strict=strict)
 
 
 def between(c: Circuit, number: Number, low: int | None, high: int | None) -> Lit:
     """Return the condition `low <= number <= high`. A bound of None is omitted."""
     if isinstance(number, Cases):
         wanted = [v for v in number.cases if (low is None or low <= v) and (high is None or v <= high)]
-        return casewise.some(c, number, wanted)
+        return casewise.is_one_of(c, number, wanted)
     above = TRUE if low is None else less(c, constant(low), number, strict=False)
     return c.both(above, TRUE if high is None else less(c, number, constant(high), strict=False))
 
@@ -260,10 +260,10 @@ def extreme(c: Circuit, which: Literal["min", "max"], numbers: Sequence[Number])
     for number in distinct[1:]:
         word = _word(c, number)
         pair = (best, word) if which == "max" else (word, best)
-        best = binary.chosen(c, binary.less(c, *pair, strict=True), word, best)
+        best = bit_vectors.choose(c, bit_vectors.less(c, *pair, strict=True), word, best)
     choose = min if which == "min" else max
     results = [choose(ends) for ends in zip(*map(_bounds, distinct), strict=True)]
-    return _within(best, results)
+    return _narrow(best, results)
 
 
 # -- choice ---------------------------------------------------------------------------------------
@@ -281,25 +281,25 @@ def select(c: Circuit, options: Sequence[tuple[Lit, Number]]) -> Number:
     cases = [(condition, number) for condition, number in merged if isinstance(number, Cases)]
     values = list(dict.fromkeys(value for _, number in cases for value in number.cases))
     if len(cases) == len(merged) and len(values) <= MAX_CASES:
-        parts = [(lit, _shown(number)) for lit, number in cases]
+        parts = [(lit, _case_conditions(number)) for lit, number in cases]
         selected = {
-            v: _one_of(c, [(lit, case_lits.get(v, FALSE)) for lit, case_lits in parts]) for v in values
+            v: _select_lit(c, [(lit, case_lits.get(v, FALSE)) for lit, case_lits in parts]) for v in values
         }
-        return casewise.of(selected)
+        return casewise.from_cases(selected)
     words = [(condition, _word(c, number)) for condition, number in merged]
     size = max(len(word) for _, word in words)
-    wide = [(condition, binary.resized(word, size)) for condition, word in words]
-    word = tuple(_one_of(c, [(lit, bits[index]) for lit, bits in wide]) for index in range(size))
+    wide = [(condition, bit_vectors.resize(word, size)) for condition, word in words]
+    word = tuple(_select_lit(c, [(lit, bits[index]) for lit, bits in wide]) for index in range(size))
     ends = [end for _, number in merged for end in _bounds(number)]
-    return _within(word, ends)
+    return _narrow(word, ends)
 
 
-def _shown(number: Cases) -> Mapping[int, Lit]:
+def _case_conditions(number: Cases) -> Mapping[int, Lit]:
     """Return the condition of each case, simplified to TRUE if there is only one."""
-    return casewise.of(number.cases).cases
+    return casewise.from_cases(number.cases).cases
 
 
-def _one_of(c: Circuit, options: Sequence[tuple[Lit, Lit]]) -> Lit:
+def _select_lit(c: Circuit, options: Sequence[tuple[Lit, Lit]]) -> Lit:
     """Return the literal whose condition holds. With two options, the second is the default."""
     if len(options) == 2:
         (test, then), (_, other) = options
@@ -309,10 +309,12 @@ def _one_of(c: Circuit, options: Sequence[tuple[Lit, Lit]]) -> Lit:
 
 def cases_of(c: Circuit, number: Number, low: int, high: int) -> dict[int, Lit]:
     """Return the condition for each value from `low` to `high`, in ascending order."""
-    if high - low >= MOST_INDICES:
-        raise TooLarge(f"an integer is one of more than {MOST_INDICES:,} indices")
+    if high - low >= MAX_INDICES:
+        raise TooLarge(f"an integer is one of more than {MAX_INDICES:,} indices")
     conditions = (
-        binary.spread(c, number.bits, low, high) if isinstance(number, Bits) else dict(_shown(number))
+        bit_vectors.to_cases(c, number.bits, low, high)
+        if isinstance(number, Bits)
+        else dict(_case_conditions(number))
     )
     return {value: conditions.get(value, FALSE) for value in range(low, high + 1)}
 
@@ -335,10 +337,10 @@ def fresh(c: Circuit, low: int, high: int, name: str) -> tuple[Number, Lit]:
 
 def _fresh_bits(c: Circuit, low: int, high: int, name: str) -> tuple[Number, Lit]:
     """Create variables for the low bits that vary within the range. The higher bits are constants."""
-    size = binary.width(low, high)
+    size = bit_vectors.width(low, high)
     differing = size if low < 0 <= high else (low ^ high).bit_length()
     variables = [c.variable(f"{name} bit {index}") for index in range(differing)]
-    number = Bits((*variables, *binary.spelled(low, size)[differing:]))
+    number = Bits((*variables, *bit_vectors.encode_constant(low, size)[differing:]))
     return number, between(c, number, low, high)
 
 

@@ -27,7 +27,7 @@ from checker.lang.values import Bag, Map
 from checker.proofs.symbolic import integers
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, TooLarge, holds
 from checker.proofs.symbolic.values import (
-    NOWHERE,
+    UNDEFINED,
     BagOf,
     Bits,
     Cases,
@@ -72,7 +72,7 @@ def _lift_option(type_: UnionType, value: Any) -> Value:
     index = option_of(type_, value)
     return Union(
         tuple(
-            (TRUE, lift(option, value)) if at == index else (FALSE, NOWHERE)
+            (TRUE, lift(option, value)) if at == index else (FALSE, UNDEFINED)
             for at, option in enumerate(type_.options)
         )
     )
@@ -90,12 +90,12 @@ def option_of(type_: UnionType, value: Any) -> int:
 @lru_cache(maxsize=10_000)
 def members(type_: FiniteType) -> tuple[Any, ...]:
     """Return all values of a type. Raises `TooLarge` if there are too many to enumerate."""
-    if countable(type_) > 100_000:
+    if cardinality(type_) > 100_000:
         raise TooLarge(f"{type_} has more than 100,000 values, too many to enumerate")
     return tuple(type_.members())
 
 
-def countable(type_: FiniteType) -> int:
+def cardinality(type_: FiniteType) -> int:
     """Return the number of values of a type, or a very large number if it is unbounded."""
     try:
         return type_.count()
@@ -152,10 +152,10 @@ def _decode_product(values: Mapping[int, bool], type_: FiniteType, parts: tuple[
     field_values = [
         decode(values, field, part) for (_, field), part in zip(record.fields, parts, strict=True)
     ]
-    return build(record, field_values)
+    return build_record(record, field_values)
 
 
-def build(record: RecordType, values: Iterable[Any]) -> Any:
+def build_record(record: RecordType, values: Iterable[Any]) -> Any:
     """Construct a record from its field values in declaration order."""
     names = [attribute.alias for attribute in attrs.fields(record.cls)]
     return record.cls(**dict(zip(cast(list[str], names), values, strict=True)))

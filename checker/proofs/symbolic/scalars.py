@@ -8,14 +8,14 @@ from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr
 from checker.lang.types import IntType, RecordType, UnionType
 from checker.proofs.symbolic import integers
-from checker.proofs.symbolic.choosing import choose
 from checker.proofs.symbolic.circuit import FALSE, TRUE
-from checker.proofs.symbolic.comparing import equal, less
-from checker.proofs.symbolic.converting import converted, option_place
+from checker.proofs.symbolic.coercion import coerce, option_index
+from checker.proofs.symbolic.comparisons import equal, less
+from checker.proofs.symbolic.evaluator import Environment, Evaluator, Handler
 from checker.proofs.symbolic.lifting import lift
-from checker.proofs.symbolic.machine import Environment, Evaluator, Row
-from checker.proofs.symbolic.strict import named, strict
-from checker.proofs.symbolic.values import NOWHERE, Nowhere, Number, Product, Truth, Union, Value
+from checker.proofs.symbolic.selection import choose
+from checker.proofs.symbolic.strict import operand_fields, strict
+from checker.proofs.symbolic.values import UNDEFINED, Number, Product, Truth, Undefined, Union, Value
 
 # -- literals, names and control flow -------------------------------------------------------------
 
@@ -26,7 +26,7 @@ def _literal(_: Evaluator, node: nodes.Literal, __: Environment) -> Value:
 
 def _constant(m: Evaluator, node: nodes.Constant, _: Environment) -> Value:
     type_, value = m.constants[node.name]
-    return converted(m.circuit, lift(type_, value), type_, node.type)
+    return coerce(m.circuit, lift(type_, value), type_, node.type)
 
 
 def _local(_: Evaluator, node: nodes.Local, env: Environment) -> Value:
@@ -40,15 +40,15 @@ def _let(m: Evaluator, node: nodes.Let, env: Environment) -> Value:
 
 def _if(m: Evaluator, node: nodes.If, env: Environment) -> Value:
     tested = m.value(node.test, env)
-    if isinstance(tested, Nowhere):
-        return NOWHERE
+    if isinstance(tested, Undefined):
+        return UNDEFINED
     test = cast(Truth, tested).lit
-    return choose(m.circuit, test, m.under(test, node.then, env), m.under(-test, node.other, env))
+    return choose(m.circuit, test, m.value_under(test, node.then, env), m.value_under(-test, node.other, env))
 
 
 def _stuck(m: Evaluator, _: nodes.Stuck, __: Environment) -> Value:
     m.fail(TRUE)
-    return NOWHERE
+    return UNDEFINED
 
 
 def _call(m: Evaluator, node: nodes.Call, env: Environment) -> Value:
@@ -63,14 +63,14 @@ def _not(_: Evaluator, __: nodes.Not, operand: Truth) -> Value:
 
 
 def _and(m: Evaluator, node: nodes.And, env: Environment) -> Value:
-    return _until(m, node.operands, env, stop=FALSE)
+    return _short_circuit(m, node.operands, env, stop=FALSE)
 
 
 def _or(m: Evaluator, node: nodes.Or, env: Environment) -> Value:
-    return _until(m, node.operands, env, stop=TRUE)
+    return _short_circuit(m, node.operands, env, stop=TRUE)
 
 
-def _until(m: Evaluator, operands: tuple[Expr, ...], env: Environment, *, stop: int) -> Value:
+def _short_circuit(m: Evaluator, operands: tuple[Expr, ...], env: Environment, *, stop: int) -> Value:
     """Evaluate `and` or `or` from left to right, short-circuiting at the first operand that equals `stop`."""
     undecided = TRUE
     for operand in operands:
@@ -101,7 +101,7 @@ def _arithmetic(m: Evaluator, node: nodes.Arithmetic, left: Number, right: Numbe
     partial = {"//": integers.floor_divide, "%": integers.modulo, "**": integers.power}[node.operator]
     result, stuck = partial(m.circuit, left, right)
     m.fail(stuck)
-    return NOWHERE if stuck == TRUE else result
+    return UNDEFINED if stuck == TRUE else result
 
 
 def _extreme(m: Evaluator, node: nodes.Extreme, *operands: Value) -> Value:
@@ -122,10 +122,10 @@ def _make_product(_: Evaluator, __: Any, *parts: Value) -> Value:
 
 
 def _field(_: Evaluator, node: nodes.Field, record: Product) -> Value:
-    return record.parts[place_of(node.record.type, node.name)]
+    return record.parts[field_index(node.record.type, node.name)]
 
 
-def place_of(type_: Any, name: str) -> int:
+def field_index(type_: Any, name: str) -> int:
     """Return the index of a record's field."""
     return [field for field, _ in cast(RecordType, type_).fields].index(name)
 
@@ -133,7 +133,7 @@ def place_of(type_: Any, name: str) -> int:
 def _update(_: Evaluator, node: nodes.Update, record: Product, *values: Value) -> Value:
     parts = list(record.parts)
     for (name, _expr), value in zip(node.changes, values, strict=True):
-        parts[place_of(node.type, name)] = value
+        parts[field_index(node.type, name)] = value
     return Product(tuple(parts))
 
 
@@ -144,28 +144,28 @@ def _update_operands(node: nodes.Update) -> tuple[Expr | None, ...]:
 def _is(_: Evaluator, node: nodes.Is, value: Value) -> Value:
     if not isinstance(value, Union):
         return Truth(TRUE)
-    return Truth(value.options[option_place(cast(UnionType, node.value.type), node.option)][0])
+    return Truth(value.options[option_index(cast(UnionType, node.value.type), node.option)][0])
 
 
 def _as(m: Evaluator, node: nodes.As, value: Value) -> Value:
     if not isinstance(value, Union):
         return value
-    lit, inner = value.options[option_place(cast(UnionType, node.value.type), node.type)]
+    lit, inner = value.options[option_index(cast(UnionType, node.value.type), node.type)]
     m.fail(-lit)
-    return NOWHERE if lit == FALSE else inner
+    return UNDEFINED if lit == FALSE else inner
 
 
 def _coerce(m: Evaluator, node: nodes.Coerce, value: Value) -> Value:
-    return converted(m.circuit, value, node.value.type, node.type)
+    return coerce(m.circuit, value, node.value.type, node.type)
 
 
 def _item(_: Evaluator, node: nodes.Item, value: Product) -> Value:
     return value.parts[node.place]
 
 
-BINARY = named("left", "right")
+BINARY = operand_fields("left", "right")
 
-SCALARS: dict[type[Any], Row] = {
+SCALARS: dict[type[Any], Handler] = {
     nodes.Literal: _literal,
     nodes.Constant: _constant,
     nodes.Local: _local,
@@ -173,19 +173,19 @@ SCALARS: dict[type[Any], Row] = {
     nodes.If: _if,
     nodes.Stuck: _stuck,
     nodes.Call: _call,
-    nodes.Not: strict(named("operand"), _not),
+    nodes.Not: strict(operand_fields("operand"), _not),
     nodes.And: _and,
     nodes.Or: _or,
     nodes.Equal: strict(BINARY, _equal),
     nodes.Less: strict(BINARY, _less),
     nodes.Arithmetic: strict(BINARY, _arithmetic),
-    nodes.Extreme: strict(named("operands"), _extreme),
-    nodes.MakeRecord: strict(named("values"), _make_product),
-    nodes.Field: strict(named("record"), _field),
+    nodes.Extreme: strict(operand_fields("operands"), _extreme),
+    nodes.MakeRecord: strict(operand_fields("values"), _make_product),
+    nodes.Field: strict(operand_fields("record"), _field),
     nodes.Update: strict(_update_operands, _update),
-    nodes.Is: strict(named("value"), _is),
-    nodes.As: strict(named("value"), _as),
-    nodes.Coerce: strict(named("value"), _coerce),
-    nodes.MakeTuple: strict(named("items"), _make_product),
-    nodes.Item: strict(named("tuple"), _item),
+    nodes.Is: strict(operand_fields("value"), _is),
+    nodes.As: strict(operand_fields("value"), _as),
+    nodes.Coerce: strict(operand_fields("value"), _coerce),
+    nodes.MakeTuple: strict(operand_fields("items"), _make_product),
+    nodes.Item: strict(operand_fields("tuple"), _item),
 }

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from checker.proofs.symbolic import integers
-from checker.proofs.symbolic.choosing import select
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
+from checker.proofs.symbolic.selection import select
 from checker.proofs.symbolic.values import Number, Seq, Value
 
 
@@ -16,7 +16,7 @@ def sequence(entries: Sequence[tuple[Lit, Value]]) -> Seq:
     return Seq(possible, dense=all(lit == TRUE for lit, _ in possible[:-1]))
 
 
-def densified(c: Circuit, seq: Seq) -> Seq:
+def compact(c: Circuit, seq: Seq) -> Seq:
     """Return an equal sequence in which the present entries come first."""
     if seq.dense:
         return seq
@@ -46,12 +46,12 @@ def length(c: Circuit, seq: Seq) -> Number:
     return integers.count(c, [lit for lit, _ in seq.entries])
 
 
-def at_place(c: Circuit, seq: Seq, index: Number) -> tuple[Value, Lit]:
+def item_at(c: Circuit, seq: Seq, index: Number) -> tuple[Value, Lit]:
     """Return the item at an index, and the condition that the index is in range. Negative indices count from
     the end.
     """
-    dense = densified(c, seq)
-    offset = from_start(c, dense, index)
+    dense = compact(c, seq)
+    offset = normalise_index(c, dense, index)
     lits = integers.cases_of(c, offset, 0, len(dense.entries) - 1) if dense.entries else {}
     options = [
         (selected, value)
@@ -61,7 +61,7 @@ def at_place(c: Circuit, seq: Seq, index: Number) -> tuple[Value, Lit]:
     return select(c, options), c.any([lit for lit, _ in options])
 
 
-def from_start(c: Circuit, seq: Seq, index: Number) -> Number:
+def normalise_index(c: Circuit, seq: Seq, index: Number) -> Number:
     """Convert a possibly negative index to an offset from the start of the sequence."""
     negative = integers.less(c, index, integers.constant(0), strict=True)
     if negative == FALSE:
@@ -70,11 +70,11 @@ def from_start(c: Circuit, seq: Seq, index: Number) -> Number:
     return integers.select(c, [(negative, wrapped), (-negative, index)])
 
 
-def sliced(c: Circuit, seq: Seq, low: Number | None, high: Number | None) -> Seq:
+def slice_of(c: Circuit, seq: Seq, low: Number | None, high: Number | None) -> Seq:
     """Return `seq[low:high]`. As in Python, bounds outside the sequence are clamped."""
-    dense = densified(c, seq)
-    start = None if low is None else from_start(c, dense, low)
-    end = None if high is None else from_start(c, dense, high)
+    dense = compact(c, seq)
+    start = None if low is None else normalise_index(c, dense, low)
+    end = None if high is None else normalise_index(c, dense, high)
     entries = []
     for index, (present, value) in enumerate(dense.entries):
         position = integers.constant(index)

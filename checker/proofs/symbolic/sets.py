@@ -7,14 +7,14 @@ from typing import Any
 
 from checker.lang.types import FiniteType
 from checker.proofs.symbolic.circuit import FALSE, Circuit, Lit
-from checker.proofs.symbolic.expanding import expand
+from checker.proofs.symbolic.expansion import expand
 from checker.proofs.symbolic.values import SetOf, Value
 
 MAX_EXPANSION = 256
 """A symbolic member with at most this many possible values is expanded into concrete members."""
 
 
-def gather(
+def build_set(
     c: Circuit,
     item: FiniteType,
     entries: Iterable[tuple[Lit, Value]],

@@ -14,28 +14,28 @@ from attrs import frozen
 
 from checker.compiler.ir import program as ir
 from checker.lang.types import FiniteType, NoneType, SetType, UnionType
-from checker.proofs.symbolic.choosing import select
+from checker.proofs.symbolic.binding import bind
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit, TooLarge, holds
 from checker.proofs.symbolic.collections import COLLECTIONS
-from checker.proofs.symbolic.comparing import equal, within
-from checker.proofs.symbolic.fresh import fresh, one_of, shown
+from checker.proofs.symbolic.comparisons import equal, within
+from checker.proofs.symbolic.evaluator import Environment, Evaluator, Handler
+from checker.proofs.symbolic.fresh import format_value, fresh, one_of
+from checker.proofs.symbolic.iteration import ITERATION, items
 from checker.proofs.symbolic.lifting import decode, lift, lits_of, members
-from checker.proofs.symbolic.machine import Environment, Evaluator, Row
-from checker.proofs.symbolic.normalising import tidied
-from checker.proofs.symbolic.ranging import RANGING, items
+from checker.proofs.symbolic.normal_form import normalise
 from checker.proofs.symbolic.scalars import SCALARS
-from checker.proofs.symbolic.sets import gather
-from checker.proofs.symbolic.tying import tied
-from checker.proofs.symbolic.values import NOWHERE, Nowhere, SetOf, Truth, Union, Value
+from checker.proofs.symbolic.selection import select
+from checker.proofs.symbolic.sets import build_set
+from checker.proofs.symbolic.values import UNDEFINED, SetOf, Truth, Undefined, Union, Value
 
-ROWS: dict[type[Any], Row] = {**SCALARS, **COLLECTIONS, **RANGING}
+HANDLERS: dict[type[Any], Handler] = {**SCALARS, **COLLECTIONS, **ITERATION}
 """The evaluator's handler for each class of IR expression."""
-CHOICES = 20_000
+MAX_CHOICES = 20_000
 """Maximum number of parameter combinations that are enumerated to decide whether an action is enabled."""
 
 
 @frozen
-class Unknown:
+class FreshState:
     """An unconstrained symbolic state, and the condition that its variables encode a well-typed state."""
 
     value: Value
@@ -61,7 +61,7 @@ class Step:
 
 
 @frozen
-class Question:
+class EncodedPredicate:
     """An encoded predicate: the condition that it holds, and the condition that evaluating it raises."""
 
     holds: Lit
@@ -76,22 +76,22 @@ class SymbolicModel:
     ) -> None:
         self.program = program
         self.circuit = Circuit(limit, poll)
-        self.machine = Evaluator(program, self.circuit, ROWS)
+        self.machine = Evaluator(program, self.circuit, HANDLERS)
 
     # -- states --
 
-    def unknown(self, name: str = "") -> Unknown:
+    def fresh_state(self, name: str = "") -> FreshState:
         """Create an unconstrained state, with variables named after its fields."""
         value, valid = fresh(self.circuit, self.program.state, name)
-        return Unknown(value, valid)
+        return FreshState(value, valid)
 
     def same(self, left: Value, right: Value) -> Lit:
         """Return the condition that two states are equal."""
         return equal(self.circuit, self.program.state, left, right)
 
-    def becomes(self, new: Value, successor: Value) -> Lit:
+    def bind_state(self, new: Value, successor: Value) -> Lit:
         """Return a constraint that makes a fresh state equal to a successor that is within its bounds."""
-        return tied(self.circuit, self.program.state, new, successor)
+        return bind(self.circuit, self.program.state, new, successor)
 
     def within(self, state: Value) -> Lit:
         """Return the condition that a state is within the bounds of its types."""
@@ -118,18 +118,18 @@ class SymbolicModel:
         possible = self._guards(transition, 0, env)
         for index, choice in enumerate(transition.choices, 1):
             with m.where(possible):
-                value, valid = self._chosen(choice, env, f"{name}{transition.name}.{choice.name}")
+                value, valid = self._fresh_choice(choice, env, f"{name}{transition.name}.{choice.name}")
             env[choice.name] = value
             choices.append((choice, value))
             possible = c.both(possible, valid)
             possible = c.both(possible, self._guards(transition, index, env, possible))
-        result = m.under(possible, transition.body, env)
+        result = m.value_under(possible, transition.body, env)
         stuck, (m.path, m.stuck) = m.stuck, saved
-        taken, outcome = _some(result, transition.body.type)
+        taken, outcome = _unwrap_optional(result, transition.body.type)
         taken = c.all((possible, taken, -stuck))
         if taken == FALSE:
-            return Step(transition.name, tuple(choices), stuck, FALSE, NOWHERE, NOWHERE, TRUE)
-        successor = tidied(c, self.program.state, outcome)
+            return Step(transition.name, tuple(choices), stuck, FALSE, UNDEFINED, UNDEFINED, TRUE)
+        successor = normalise(c, self.program.state, outcome)
         return Step(transition.name, tuple(choices), stuck, taken, outcome, successor, self.within(outcome))
 
     def _guards(self, transition: ir.Transition, index: int, env: Environment, path: Lit = TRUE) -> Lit:
@@ -140,15 +140,15 @@ class SymbolicModel:
                     passed = self.circuit.both(passed, m.truth(guard, env))
         return passed
 
-    def _chosen(self, choice: ir.Choice, env: Environment, name: str) -> tuple[Value, Lit]:
+    def _fresh_choice(self, choice: ir.Choice, env: Environment, name: str) -> tuple[Value, Lit]:
         """Return a fresh value for a parameter, and the condition that the value is in the parameter's domain."""
         m, c = self.machine, self.circuit
         if choice.domain is None:
             return fresh(c, choice.type, name)
         domain = m.value(choice.domain, env)
-        if isinstance(domain, Nowhere):
-            return NOWHERE, FALSE
-        type_ = item_kind(choice)
+        if isinstance(domain, Undefined):
+            return UNDEFINED, FALSE
+        type_ = choice_item_type(choice)
         entries = items(c, choice.domain.type, domain)
         m.fail(c.any(c.both(lit, -within(c, type_, inner)) for lit, inner in entries))
         if choice.subsets:
@@ -165,7 +165,7 @@ class SymbolicModel:
             (c.both(present, c.variable(f"{name} has #{index}")), inner)
             for index, (present, inner) in enumerate(entries, 1)
         ]
-        return gather(c, type_, chosen), TRUE
+        return build_set(c, type_, chosen), TRUE
 
     # -- enabledness --
 
@@ -175,7 +175,7 @@ class SymbolicModel:
         The caveat names the actions with too many parameter combinations to enumerate. If it is not empty,
         the condition is an over-approximation, and only "unsat" is conclusive.
         """
-        stopped = -self.circuit.any(self.ask(part, state).holds for part in self.program.final)
+        stopped = -self.circuit.any(self.encode(part, state).holds for part in self.program.final)
         untried = []
         for action in self.program.actions:
             if stopped == FALSE:
@@ -192,16 +192,16 @@ class SymbolicModel:
         Parameter values are enumerated, and those for which evaluation raises do not count. Raises `TooLarge`
         if there are too many.
         """
-        budget = [CHOICES]
+        budget = [MAX_CHOICES]
         env: Environment = {cast(str, action.state): state}
         m, saved = self.machine, (self.machine.path, self.machine.stuck)
         m.path, m.stuck = TRUE, FALSE
         try:
-            return self._tried(action, 0, env, TRUE, budget)
+            return self._enumerate_choices(action, 0, env, TRUE, budget)
         finally:
             m.path, m.stuck = saved
 
-    def _tried(
+    def _enumerate_choices(
         self, action: ir.Transition, index: int, env: Environment, path: Lit, budget: list[int]
     ) -> Lit:
         m, c = self.machine, self.circuit
@@ -213,10 +213,10 @@ class SymbolicModel:
         if index == len(action.choices):
             budget[0] -= 1
             if budget[0] < 0:
-                raise TooLarge(f"`{action.name}` has more than {CHOICES:,} choices to enumerate")
-            taken, outcome = _some(m.under(path, action.body, env), action.body.type)
+                raise TooLarge(f"`{action.name}` has more than {MAX_CHOICES:,} choices to enumerate")
+            taken, outcome = _unwrap_optional(m.value_under(path, action.body, env), action.body.type)
             taken = c.all((path, taken, -m.stuck))
-            return self._kept(taken, outcome) if action.fault else taken
+            return self._taken_in_bounds(taken, outcome) if action.fault else taken
         choice = action.choices[index]
         with m.where(path):
             options = self._options(choice, env)
@@ -224,53 +224,55 @@ class SymbolicModel:
         enabled = FALSE
         for lit, value in options:
             env[choice.name] = value
-            enabled = c.either(enabled, self._tried(action, index + 1, env, c.both(path, lit), budget))
+            enabled = c.either(
+                enabled, self._enumerate_choices(action, index + 1, env, c.both(path, lit), budget)
+            )
             if enabled == TRUE:
                 break
         return enabled
 
-    def _kept(self, taken: Lit, outcome: Value) -> Lit:
+    def _taken_in_bounds(self, taken: Lit, outcome: Value) -> Lit:
         """Return the condition that a step is taken and stays within the boundary and the bounds of the
         state's types.
         """
         if taken == FALSE:
             return FALSE
-        successor = tidied(self.circuit, self.program.state, outcome)
-        return self.circuit.all((taken, self.within(outcome), self.inside(successor)))
+        successor = normalise(self.circuit, self.program.state, outcome)
+        return self.circuit.all((taken, self.within(outcome), self.within_boundary(successor)))
 
     def _options(self, choice: ir.Choice, env: Environment) -> list[tuple[Lit, Value]]:
         c = self.circuit
         if choice.domain is None:
             return [(TRUE, lift(choice.type, value)) for value in members(choice.type)]
         domain = self.machine.value(choice.domain, env)
-        if isinstance(domain, Nowhere):
+        if isinstance(domain, Undefined):
             return []
         entries = items(c, choice.domain.type, domain)
         if not choice.subsets:
             return entries
-        if 1 << len(entries) > CHOICES:
+        if 1 << len(entries) > MAX_CHOICES:
             raise TooLarge(f"`{choice.name}` may be any subset of {len(entries)} items")
         subsets: list[tuple[Lit, list[tuple[Lit, Value]]]] = [(TRUE, [])]
         for lit, inner in entries:
             subsets += [(c.both(condition, lit), [*chosen, (TRUE, inner)]) for condition, chosen in subsets]
-        return [(condition, gather(c, item_kind(choice), chosen)) for condition, chosen in subsets]
+        return [(condition, build_set(c, choice_item_type(choice), chosen)) for condition, chosen in subsets]
 
     # -- predicates --
 
-    def ask(self, predicate: ir.Predicate, *states: Value) -> Question:
+    def encode(self, predicate: ir.Predicate, *states: Value) -> EncodedPredicate:
         """Encode a predicate over the given states."""
         env = dict(zip(predicate.states, states, strict=True))
-        value, stuck = self.machine.alone(predicate.body, env)
+        value, stuck = self.machine.evaluate_isolated(predicate.body, env)
         lit = value.lit if isinstance(value, Truth) else FALSE
-        return Question(self.circuit.both(lit, -stuck), stuck)
+        return EncodedPredicate(self.circuit.both(lit, -stuck), stuck)
 
     def violates(self, predicate: ir.Predicate, before: Value, after: Value) -> Lit:
         """Return the condition that a non-stuttering step violates a step property, or that `after` violates
         an invariant.
         """
         if predicate.kind != "step":
-            return -self.ask(predicate, after).holds
-        return self.circuit.both(-self.same(before, after), -self.ask(predicate, before, after).holds)
+            return -self.encode(predicate, after).holds
+        return self.circuit.both(-self.same(before, after), -self.encode(predicate, before, after).holds)
 
     def violates_out_of_bounds(self, predicate: ir.Predicate, before: Value, step: Step) -> Lit:
         """Return the condition that a step exceeds the bounds of the state's types and violates the predicate."""
@@ -279,30 +281,30 @@ class SymbolicModel:
             return FALSE
         return self.circuit.both(exceeds, self.violates(predicate, before, step.outcome))
 
-    def inside(self, state: Value) -> Lit:
+    def within_boundary(self, state: Value) -> Lit:
         """Return the condition that a state is within the boundary. Only such states have successors."""
-        return self.circuit.all(self.ask(part, state).holds for part in self.program.boundary)
+        return self.circuit.all(self.encode(part, state).holds for part in self.program.boundary)
 
     # -- decoding --
 
-    def decoded(self, assignment: Mapping[int, bool], type_: FiniteType, value: Value) -> Any:
+    def decode(self, assignment: Mapping[int, bool], type_: FiniteType, value: Value) -> Any:
         """Return the Python value of a symbolic value under an assignment."""
         return decode(self.circuit.evaluate(assignment, lits_of(value)), type_, value)
 
     def state(self, assignment: Mapping[int, bool], value: Value) -> Any:
         """Return the Python state for a symbolic state under an assignment."""
-        return self.decoded(assignment, self.program.state, value)
+        return self.decode(assignment, self.program.state, value)
 
     def arguments(self, assignment: Mapping[int, bool], step: Step) -> tuple[Any, ...]:
         """Return the Python values of a step's parameters under an assignment."""
-        return tuple(self.decoded(assignment, choice.type, value) for choice, value in step.choices)
+        return tuple(self.decode(assignment, choice.type, value) for choice, value in step.choices)
 
-    def true(self, assignment: Mapping[int, bool], lit: Lit) -> bool:
+    def is_true(self, assignment: Mapping[int, bool], lit: Lit) -> bool:
         """Evaluate a literal under an assignment."""
         return holds(self.circuit.evaluate(assignment, [lit]), lit)
 
 
-def item_kind(choice: ir.Choice) -> FiniteType:
+def choice_item_type(choice: ir.Choice) -> FiniteType:
     """Return the item type of a parameter's domain."""
     return choice.type.item if choice.subsets and isinstance(choice.type, SetType) else choice.type
 
@@ -310,16 +312,16 @@ def item_kind(choice: ir.Choice) -> FiniteType:
 def labels(type_: FiniteType, domain: Value, count: int) -> list[str]:
     """Return a label for each item of a domain: its value if that is concrete, otherwise an empty string."""
     if isinstance(domain, SetOf) and not domain.symbolic:
-        return [shown(value) for value in domain.concrete]
+        return [format_value(value) for value in domain.concrete]
     return [""] * count
 
 
-def _some(value: Value, type_: FiniteType) -> tuple[Lit, Value]:
+def _unwrap_optional(value: Value, type_: FiniteType) -> tuple[Lit, Value]:
     """Unwrap an optional value. Return the condition that it is not None, and the value in that case."""
-    if isinstance(value, Nowhere):
-        return FALSE, NOWHERE
+    if isinstance(value, Undefined):
+        return FALSE, UNDEFINED
     if not isinstance(value, Union):
-        return (FALSE, NOWHERE) if isinstance(type_, NoneType) else (TRUE, value)
+        return (FALSE, UNDEFINED) if isinstance(type_, NoneType) else (TRUE, value)
     options = cast(UnionType, type_).options
     index = next(at for at, option in enumerate(options) if not isinstance(option, NoneType))
     return value.options[index]

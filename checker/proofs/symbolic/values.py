@@ -119,13 +119,13 @@ class BagOf:
 
 
 @frozen
-class Nowhere:
+class Undefined:
     """The value of an expression that is stuck on every path that evaluates it."""
 
 
-NOWHERE = Nowhere()
+UNDEFINED = Undefined()
 
 Number = Cases | Bits
 """A symbolic integer."""
 
-Value = Truth | Cases | Bits | Product | Union | Seq | Table | SetOf | BagOf | Nowhere
+Value = Truth | Cases | Bits | Product | Union | Seq | Table | SetOf | BagOf | Undefined

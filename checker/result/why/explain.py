@@ -9,11 +9,11 @@ from typing import Any, ParamSpec
 
 from attrs import frozen
 
+from checker.display.drawing import draw_event
+from checker.display.show import call, show
 from checker.explore.exploration import Move
 from checker.explore.system import OutOfBudget
-from checker.lang.declarations import Action, Declaration, Property
-from checker.lang.drawing import event_drawn
-from checker.lang.show import call, show
+from checker.frontend.declarations import Action, Declaration, Property
 from checker.result.why.walker import Reason, walk
 
 P = ParamSpec("P")
@@ -25,7 +25,7 @@ MAX_OPERAND = 40
 """Maximum length of an operand that is shown on the line of its comparison."""
 
 
-def left_out_late(explain: Callable[P, list[str]]) -> Callable[P, list[str]]:
+def omit_on_timeout(explain: Callable[P, list[str]]) -> Callable[P, list[str]]:
     """Decorator that replaces an explanation by a note if time runs out, so that the violation itself is
     still reported.
     """
@@ -40,19 +40,19 @@ def left_out_late(explain: Callable[P, list[str]]) -> Callable[P, list[str]]:
     return explained
 
 
-@left_out_late
+@omit_on_timeout
 def explain_false(declaration: Declaration, prop: Property, behaviour: Sequence[Move]) -> list[str]:
     """Explain why an invariant is false in the last state of a behaviour."""
     outcome = walk(prop.function, (declaration.model, behaviour[-1].state))
-    lines = reasons(outcome.reason) if outcome and outcome.reason else ["it returned False."]
+    lines = format_reason(outcome.reason) if outcome and outcome.reason else ["it returned False."]
     if len(behaviour) > 1:
-        lines.append(f"true until step {len(behaviour) - 1}, {_taken(declaration, behaviour[-1])}")
+        lines.append(f"true until step {len(behaviour) - 1}, {_format_step(declaration, behaviour[-1])}")
     else:
         lines.append("already in the initial state")
     return lines
 
 
-@left_out_late
+@omit_on_timeout
 def explain_step(declaration: Declaration, prop: Property, behaviour: Sequence[Move]) -> list[str]:
     """Explain why a step property is false for the last step of a behaviour.
 
@@ -63,12 +63,12 @@ def explain_step(declaration: Declaration, prop: Property, behaviour: Sequence[M
         return list(custom_explain(behaviour))
     before, after = behaviour[-2].state, behaviour[-1].state
     outcome = walk(prop.function, (declaration.model, before, after))
-    lines = reasons(outcome.reason) if outcome and outcome.reason else ["it returned False."]
-    lines.append(f"for step {len(behaviour) - 1}, {_taken(declaration, behaviour[-1])}")
+    lines = format_reason(outcome.reason) if outcome and outcome.reason else ["it returned False."]
+    lines.append(f"for step {len(behaviour) - 1}, {_format_step(declaration, behaviour[-1])}")
     return lines
 
 
-@left_out_late
+@omit_on_timeout
 def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
     """Explain a deadlock by showing, for each action, the guard that disables it."""
     lines = ["no action is enabled here for any arguments, and the state is not declared @final:"]
@@ -79,7 +79,7 @@ def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
         arguments = tuple(next(iter(p.type.members()), None) for p in action.parameters)
         guard = explain_disabled(declaration, action, state, arguments)
         prefix = "" if not arguments else "for instance "
-        lines.append(f"  {prefix}{_called(action, arguments)}: {guard[0]}")
+        lines.append(f"  {prefix}{_format_call(action, arguments)}: {guard[0]}")
         lines += [f"    {line}" for line in guard[1:]]
     lines.append("if the protocol may end here, say so: @final def done(self, s: ...) -> bool")
     return lines
@@ -123,7 +123,7 @@ def format_guard(guard: Reason) -> str:
     return f"`{guard.text}` is {str(guard.value).lower()}"
 
 
-def reasons(reason: Reason) -> list[str]:
+def format_reason(reason: Reason) -> list[str]:
     """Format a tree of reasons as indented lines.
 
     A false comparison has the values of its operands on its own line, because brief reports omit the lines below it.
@@ -151,7 +151,7 @@ def _format_details(reason: Reason, omit: Container[str] = ()) -> list[str]:
             "with " + ", ".join(f"{name} = {_shorten(show(value))}" for name, value in reason.bindings)
         )
     lines += [f"where {name} = {_shorten(show(value))}" for name, value in reason.values if name not in omit]
-    lines += [line for part in reason.parts for line in reasons(part)]
+    lines += [line for part in reason.parts for line in format_reason(part)]
     return [f"  {line}" for line in lines]
 
 
@@ -167,23 +167,23 @@ def _format_timeout(error: OutOfBudget) -> str:
     return f"the reason is left out: {error.reason}"
 
 
-def _taken(declaration: Declaration, move: Move) -> str:
+def _format_step(declaration: Declaration, move: Move) -> str:
     """Format a step as the sequence chart labels it, or else as a call of its action."""
     assert move.action is not None
     action = declaration.actions[move.action]
     arguments = dict(zip((parameter.name for parameter in action.parameters), move.arguments, strict=True))
     try:
         lanes = declaration.model.lanes(move.state)
-        event = event_drawn(declaration.model, action.name, arguments, move.state) if lanes else None
+        event = draw_event(declaration.model, action.name, arguments, move.state) if lanes else None
     except (Exception, OutOfBudget):  # the code that draws the trace reports errors in the model's hints
         event = None
     if event is None:
-        return _called(action, move.arguments)
+        return _format_call(action, move.arguments)
     at, label, sender = event
     where = "" if at is None else f"{show(at)}: " if sender in (None, at) else f"{show(sender)}→{show(at)} "
     return f"{where}{label}"
 
 
-def _called(action: Action, arguments: tuple[Any, ...]) -> str:
+def _format_call(action: Action, arguments: tuple[Any, ...]) -> str:
     names = [parameter.name for parameter in action.parameters]
     return call(action.name, zip(names, arguments, strict=True))

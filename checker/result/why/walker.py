@@ -21,7 +21,7 @@ from checker.lang import source
 from checker.lang.introspection import signature
 from checker.lang.values import order
 
-MAX_CALLS = 6
+MAX_CALL_DEPTH = 6
 """Maximum depth to which calls of other predicates are followed."""
 
 _OPERATORS: dict[type[ast.cmpop], str] = {
@@ -126,37 +126,37 @@ class Walker:
     def run(self, body: list[ast.stmt]) -> None:
         """Interpret a block of statements."""
         for statement in body:
-            self.statement(statement)
+            self.run_statement(statement)
 
-    def statement(self, node: ast.stmt) -> None:
+    def run_statement(self, node: ast.stmt) -> None:
         """Interpret one statement."""
         match node:
             case ast.Return(value=None):
                 raise Returned(None, None)
             case ast.Return(value=ast.expr() as value):
-                self.returning(value)
+                self.run_return(value)
             case ast.If(test=test, body=body, orelse=orelse):
-                reason = self.because(test)
+                reason = self.explain(test)
                 self.tests.append(reason)
                 self.run(body if reason.value else orelse)
             case ast.For(target=target, iter=iterable, body=body, orelse=orelse):
-                for item in self.canonical(self.value(iterable)):
+                for item in self.canonical(self.evaluate(iterable)):
                     self.bind(target, item)
                     self.loops.update((name, self.local[name]) for name in _names(target))
                     self.run(body)
                 self.run(orelse)
             case ast.Match():
-                self.matching(node)
+                self.run_match(node)
             case _:
                 self.execute(node)
 
-    def returning(self, value: ast.expr) -> None:
+    def run_return(self, value: ast.expr) -> None:
         """Evaluate the expression of a `return` statement, and raise Returned."""
         if isinstance(value, ast.IfExp):
-            reason = self.because(value.test)
+            reason = self.explain(value.test)
             self.tests.append(reason)
-            self.returning(value.body if reason.value else value.orelse)
-        result = self.value(value)
+            self.run_return(value.body if reason.value else value.orelse)
+        result = self.evaluate(value)
         if not isinstance(result, bool):
             raise Returned(result, None)
         if isinstance(value, ast.Constant):
@@ -164,9 +164,9 @@ class Walker:
                 result,
                 Reason(f"return {result}", result, tuple(self.loops.items()), (), tuple(self.tests[-1:])),
             )
-        raise Returned(result, self.because(value))
+        raise Returned(result, self.explain(value))
 
-    def matching(self, node: ast.Match) -> None:
+    def run_match(self, node: ast.Match) -> None:
         """Interpret a `match` statement: Python selects the case, and its body is interpreted here."""
         cases = [
             ast.match_case(case.pattern, case.guard, [_assign("__case__", index)])
@@ -196,53 +196,55 @@ class Walker:
 
     # -- expressions --
 
-    def value(self, node: ast.expr) -> Any:
+    def evaluate(self, node: ast.expr) -> Any:
         """Evaluate an expression natively."""
         expression = ast.fix_missing_locations(ast.Expression(node))
         code = compile(expression, "<walk>", "eval")
         return eval(code, {**self.globals, **self.local})  # noqa: S307 - the spec's own expression
 
-    def because(self, node: ast.expr) -> Reason:
+    def explain(self, node: ast.expr) -> Reason:
         """Evaluate a condition, and return the reason for its truth value."""
         match node:
             case ast.BoolOp(op=op, values=values):
-                return self.connective(node, values, stops_at=isinstance(op, ast.Or))
+                return self.explain_connective(node, values, stops_at=isinstance(op, ast.Or))
             case ast.UnaryOp(op=ast.Not(), operand=operand):
-                inner = self.because(operand)
-                return self.negation(node, inner)
+                inner = self.explain(operand)
+                return self.explain_negation(node, inner)
             case ast.IfExp(test=test, body=body, orelse=orelse):
-                chosen = self.because(test)
-                decided = self.because(body if chosen.value else orelse)
+                chosen = self.explain(test)
+                decided = self.explain(body if chosen.value else orelse)
                 return Reason(self.text(node), decided.value, parts=(chosen, decided))
             case ast.Call(func=ast.Name(id="any" | "all" as name), args=[ast.GeneratorExp() as each]):
                 if self.is_builtin(name):
-                    return self.quantifier(node, each, stops_at=name == "any")
+                    return self.explain_quantifier(node, each, stops_at=name == "any")
             case ast.Call():
-                followed = self.call(node)
+                followed = self.explain_call(node)
                 if followed is not None:
                     return followed
             case ast.Compare():
-                return self.comparison(node)
-        value = bool(self.value(node))
-        return Reason(self.text(node), value, values=self.parts_of(node))
+                return self.explain_comparison(node)
+        value = bool(self.evaluate(node))
+        return Reason(self.text(node), value, values=self.evaluate_operands(node))
 
-    def negation(self, node: ast.expr, inner: Reason) -> Reason:
+    def explain_negation(self, node: ast.expr, inner: Reason) -> Reason:
         """Return the reason for `not x`, given the reason for `x`."""
         if not inner.parts:
             return Reason(self.text(node), not inner.value, parts=(inner,))
         return Reason(self.text(node), not inner.value, inner.bindings, inner.values, inner.parts, inner.note)
 
-    def connective(self, node: ast.expr, values: list[ast.expr], *, stops_at: bool) -> Reason:
+    def explain_connective(self, node: ast.expr, values: list[ast.expr], *, stops_at: bool) -> Reason:
         """Explain `and` or `or` by the operand that short-circuits it, or else by all operands."""
         parts = []
         for value in values:
-            reason = self.because(value)
+            reason = self.explain(value)
             if reason.value is stops_at:
                 return Reason(self.text(node), stops_at, parts=(reason,))
             parts.append(reason)
         return Reason(self.text(node), not stops_at, parts=tuple(parts))
 
-    def quantifier(self, node: ast.expr, comprehension: ast.GeneratorExp, *, stops_at: bool) -> Reason:
+    def explain_quantifier(
+        self, node: ast.expr, comprehension: ast.GeneratorExp, *, stops_at: bool
+    ) -> Reason:
         """Explain `any` by a witness and `all` by a counterexample. If there is none, report how many items
         were tried.
         """
@@ -251,11 +253,11 @@ class Walker:
         try:
             for bindings in self.assignments(comprehension.generators):
                 count += 1
-                if bool(self.value(comprehension.elt)) is stops_at:
-                    inner = self.because(comprehension.elt)
+                if bool(self.evaluate(comprehension.elt)) is stops_at:
+                    inner = self.explain(comprehension.elt)
                     parts = inner.parts if isinstance(comprehension.elt, ast.BoolOp) else (inner,)
                     filters = [test for generator in comprehension.generators for test in generator.ifs]
-                    parts = (*parts, *[self.because(test) for test in filters])
+                    parts = (*parts, *[self.explain(test) for test in filters])
                     return Reason(self.text(node), stops_at, bindings, parts=parts)
         finally:
             self.local = saved_locals
@@ -270,19 +272,23 @@ class Walker:
             yield ()
             return
         first, rest = generators[0], generators[1:]
-        for item in self.canonical(self.value(first.iter)):
+        for item in self.canonical(self.evaluate(first.iter)):
             self.bind(first.target, item)
-            if all(self.value(test) for test in first.ifs):
+            if all(self.evaluate(test) for test in first.ifs):
                 bindings = tuple((name, self.local[name]) for name in _names(first.target))
                 for more in self.assignments(rest):
                     yield bindings + more
 
-    def call(self, node: ast.Call) -> Reason | None:
+    def explain_call(self, node: ast.Call) -> Reason | None:
         """Explain a call by interpreting the called predicate; return None if that is not possible."""
-        if self.depth >= MAX_CALLS or node.keywords or any(isinstance(a, ast.Starred) for a in node.args):
+        if (
+            self.depth >= MAX_CALL_DEPTH
+            or node.keywords
+            or any(isinstance(a, ast.Starred) for a in node.args)
+        ):
             return None
-        function = self.value(node.func)
-        arguments = tuple(self.value(argument) for argument in node.args)
+        function = self.evaluate(node.func)
+        arguments = tuple(self.evaluate(argument) for argument in node.args)
         plain = getattr(function, "__func__", function)
         if not hasattr(plain, "__code__"):
             return None
@@ -297,28 +303,28 @@ class Walker:
         )
         return Reason(self.text(node), inner.reason.value, values=bindings, parts=(inner.reason,))
 
-    def comparison(self, node: ast.Compare) -> Reason:
+    def explain_comparison(self, node: ast.Compare) -> Reason:
         """Explain a comparison by the values of its operands."""
         return Reason(
             self.text(node),
-            bool(self.value(node)),
-            values=self.parts_of(node),
-            operands=tuple((self.text(side), self.value(side)) for side in (node.left, *node.comparators)),
+            bool(self.evaluate(node)),
+            values=self.evaluate_operands(node),
+            operands=tuple((self.text(side), self.evaluate(side)) for side in (node.left, *node.comparators)),
             operators=tuple(_OPERATORS[type(operator)] for operator in node.ops),
         )
 
-    def parts_of(self, node: ast.expr) -> tuple[tuple[str, Any], ...]:
+    def evaluate_operands(self, node: ast.expr) -> tuple[tuple[str, Any], ...]:
         """Return the source and value of each operand, omitting constants whose value is obvious."""
         operands = [node.left, *node.comparators] if isinstance(node, ast.Compare) else [node]
         values = []
         for operand in operands:
-            if isinstance(operand, ast.Constant) or _names_a_constant(operand) or _is_empty(operand):
+            if isinstance(operand, ast.Constant) or _is_enum_member(operand) or _is_empty(operand):
                 continue
-            value = self.value(operand)
+            value = self.evaluate(operand)
             if not isinstance(node, ast.Compare) and isinstance(value, bool):
                 continue
             values.append((self.text(operand), value))
-            values += [(self.text(inner), self.value(inner)) for inner in _inner(operand)]
+            values += [(self.text(inner), self.evaluate(inner)) for inner in _subexpressions(operand)]
         return tuple(dict(values).items())
 
     def is_builtin(self, name: str) -> bool:
@@ -344,7 +350,7 @@ def _assign(name: str, value: Any) -> ast.stmt:
     return ast.Assign([ast.Name(name, ast.Store())], ast.Constant(value))
 
 
-def _names_a_constant(node: ast.expr) -> bool:
+def _is_enum_member(node: ast.expr) -> bool:
     """True if an expression looks like an Enum member, such as `Phase.COMMITTED`."""
     return (
         isinstance(node, ast.Attribute) and isinstance(node.value, ast.Name) and node.value.id[:1].isupper()
@@ -355,7 +361,7 @@ def _names(target: ast.expr) -> list[str]:
     return [node.id for node in ast.walk(target) if isinstance(node, ast.Name)]
 
 
-def _inner(node: ast.expr) -> list[ast.expr]:
+def _subexpressions(node: ast.expr) -> list[ast.expr]:
     """Return the subexpressions whose values are also worth showing: `xs` in `len(xs)`, both sides of `a - b`."""
     match node:
         case ast.Call(func=ast.Name(), args=[only], keywords=[]) if not isinstance(only, ast.GeneratorExp):
@@ -363,7 +369,7 @@ def _inner(node: ast.expr) -> list[ast.expr]:
         case ast.BinOp(left=left, right=right):
             sides = [left, right]
             return [side for side in sides if not isinstance(side, ast.Constant)] + [
-                inner for side in sides for inner in _inner(side)
+                inner for side in sides for inner in _subexpressions(side)
             ]
     return []
 
@@ -379,7 +385,7 @@ def _is_short(value: Any) -> bool:
     return not hasattr(value, "__attrs_attrs__")
 
 
-def without_guards(function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+def call_without_guards(function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
     """Return what an action would return if its guards were ignored, or None if that cannot be determined.
 
     The result is a guess and is never treated as a step. It only helps an explanation to pick the disabled
@@ -402,19 +408,19 @@ def without_guards(function: Callable[..., Any], arguments: tuple[Any, ...]) -> 
 class _Unguarded(Walker):
     """An interpreter that skips every branch that ends in `return None`."""
 
-    def statement(self, node: ast.stmt) -> None:
+    def run_statement(self, node: ast.stmt) -> None:
         match node:
-            case ast.If(body=[*_, last], orelse=orelse) if _is_refusal(last):
+            case ast.If(body=[*_, last], orelse=orelse) if _returns_none(last):
                 self.run(orelse)
-            case ast.If(body=body, orelse=[*_, last]) if _is_refusal(last):
+            case ast.If(body=body, orelse=[*_, last]) if _returns_none(last):
                 self.run(body)
             case ast.Return(value=ast.expr() as value):
-                raise Returned(self.value(_granted(value)), None)
+                raise Returned(self.evaluate(_strip_guard(value)), None)
             case _:
-                super().statement(node)
+                super().run_statement(node)
 
 
-def _granted(value: ast.expr) -> ast.expr:
+def _strip_guard(value: ast.expr) -> ast.expr:
     """Reduce `x if test else None` to `x`."""
     match value:
         case ast.IfExp(body=body, orelse=ast.Constant(value=None)):
@@ -425,7 +431,7 @@ def _granted(value: ast.expr) -> ast.expr:
             return value
 
 
-def _is_refusal(node: ast.stmt) -> bool:
+def _returns_none(node: ast.stmt) -> bool:
     """True if a statement returns None, which disables the action."""
     return isinstance(node, ast.Return) and (
         node.value is None or (isinstance(node.value, ast.Constant) and node.value.value is None)

@@ -7,7 +7,7 @@ from itertools import takewhile
 from typing import Any
 
 from checker.explore.budget import INTERRUPTED, ProgressSink
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, identify
 from checker.result.assumptions import AssumptionKind, Audit, WithoutOne
@@ -16,7 +16,7 @@ from checker.result.result import Result
 from checker.surveys.assumptions.relax import Assumption, assumptions_of, waived_by
 from checker.surveys.budgeted import Limits
 
-Others = Callable[[Sequence[Assumption], Sequence[str]], Iterable[WithoutOne]]
+RelaxedChecker = Callable[[Sequence[Assumption], Sequence[str]], Iterable[WithoutOne]]
 """A function that checks the named properties with each of the given assumptions dropped, in order."""
 
 
@@ -28,7 +28,7 @@ def audit(
     name: str | None = None,
     progress: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
-    others: Others | None = None,
+    others: RelaxedChecker | None = None,
 ) -> Audit:
     """Check the properties of a model with each of its assumptions dropped in turn.
 
@@ -53,22 +53,24 @@ def audit(
     if others is None:
         is_over = stopped or (lambda: False)
         remaining = takewhile(lambda _: not is_over(), assumptions)
-        rows = [without_one(assumption, names, budget, progress, stopped) for assumption in remaining]
+        rows = [check_without(assumption, names, budget, progress, stopped) for assumption in remaining]
     else:
         rows = [*others(assumptions, names)]
-    rows += [_left_open(assumption, names, stopped=INTERRUPTED) for assumption in assumptions[len(rows) :]]
+    rows += [
+        _undecided_row(assumption, names, stopped=INTERRUPTED) for assumption in assumptions[len(rows) :]
+    ]
     return Audit(
         spec=name or identify(type(model)),
         constants=first.constants,
         properties=tuple((prop.name, prop.kind) for prop in selected),
         waived=tuple((assumption.name, assumption.without) for assumption in waived_by(model)),
-        as_it_is=_row((None, "", ""), names, first),
+        as_it_is=_build_row((None, "", ""), names, first),
         rows=tuple(rows),
         max_states=budget.max_states,
     )
 
 
-def without_one(
+def check_without(
     assumption: Assumption,
     names: Sequence[str],
     limits: Limits,
@@ -78,12 +80,14 @@ def without_one(
     """Check the named properties with one assumption dropped."""
     label = (assumption.kind, assumption.name, assumption.without)
     try:
-        return _row(label, names, limits.check(assumption.declaration, names, progress, stopped))
+        return _build_row(label, names, limits.check(assumption.declaration, names, progress, stopped))
     except SpecError as error:
-        return _left_open(assumption, names, error=f"{error.problem.code}: {error.problem.what}")
+        return _undecided_row(assumption, names, error=f"{error.problem.code}: {error.problem.what}")
 
 
-def _row(label: tuple[AssumptionKind | None, str, str], names: Sequence[str], result: Result) -> WithoutOne:
+def _build_row(
+    label: tuple[AssumptionKind | None, str, str], names: Sequence[str], result: Result
+) -> WithoutOne:
     return WithoutOne(
         *label,
         tuple(cell_of(result[name]) for name in names),
@@ -93,7 +97,7 @@ def _row(label: tuple[AssumptionKind | None, str, str], names: Sequence[str], re
     )
 
 
-def _left_open(
+def _undecided_row(
     assumption: Assumption, names: Sequence[str], *, stopped: str | None = None, error: str | None = None
 ) -> WithoutOne:
     """Return the row for a relaxed model that was not checked, because time ran out or it has a spec error."""

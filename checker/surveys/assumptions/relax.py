@@ -22,15 +22,15 @@ from typing import Any, Literal, cast, get_origin
 
 from attrs import evolve, frozen
 
+from checker.frontend.constants import with_shared_constants
+from checker.frontend.declarations import Action, Constant, Declaration, Fairness, declare
+from checker.frontend.relaxed import relaxed_constants
 from checker.lang import records
-from checker.lang.constants import with_shared_constants
-from checker.lang.declarations import Action, Constant, Declaration, Fairness, declare
 from checker.lang.errors import CallError, SpecError, suggestion
 from checker.lang.hints import durability, function_hints, type_arguments
 from checker.lang.introspection import own_annotations, signature
 from checker.lang.model import ROLE, Model, constants_of
 from checker.lang.protocol import NodeProtocol
-from checker.lang.relaxed import relaxed_constants
 from checker.lang.temporal import Fair, Formula, all_of, conjuncts, now
 from checker.temporal.claims import assumed_in
 from checker.temporal.titles import formula_title
@@ -82,7 +82,7 @@ def waived_by(model: Model[Any]) -> list[Waived]:
     marks = relaxed_constants(type(model))
     values = {constant.name: constant.value for constant in declare(model).constants}
     return [
-        Waived(f"{name}={_shown(values[name])}", mark.words)
+        Waived(f"{name}={_format_constant(values[name])}", mark.words)
         for name, mark in marks.items()
         if mark.is_relaxed(values[name])
         and not (mark.along and not marks[mark.along].is_relaxed(values[mark.along]))
@@ -115,14 +115,14 @@ def _constants(model: Model[Any], declaration: Declaration) -> Iterator[Assumpti
         if mark.along and not marks[mark.along].is_relaxed(constants[mark.along].value):
             changes[mark.along] = marks[mark.along].value
         relaxed = declare(evolve(cast(Any, model), **changes))
-        yield Assumption("constant", name, f"{mark.words} ({_changes(changes)})", relaxed)
+        yield Assumption("constant", name, f"{mark.words} ({_format_changes(changes)})", relaxed)
 
 
-def _changes(changes: dict[str, Any]) -> str:
-    return ", ".join(f"{name}={_shown(value)}" for name, value in changes.items())
+def _format_changes(changes: dict[str, Any]) -> str:
+    return ", ".join(f"{name}={_format_constant(value)}" for name, value in changes.items())
 
 
-def _shown(value: Any) -> str:
+def _format_constant(value: Any) -> str:
     """Format a constant as it would be written after `-c`."""
     return str(value).lower() if isinstance(value, bool) else str(value)
 
@@ -155,15 +155,15 @@ def _fairness_of_methods(declaration: Declaration) -> Iterator[Assumption]:
     for method in declaration.fairness:
         used = [name for name in helpers if _uses(declaration, method, name)]
         for name in used:
-            yield _dropped(declaration, name)
-        rest = _made(declaration.model, {name: lambda _: all_of() for name in used})
+            yield _drop_helper(declaration, name)
+        rest = _override_methods(declaration.model, {name: lambda _: all_of() for name in used})
         inline = [part for part in conjuncts(method.function(rest)) if isinstance(part, Fair)]
         for kind in dict.fromkeys(map(_kind, inline)):
-            reduced = evolve(method, function=partial(_but, method.function, kind))
+            reduced = evolve(method, function=partial(_fairness_without, method.function, kind))
             fairness = tuple(reduced if other is method else other for other in declaration.fairness)
             several = len({*map(_kind, inline)}) > 1 or used
             title = next(formula_title(part) for part in inline if _kind(part) == kind)
-            description = f"no {title}" if several else _denied(method.function)
+            description = f"no {title}" if several else _describe_absence(method.function)
             yield Assumption(
                 "fairness",
                 f"{method.name}: {kind[0]} {', '.join(kind[1])}" if several else method.name,
@@ -178,7 +178,9 @@ def _kind(part: Fair[Any]) -> tuple[str, tuple[str, ...], str]:
     return part.strength, actions, part.title
 
 
-def _but(function: Callable[..., Formula[Any]], kind: tuple[Any, ...], model: Model[Any]) -> Formula[Any]:
+def _fairness_without(
+    function: Callable[..., Formula[Any]], kind: tuple[Any, ...], model: Model[Any]
+) -> Formula[Any]:
     """Return the formula of a `@fairness` method without the conditions of one kind."""
     parts = conjuncts(function(model))
     return all_of(*(part for part in parts if not (isinstance(part, Fair) and _kind(part) == kind)))
@@ -193,7 +195,7 @@ def _premises(model: Model[Any], declaration: Declaration) -> Iterator[Assumptio
     }
     for name in _helpers(model):
         if name not in fair and _is_premise(declaration, name):
-            yield _dropped(declaration, name)
+            yield _drop_helper(declaration, name)
 
 
 def _helpers(model: Model[Any]) -> list[str]:
@@ -219,13 +221,13 @@ def _helpers(model: Model[Any]) -> list[str]:
 def _uses(declaration: Declaration, method: Fairness, name: str) -> bool:
     """True if a helper's formula is a conjunct of a `@fairness` method."""
     mark: Formula[Any] = now(lambda _: True)
-    model = _made(declaration.model, {name: lambda _: mark})
+    model = _override_methods(declaration.model, {name: lambda _: mark})
     return any(part is mark for part in conjuncts(method.function(model)))
 
 
 def _is_premise(declaration: Declaration, name: str) -> bool:
     mark: Formula[Any] = now(lambda _: True)
-    model = _made(declaration.model, {name: lambda _: mark})
+    model = _override_methods(declaration.model, {name: lambda _: mark})
     return any(
         part is mark
         for prop in declaration.temporal
@@ -235,14 +237,14 @@ def _is_premise(declaration: Declaration, name: str) -> bool:
     )
 
 
-def _dropped(declaration: Declaration, name: str) -> Assumption:
+def _drop_helper(declaration: Declaration, name: str) -> Assumption:
     """Return the assumption that a helper method states, with the model in which that method is trivially true."""
     function = inspect.getattr_static(type(declaration.model), name)
-    model = _made(declaration.model, {name: lambda _: all_of()})
-    return Assumption("fairness", name, _denied(function), declare(model))
+    model = _override_methods(declaration.model, {name: lambda _: all_of()})
+    return Assumption("fairness", name, _describe_absence(function), declare(model))
 
 
-def _denied(function: Callable[..., Any]) -> str:
+def _describe_absence(function: Callable[..., Any]) -> str:
     """Describe the absence of an assumption, using the method's docstring or name."""
     summary = inspect.cleandoc(function.__doc__ or "").partition("\n")[0]
     return f"not: {summary or function.__name__.replace('_', ' ')}"
@@ -256,13 +258,13 @@ def _durable(model: Model[Any], declaration: Declaration) -> Iterator[Assumption
     node = _node_type(type(model))
     if node is None or "crashes" not in constants:
         return
-    crashing = _crashing(model, constants)
+    crashing = _enable_crashes(model, constants)
     for field in (name for name, durable in durability(node).items() if durable):
         yield Assumption(
             "durable",
             field,
             f"`{field}` is lost in a crash{_with_crashes(constants)}",
-            declare(_forgetting(crashing, field)),
+            declare(_make_volatile(crashing, field)),
         )
 
 
@@ -275,7 +277,7 @@ def _node_type(cls: type[Model[Any]]) -> type[Any] | None:
     return None if node is None else cast("type[Any]", get_origin(node) or node)
 
 
-def _crashing(model: Model[Any], constants: dict[str, Constant]) -> Model[Any]:
+def _enable_crashes(model: Model[Any], constants: dict[str, Constant]) -> Model[Any]:
     """Return a variant of the model in which at least one node crashes and restarts."""
     changes: dict[str, Any] = {"crashes": max(1, constants["crashes"].value)}
     if "restarts" in constants:
@@ -289,7 +291,7 @@ def _with_crashes(constants: dict[str, Constant]) -> str:
 
 _serial = count(1)
 
-_FORGETS = """\
+_VOLATILE_TEMPLATE = """\
 class {name}(Original):
     __slots__ = ()
 
@@ -298,14 +300,14 @@ class {name}(Original):
 """
 
 
-def _forgetting(model: Model[Any], field: str) -> Model[Any]:
+def _make_volatile(model: Model[Any], field: str) -> Model[Any]:
     """Return a variant of the model whose nodes lose a field in a crash.
 
     The subclass is generated as source text, because the compiler reads source.
     """
     cls = type(model)
     file = f"<{cls.__name__} without {field} {next(_serial)}>"
-    text = _FORGETS.format(name=cls.__name__, field=field)
+    text = _VOLATILE_TEMPLATE.format(name=cls.__name__, field=field)
     linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
     names: dict[str, Any] = {"__name__": cls.__module__, "Original": cls, "evolve": records.evolve}
     exec(compile(text, file, "exec", dont_inherit=True), names)  # noqa: S102 - our text, and names of the spec
@@ -314,7 +316,7 @@ def _forgetting(model: Model[Any], field: str) -> Model[Any]:
     return with_shared_constants(subclass, constants_of(model))
 
 
-def _made(model: Model[Any], methods: dict[str, Any]) -> Model[Any]:
+def _override_methods(model: Model[Any], methods: dict[str, Any]) -> Model[Any]:
     """Return a copy of the model with some methods overridden, keeping its name and constants."""
     cls = type(model)
     namespace = {"__module__": cls.__module__, "__doc__": cls.__doc__, "__slots__": ()}

@@ -12,9 +12,9 @@ from typing import Any, cast, get_origin
 
 import attrs
 
+from checker.frontend.declarations import Declaration, Refinement, constant_types, declare, describe
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_constant
-from checker.lang.declarations import Declaration, Refinement, constant_types, declare, describe
 from checker.lang.errors import SpecError, suggestion
 from checker.lang.hints import Place, function_hints, sort_sizes
 from checker.lang.model import Model, constants_of
@@ -34,10 +34,10 @@ def abstract_of(declaration: Declaration, refinement: Refinement) -> Declaration
             at=source.at_function(refinement.function),
         )
     constants = _constants(declaration, refinement)
-    _inside_types(refinement, constants)
-    _same_sizes(declaration, refinement, constants)
+    _check_constant_types(refinement, constants)
+    _check_sort_sizes(declaration, refinement, constants)
     abstract = declare(cls(**constants))
-    _leads_there(declaration, refinement, abstract)
+    _check_return_type(declaration, refinement, abstract)
     return abstract
 
 
@@ -78,7 +78,7 @@ def _constants(declaration: Declaration, refinement: Refinement) -> dict[str, An
     return constants
 
 
-def _inside_types(refinement: Refinement, constants: dict[str, Any]) -> None:
+def _check_constant_types(refinement: Refinement, constants: dict[str, Any]) -> None:
     types = constant_types(refinement.abstract, constants)
     for name, value in constants.items():
         fault = types[name].fault(value)
@@ -94,7 +94,7 @@ def _inside_types(refinement: Refinement, constants: dict[str, Any]) -> None:
         )
 
 
-def _same_sizes(declaration: Declaration, refinement: Refinement, constants: dict[str, Any]) -> None:
+def _check_sort_sizes(declaration: Declaration, refinement: Refinement, constants: dict[str, Any]) -> None:
     concrete_sizes = sort_sizes(type(declaration.model), constants_of(declaration.model))
     for sort, size in sort_sizes(refinement.abstract, constants).items():
         if concrete_sizes.get(sort, size) != size:
@@ -109,7 +109,7 @@ def _same_sizes(declaration: Declaration, refinement: Refinement, constants: dic
             )
 
 
-def _leads_there(declaration: Declaration, refinement: Refinement, abstract: Declaration) -> None:
+def _check_return_type(declaration: Declaration, refinement: Refinement, abstract: Declaration) -> None:
     """Check that the mapping's return annotation is the state type of the abstract model."""
     hint = function_hints(refinement.function).get("return")
     if (get_origin(hint) or hint) is abstract.state.cls:

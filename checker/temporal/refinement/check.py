@@ -10,13 +10,13 @@ from checker.diagnostics import Diagnostic
 from checker.explore.exploration import Exploration, Move, Violation
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import OutOfBudget, Predicate
-from checker.lang.declarations import Declaration, Refinement
+from checker.frontend.declarations import Declaration, Refinement
 from checker.temporal.refinement.abstract import abstracts_of
-from checker.temporal.refinement.mapping import Mapping, mappings_of, misbegun
+from checker.temporal.refinement.mapping import Mapping, find_bad_initial_state, mappings_of
 
 
 @frozen(eq=False)
-class Refining:
+class RefinementCheck:
     """The selected refinements of a model, with any violations found in the initial states.
 
     `declaration` is the model with only these refinements. `stopped` is the stop reason if not all initial
@@ -46,7 +46,7 @@ class Refining:
 
 def refining(
     declaration: Declaration, chosen: Sequence[Refinement], poll: Callable[[], None] = lambda: None
-) -> Refining:
+) -> RefinementCheck:
     """Prepare the chosen refinements and check their initial states.
 
     Raises SpecError for an error in any refinement of the model, whether chosen or not.
@@ -58,9 +58,11 @@ def refining(
     try:
         for mapping in mappings:
             system = ReferenceSystem(declaration, poll=poll)
-            state = misbegun(mapping, system.initial(), lambda state, of=system: of.fault(state, None))  # type: ignore[misc]
+            state = find_bad_initial_state(
+                mapping, system.initial(), lambda state, of=system: of.fault(state, None)
+            )  # type: ignore[misc]
             if state is not None:
                 violations.append(Violation(mapping.name, (Move(state),)))
     except OutOfBudget as error:
-        return Refining(declaration, mappings, tuple(violations), error.reason)
-    return Refining(declaration, mappings, tuple(violations))
+        return RefinementCheck(declaration, mappings, tuple(violations), error.reason)
+    return RefinementCheck(declaration, mappings, tuple(violations))

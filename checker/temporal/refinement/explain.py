@@ -12,40 +12,40 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.display.changes import ABSENT, Change, changes
+from checker.display.show import call, show
 from checker.explore.exploration import Move
 from checker.explore.system import Arguments, State
-from checker.lang.changes import ABSENT, Change, changes
-from checker.lang.declarations import Action
-from checker.lang.show import call, show
+from checker.frontend.declarations import Action
 from checker.result.proof import TO_INDUCTION
 from checker.result.trace import Counterpart, Step, Trace
 from checker.result.why.explain import explain_disabled
-from checker.result.why.walker import without_guards
+from checker.result.why.walker import call_without_guards
 from checker.temporal.refinement.mapping import Mapping
 
-MOST_TRIED = 2_000
+MAX_TRIED = 2_000
 """Maximum number of argument tuples tried for one abstract action."""
 
-MOST_SHOWN = 2
+MAX_SHOWN = 2
 """Maximum number of near misses shown."""
 
-MOST_CHANGES = 6
+MAX_CHANGES = 6
 """Maximum number of field changes listed for one abstract step."""
 
 
-def beside(mapping: Mapping, behaviour: Sequence[Move], kind: str) -> Trace:
+def abstract_trace(mapping: Mapping, behaviour: Sequence[Move], kind: str) -> Trace:
     """Map a trace to the corresponding abstract trace, state by state."""
-    return beside_states(mapping, [move.state for move in behaviour], kind)
+    return abstract_trace_of_states(mapping, [move.state for move in behaviour], kind)
 
 
-def beside_states(mapping: Mapping, states: Sequence[State], kind: str) -> Trace:
+def abstract_trace_of_states(mapping: Mapping, states: Sequence[State], kind: str) -> Trace:
     """Map a sequence of states to the corresponding abstract trace.
 
     Stuttering steps and steps that the abstract model does not allow both have no action; `counterparts`
     distinguishes them.
     """
     images = [mapping.image(state) for state in states]
-    steps, counterparts = [Step(None, (), images[0])], [_beginning(mapping, states, kind)]
+    steps, counterparts = [Step(None, (), images[0])], [_classify_first_state(mapping, states, kind)]
     for before, after in pairwise(images):
         match = None if before == after else next(mapping.steps(before, after), None)
         counterparts.append("stutter" if before == after else "none" if match is None else "step")
@@ -66,7 +66,7 @@ def beside_states(mapping: Mapping, states: Sequence[State], kind: str) -> Trace
     )
 
 
-def _beginning(mapping: Mapping, states: Sequence[State], kind: str) -> Counterpart:
+def _classify_first_state(mapping: Mapping, states: Sequence[State], kind: str) -> Counterpart:
     """Classify the first state. A counterexample to induction need not start in an abstract initial state."""
     if mapping.begins(states[0]):
         return "initial"
@@ -76,35 +76,35 @@ def _beginning(mapping: Mapping, states: Sequence[State], kind: str) -> Counterp
 def explain_refinement(mapping: Mapping, behaviour: Sequence[Move]) -> list[str]:
     """Explain why the last step of a trace, or its only state, has no abstract counterpart."""
     if len(behaviour) == 1:
-        return _misbegun(mapping, behaviour[0].state)
+        return _explain_initial_state(mapping, behaviour[0].state)
     move = behaviour[-1]
     before, after = mapping.image(behaviour[-2].state), mapping.image(move.state)
     assert move.action is not None
     action = mapping.declaration.actions[move.action]
-    step = f"step {len(behaviour) - 1}, {_called(action, move.arguments)}"
+    step = f"step {len(behaviour) - 1}, {_format_call(action, move.arguments)}"
     lines = [f"no step of {mapping.abstract.name} does what {step}, does to the abstract state:"]
-    lines += [f"  {line}" for line in _listed(changes(before, after))]
+    lines += [f"  {line}" for line in _format_changes(changes(before, after))]
     near = _nearest(mapping, before, after)
     if not near:
         lines.append(f"no action of {mapping.abstract.name} comes near it.")
     for miss in near:
-        lines += _told(mapping, miss, before, after)
+        lines += _describe_near_miss(mapping, miss, before, after)
     return lines
 
 
-def _misbegun(mapping: Mapping, state: State) -> list[str]:
+def _explain_initial_state(mapping: Mapping, state: State) -> list[str]:
     image = mapping.image(state)
     lines = [f"the initial state is mapped to no initial state of {mapping.abstract.name}"]
-    starts = islice(mapping.system.initial(), MOST_TRIED)
+    starts = islice(mapping.system.initial(), MAX_TRIED)
     nearest = min((changes(start, image) for start in starts), key=len, default=None)
     if nearest:
         lines.append("from the nearest one it differs in:")
-        lines += [f"  {line}" for line in _listed(nearest)]
+        lines += [f"  {line}" for line in _format_changes(nearest)]
     return lines
 
 
 @frozen
-class _Near:
+class _NearMiss:
     """A near miss: an abstract step, the state it leads to (or would without guards), and its distance from
     the target.
     """
@@ -117,33 +117,35 @@ class _Near:
     distance: int
 
 
-def _nearest(mapping: Mapping, before: State, after: State) -> list[_Near]:
+def _nearest(mapping: Mapping, before: State, after: State) -> list[_NearMiss]:
     """Return the abstract steps that best match a change of state, at most one per action."""
     wanted = {change.path for change in changes(before, after)}
-    misses: list[_Near] = []
+    misses: list[_NearMiss] = []
     for number, action in enumerate(mapping.abstract.actions):
         tried = [
             near
-            for near in _tried(mapping, number, action, before, after)
+            for near in _try_action(mapping, number, action, before, after)
             if wanted & {change.path for change in changes(before, near.result)}
         ]
         if tried:
             misses.append(min(tried, key=lambda near: near.distance))
     misses.sort(key=lambda near: near.distance)
-    return [near for near in misses if near.distance == 0 or near is misses[0]][:MOST_SHOWN]
+    return [near for near in misses if near.distance == 0 or near is misses[0]][:MAX_SHOWN]
 
 
-def _tried(mapping: Mapping, number: int, action: Action, before: State, after: State) -> Iterator[_Near]:
+def _try_action(
+    mapping: Mapping, number: int, action: Action, before: State, after: State
+) -> Iterator[_NearMiss]:
     model = mapping.abstract.model
-    for arguments, empty in islice(_choices(mapping, number, action, before), MOST_TRIED):
+    for arguments, empty in islice(_choices(mapping, number, action, before), MAX_TRIED):
         enabled, result = False, None
         if empty is None:
             result = mapping.system.apply(number, before, arguments)
             enabled = result is not None
         if result is None:
-            result = without_guards(action.function, (model, before, *arguments))
+            result = call_without_guards(action.function, (model, before, *arguments))
         if type(result) is type(after):
-            yield _Near(action, arguments, result, enabled, empty, len(changes(result, after)))
+            yield _NearMiss(action, arguments, result, enabled, empty, len(changes(result, after)))
 
 
 def _choices(
@@ -159,14 +161,14 @@ def _choices(
     free = next((parameter.name for parameter in action.parameters if not parameter.over_type), None)
     if has_arguments and free is None:
         return
-    for arguments in product(*[_some(p.type, all_=p.over_type) for p in action.parameters]):
+    for arguments in product(*[_sample_values(p.type, all_=p.over_type) for p in action.parameters]):
         yield arguments, free
 
 
-def _some(kind: Any, *, all_: bool) -> list[Any]:
+def _sample_values(kind: Any, *, all_: bool) -> list[Any]:
     """Return the values of a type, or a single placeholder unless `all_`. Empty for an infinite type."""
     try:
-        return list(islice(kind.members(), MOST_TRIED if all_ else 1))
+        return list(islice(kind.members(), MAX_TRIED if all_ else 1))
     except OverflowError:  # `n: int = one_of(...)`
         return []
 
@@ -174,7 +176,7 @@ def _some(kind: Any, *, all_: bool) -> list[Any]:
 # -- formatting -----------------------------------------------------------------------------------
 
 
-def _told(mapping: Mapping, near: _Near, before: State, after: State) -> list[str]:
+def _describe_near_miss(mapping: Mapping, near: _NearMiss, before: State, after: State) -> list[str]:
     if near.empty is not None:
         names = [parameter.name for parameter in near.action.parameters]
         fixed = [(n, v) for n, v in zip(names, near.arguments, strict=True) if n != near.empty]
@@ -188,31 +190,31 @@ def _told(mapping: Mapping, near: _Near, before: State, after: State) -> list[st
         ):
             lines += [f"  and {guards[0]}", *[f"    {line}" for line in guards[1:]]]
     elif near.enabled:
-        lines = [f"nearest is {_called(near.action, near.arguments)}, which leads elsewhere:"]
-        return [*lines, *[f"  {line}" for line in _listed(changes(before, near.result))]]
+        lines = [f"nearest is {_format_call(near.action, near.arguments)}, which leads elsewhere:"]
+        return [*lines, *[f"  {line}" for line in _format_changes(changes(before, near.result))]]
     else:
         guard = explain_disabled(mapping.abstract, near.action, before, near.arguments)
-        lines = [f"nearest is {_called(near.action, near.arguments)}: {guard[0]}"]
+        lines = [f"nearest is {_format_call(near.action, near.arguments)}: {guard[0]}"]
         lines += [f"  {line}" for line in guard[1:]]
     if near.distance:
         lines.append("  and it would lead elsewhere:")
-        lines += [f"    {line}" for line in _listed(changes(before, near.result))]
+        lines += [f"    {line}" for line in _format_changes(changes(before, near.result))]
     return lines
 
 
-def _listed(differences: Sequence[Change]) -> list[str]:
-    lines = [_changed(change) for change in differences[:MOST_CHANGES]]
-    more = len(differences) - MOST_CHANGES
+def _format_changes(differences: Sequence[Change]) -> list[str]:
+    lines = [_format_change(change) for change in differences[:MAX_CHANGES]]
+    more = len(differences) - MAX_CHANGES
     return [*lines, f"and {more} more"] if more > 0 else lines
 
 
-def _changed(change: Change) -> str:
+def _format_change(change: Change) -> str:
     if change.member:
         gained = change.before is ABSENT
         return f"{change.path} {'gains' if gained else 'loses'} {show(change.after if gained else change.before)}"
     return f"{change.path}: {show(change.before)} → {show(change.after)}"
 
 
-def _called(action: Action, arguments: Arguments) -> str:
+def _format_call(action: Action, arguments: Arguments) -> str:
     names = [parameter.name for parameter in action.parameters]
     return call(action.name, zip(names, arguments, strict=True))

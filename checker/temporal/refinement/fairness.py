@@ -20,7 +20,7 @@ from attrs import field, frozen
 
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.system import State
-from checker.lang.declarations import FAIRNESS, Declaration, Refinement, Temporal
+from checker.frontend.declarations import FAIRNESS, Declaration, Refinement, Temporal
 from checker.lang.model import Model
 from checker.lang.temporal import (
     Formula,
@@ -38,7 +38,7 @@ from checker.temporal.claims import AbstractFairness, Assumption, model_fairness
 from checker.temporal.refinement.abstract import abstract_of
 from checker.temporal.refinement.mapping import Mapping
 
-MOST_ENABLED = 100_000
+MAX_CACHED_STATES = 100_000
 """Maximum number of abstract states whose outgoing steps are cached. A full cache is cleared."""
 
 
@@ -57,12 +57,12 @@ class Marks:
         """
         marks = self._steps.get(abstract)
         if marks is None:
-            if len(self._steps) >= MOST_ENABLED:
+            if len(self._steps) >= MAX_CACHED_STATES:
                 self._steps.clear()
-            marks = self._steps[abstract] = self._listed(abstract)
+            marks = self._steps[abstract] = self._compute_marks(abstract)
         return marks
 
-    def _listed(self, abstract: State) -> dict[State, int]:
+    def _compute_marks(self, abstract: State) -> dict[State, int]:
         marks: dict[State, int] = {}
         system = self.mapping.system
         for action, arguments, after in system.successors(abstract):
@@ -81,7 +81,7 @@ class AbstractMark:
     mark: int
 
     __quorate_stands_in__ = True
-    """For the compiler: see `checker.compiler.temporal_atoms.stands_in`."""
+    """For the compiler: see `checker.compiler.temporal_atoms.is_placeholder`."""
 
     @property
     def title(self) -> str:
@@ -100,7 +100,7 @@ class AbstractMark:
     @property
     def actions(self) -> tuple[int, ...] | None:
         """The abstract actions that make up the mark; None if it also constrains arguments or has a `where`."""
-        chosen = self.marks.letters.marks[self.mark].chosen
+        chosen = self.marks.letters.marks[self.mark].selectors
         if any(pattern.arguments or pattern.where is not None for pattern in chosen):
             return None
         return tuple(pattern.action for pattern in chosen)
@@ -132,18 +132,18 @@ def fairness_formulas(mapping: Mapping) -> tuple[tuple[str, Formula[Any]], ...]:
 
     Raises SpecError if the abstract model's fairness is invalid.
     """
-    return tuple((assumption.title, kept.said) for assumption, kept in _kept(mapping))
+    return tuple((assumption.title, kept.said) for assumption, kept in _abstract_fairness(mapping))
 
 
-def _kept(mapping: Mapping) -> Iterator[tuple[Assumption, AbstractFairness]]:
+def _abstract_fairness(mapping: Mapping) -> Iterator[tuple[Assumption, AbstractFairness]]:
     letters = Letters(mapping.abstract)
     assumed = model_fairness(mapping.abstract, letters)
     marks = Marks(mapping, letters)
     for assumption in assumed:
-        yield assumption, _of(assumption, AbstractMark(marks, assumption.constraint.mark))
+        yield assumption, _translate_assumption(assumption, AbstractMark(marks, assumption.constraint.mark))
 
 
-def _of(assumption: Assumption, mark: AbstractMark) -> AbstractFairness:
+def _translate_assumption(assumption: Assumption, mark: AbstractMark) -> AbstractFairness:
     step, suffix = taken(where=mark.taken), f" of {mark.marks.mapping.abstract.name}"
     title, kind = assumption.title + suffix, assumption.kind + suffix
     if assumption.constraint.strength == "weak":
@@ -155,7 +155,11 @@ def _of(assumption: Assumption, mark: AbstractMark) -> AbstractFairness:
 
 def as_temporal(mapping: Mapping) -> Temporal | None:
     """Return a refinement's fairness part as a temporal property with the same name; None if it has none."""
-    kept = () if mapping.refinement.steps_only else tuple(condition for _, condition in _kept(mapping))
+    kept = (
+        ()
+        if mapping.refinement.steps_only
+        else tuple(condition for _, condition in _abstract_fairness(mapping))
+    )
     if not kept:
         return None
 

@@ -6,16 +6,16 @@ violation, not an error.
 
 from __future__ import annotations
 
+from checker.display.show import show
 from checker.explore.reference.faults import place_of
 from checker.explore.system import State
+from checker.frontend.declarations import Declaration, Refinement
 from checker.lang import source
-from checker.lang.declarations import Declaration, Refinement
 from checker.lang.errors import InternalError, SpecError
-from checker.lang.show import show
 from checker.lang.types import Fault
 
 
-def _from(state: State) -> tuple[str, ...]:
+def _context_notes(state: State) -> tuple[str, ...]:
     return (f"It happened in the state {show(state)}.",)
 
 
@@ -30,11 +30,11 @@ def raised(declaration: Declaration, refinement: Refinement, error: Exception, s
         why="A refinement mapping gives an abstract state for every reachable state.",
         instead="Guard the expression shown here, or map such states too.",
         at=place_of(error) or source.at_function(refinement.function),
-        notes=_from(state),
+        notes=_context_notes(state),
     )
 
 
-def undecided(declaration: Declaration, refinement: Refinement, state: State) -> SpecError:
+def nondeterministic(declaration: Declaration, refinement: Refinement, state: State) -> SpecError:
     """Return the error for a mapping that gave two different results for the same state."""
     return SpecError(
         "refinement/nondeterministic",
@@ -43,7 +43,7 @@ def undecided(declaration: Declaration, refinement: Refinement, state: State) ->
         "the call.",
         instead="Compute the abstract state from the state; record any history it needs in the state.",
         at=source.at_function(refinement.function),
-        notes=_from(state),
+        notes=_context_notes(state),
     )
 
 
@@ -58,7 +58,7 @@ def wrong_class(
         why=f"It leads to the states of `{abstract.name}`.",
         instead=f"Return {wanted}(...) in every case.",
         at=source.at_last_line(refinement.function, declaration.model, state),
-        notes=_from(state),
+        notes=_context_notes(state),
     )
 
 
@@ -70,7 +70,7 @@ def mutable(declaration: Declaration, refinement: Refinement, value: object, sta
         why="Abstract states are stored and compared later, so they must be immutable.",
         instead="Write frozenset(...), tuple(...) or Map(...) around lists, sets and dicts.",
         at=source.at_last_line(refinement.function, declaration.model, state),
-        notes=_from(state),
+        notes=_context_notes(state),
     )
 
 
@@ -90,7 +90,7 @@ def outside(
             why=f"Every value of a state of `{abstract.name}` belongs to the type of its field.",
             instead="Fix the value in the mapping.",
             at=at,
-            notes=_from(state),
+            notes=_context_notes(state),
         )
     cls = refinement.abstract.__name__
     example = abstract.constants[0].name if abstract.constants else "size"
@@ -103,5 +103,5 @@ def outside(
         instead=f"Enlarge its constants, as expressions over those of `{declaration.name}`: @refines({cls}, "
         f'{example}="..."), or fix the mapping.',
         at=at,
-        notes=_from(state),
+        notes=_context_notes(state),
     )

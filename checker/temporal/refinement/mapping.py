@@ -14,13 +14,13 @@ from typing import Any
 
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Arguments, Predicate, State
-from checker.lang.declarations import Declaration, Refinement
+from checker.frontend.declarations import Declaration, Refinement
 from checker.temporal.refinement import faults
 
-MOST_IMAGES = 100_000
+MAX_IMAGES = 100_000
 """Maximum number of cached images. A full cache is cleared."""
 
-MOST_SUCCESSORS = 500_000
+MAX_SUCCESSORS = 500_000
 """Maximum total number of cached abstract successors. A full cache is cleared."""
 
 ALWAYS_TWICE = 500
@@ -69,12 +69,12 @@ class Mapping:
         """Map a state to its abstract state. Raises SpecError if the result is not a valid abstract state."""
         abstract = self._images.get(state)
         if abstract is None:
-            if len(self._images) >= MOST_IMAGES:
+            if len(self._images) >= MAX_IMAGES:
                 self._images.clear()
-            abstract = self._images[state] = self._mapped(state)
+            abstract = self._images[state] = self._compute_image(state)
         return abstract
 
-    def _mapped(self, state: State) -> State:
+    def _compute_image(self, state: State) -> State:
         function, model = self.refinement.function, self.declaration.model
         self._runs += 1
         try:
@@ -84,7 +84,7 @@ class Mapping:
         except Exception as error:
             raise faults.raised(self.declaration, self.refinement, error, state) from error
         if again != value:
-            raise faults.undecided(self.declaration, self.refinement, state)
+            raise faults.nondeterministic(self.declaration, self.refinement, state)
         if type(value) is not self.abstract.state.cls:
             raise faults.wrong_class(self.declaration, self.refinement, self.abstract, value, state)
         try:
@@ -102,8 +102,8 @@ class Mapping:
         """Return the successors of an abstract state."""
         targets = self._successors.get(abstract)
         if targets is None:
-            targets = frozenset(after for _, _, after in self._listed(abstract))
-            if self._remembered >= MOST_SUCCESSORS:
+            targets = frozenset(after for _, _, after in self._transitions(abstract))
+            if self._remembered >= MAX_SUCCESSORS:
                 self._successors.clear()
                 self._remembered = 0
             self._successors[abstract] = targets
@@ -112,11 +112,11 @@ class Mapping:
 
     def steps(self, before: State, after: State) -> Iterator[tuple[int, Arguments]]:
         """Yield the abstract actions, with their arguments, that lead from one abstract state to another."""
-        for action, arguments, successor in self._listed(before):
+        for action, arguments, successor in self._transitions(before):
             if successor == after:
                 yield action, arguments
 
-    def _listed(self, abstract: State) -> Iterator[tuple[int, Arguments, State]]:
+    def _transitions(self, abstract: State) -> Iterator[tuple[int, Arguments, State]]:
         for action, arguments, after in self.system.successors(abstract):
             try:
                 hash(after)
@@ -133,7 +133,9 @@ def mappings_of(declaration: Declaration, abstracts: dict[str, Declaration]) -> 
     )
 
 
-def misbegun(mapping: Mapping, initial: Iterator[State], fault: Callable[[State], Any]) -> State | None:
+def find_bad_initial_state(
+    mapping: Mapping, initial: Iterator[State], fault: Callable[[State], Any]
+) -> State | None:
     """Return the first initial state that does not map to an abstract initial state, or None.
 
     Ill-typed states are skipped, because the search reports them.
@@ -142,7 +144,7 @@ def misbegun(mapping: Mapping, initial: Iterator[State], fault: Callable[[State]
     for state in initial:
         if fault(state) is not None or state in seen:
             continue
-        if len(seen) < MOST_IMAGES:
+        if len(seen) < MAX_IMAGES:
             seen.add(state)
         if not mapping.begins(state):
             return state

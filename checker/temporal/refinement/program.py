@@ -13,7 +13,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.faults import outside
+from checker.compiler.errors import subset_error
 from checker.compiler.ir.nodes import (
     BOOL,
     And,
@@ -29,23 +29,23 @@ from checker.compiler.ir.nodes import (
     Or,
     Stuck,
 )
-from checker.compiler.ir.passes.bodies import with_bodies
+from checker.compiler.ir.passes.analysis import Analysis
 from checker.compiler.ir.passes.conditions import split_conditions
-from checker.compiler.ir.passes.facts import Facts
-from checker.compiler.ir.passes.fold import fold_constants
+from checker.compiler.ir.passes.constant_folding import fold_constants
 from checker.compiler.ir.passes.guards import hoist_guards
+from checker.compiler.ir.passes.rewriting import rewrite_program
 from checker.compiler.ir.program import Function, Predicate, Program
+from checker.compiler.ir.traversal import rewrite_bottom_up
 from checker.compiler.ir.typing import holds_identity
-from checker.compiler.ir.walk import transformed
-from checker.compiler.mapping import compile_mapping
-from checker.compiler.renaming import unique
+from checker.compiler.refinement_mapping import compile_mapping
+from checker.compiler.renaming import make_names_unique
+from checker.frontend.declarations import Declaration, Refinement
 from checker.lang import source
-from checker.lang.declarations import Declaration, Refinement
 from checker.temporal.alphabet import Letters
 from checker.temporal.refinement.abstract import abstract_of
 from checker.temporal.refinement.fairness import AbstractMark
 from checker.temporal.refinement.steps import Steps
-from checker.temporal.refinement.type_bounds import YES, Inside, both
+from checker.temporal.refinement.type_bounds import YES, BoundsTest, both
 
 BEFORE, AFTER, HERE, THERE = "before", "after", "here__", "there__"
 
@@ -56,32 +56,33 @@ def with_refinements(program: Program, declaration: Declaration, letters: Letter
     If `letters` is given, the atoms and marks for abstract fairness are compiled too.
     """
     for refinement in declaration.refinements:
-        program = _Refined(program, declaration, refinement).program()
+        program = _RefinementCompiler(program, declaration, refinement).program()
         if letters is not None:
-            program = _with_seen(program, refinement, letters)
+            program = _with_abstract_letters(program, refinement, letters)
     return program
 
 
-def _with_seen(program: Program, refinement: Refinement, letters: Letters) -> Program:
+def _with_abstract_letters(program: Program, refinement: Refinement, letters: Letters) -> Program:
     """Compile the atoms and marks that refer to whole abstract actions into the program."""
     atoms = [
         evolve(
             atom,
-            body=_seen(program, refinement, letters.atoms[number].predicate, atom.states[0]) or atom.body,
+            body=_compile_abstract_mark(program, refinement, letters.atoms[number].predicate, atom.states[0])
+            or atom.body,
         )
         for number, atom in enumerate(program.atoms)
     ]
     markings = []
     for marking in program.markings:
         body = None
-        for chosen in letters.marks[marking.mark].chosen:
+        for chosen in letters.marks[marking.mark].selectors:
             if chosen.action == marking.action and chosen.where is not None:
-                body = _seen(program, refinement, chosen.where, marking.state, marking.after)
+                body = _compile_abstract_mark(program, refinement, chosen.where, marking.state, marking.after)
         markings.append(evolve(marking, where=body or marking.where))
     return evolve(program, atoms=tuple(atoms), markings=tuple(markings))
 
 
-def _seen(
+def _compile_abstract_mark(
     program: Program, refinement: Refinement, predicate: Any, before: str, after: str | None = None
 ) -> Expr | None:
     """Compile a method of `AbstractMark` to an expression; None for other predicates and for marks that are
@@ -127,7 +128,7 @@ def initially(program: Program, refinement: str) -> Predicate:
     return Predicate(refinement, "always", (BEFORE,), Let(HERE, image, condition, type=BOOL))
 
 
-class _Refined:
+class _RefinementCompiler:
     """Compiles one refinement into a program."""
 
     def __init__(self, program: Program, declaration: Declaration, refinement: Refinement) -> None:
@@ -137,19 +138,24 @@ class _Refined:
         self._abstract = abstract_of(declaration, refinement)
         self._at = source.at_function(refinement.function)
         self._prefix = f"{refinement.name}__"
-        self._inside = Inside("part__")
+        self._inside = BoundsTest("part__")
 
     def program(self) -> Program:
         mapping, called, files = compile_mapping(self._declaration, self._refinement.function, self._abstract)
         abstract = self._abstract_program()
         steps = Steps(abstract, f"{self._prefix}takes_")
         taken = tuple(steps.functions())
-        begins = tuple(Steps(abstract, self._prefix).beginnings())
+        begins = tuple(Steps(abstract, self._prefix).initial_tests())
         image_function = evolve(mapping, name=self._prefix, body=self._renamed(mapping.body, "of_"))
         helpers = tuple(evolve(function, name=f"{self._prefix}of_{function.name}", body=self._renamed(function.body, "of_"))
                      for function in called)  # fmt: skip
         moves = tuple(Steps(abstract, f"{self._prefix}moves_").moves())
-        parts = (*helpers, image_function, *abstract.functions, *map(_tidied, (*taken, *moves, *begins)))
+        parts = (
+            *helpers,
+            image_function,
+            *abstract.functions,
+            *map(_with_unique_names, (*taken, *moves, *begins)),
+        )
         sources = dict.fromkeys((*self._program.sources, *files, *abstract.sources))
         extended = evolve(self._program, functions=(*self._program.functions, *parts), sources=tuple(sources))
         return evolve(
@@ -163,7 +169,7 @@ class _Refined:
         same = Equal(here, there, type=BOOL)
         steps = [Call(function.name, (here, there), type=BOOL) for function in taken]
         condition: Expr = Or((same, *steps), type=BOOL)
-        if not Facts(program).fits(
+        if not Analysis(program).fits_type(
             mapping.body, self._abstract.state, frozenset({mapping.parameters[0].name})
         ):
             within = both([part for part in (self._within(here), self._within(there)) if part is not YES])
@@ -192,7 +198,7 @@ class _Refined:
             if isinstance(node, Constant):
                 value = constants[node.name][1]
                 if holds_identity(value):
-                    raise outside(
+                    raise subset_error(
                         "subset/refinement",
                         f"the constant `{node.name}` of `{self._abstract.name}` holds a member of a sort",
                         "Generated code has no way to name one.",
@@ -202,7 +208,7 @@ class _Refined:
                 return Literal(value, type=node.type, at=node.at)
             return self._call(node, "")
 
-        renamed = with_bodies(program, lambda body, _: transformed(body, change))
+        renamed = rewrite_program(program, lambda body, _: rewrite_bottom_up(body, change))
         functions = tuple(evolve(item, name=f"{self._prefix}{item.name}") for item in renamed.functions)
         optimised = evolve(renamed, functions=functions)
         for item in (fold_constants, split_conditions, hoist_guards):
@@ -210,7 +216,7 @@ class _Refined:
         return optimised
 
     def _renamed(self, body: Expr, group: str) -> Expr:
-        return transformed(body, lambda node: self._call(node, group))
+        return rewrite_bottom_up(body, lambda node: self._call(node, group))
 
     def _call(self, node: Expr, group: str) -> Expr:
         """Add the prefix to the callee's name if the node is a call."""
@@ -219,6 +225,8 @@ class _Refined:
         )
 
 
-def _tidied(function: Function) -> Function:
+def _with_unique_names(function: Function) -> Function:
     """Rename a function's variables so that each name is bound only once."""
-    return evolve(function, body=unique(function.body, [parameter.name for parameter in function.parameters]))
+    return evolve(
+        function, body=make_names_unique(function.body, [parameter.name for parameter in function.parameters])
+    )

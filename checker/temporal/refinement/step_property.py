@@ -15,18 +15,18 @@ from attrs import evolve, frozen
 from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.exploration import Move, Violation
 from checker.explore.system import OutOfBudget, State
-from checker.lang.declarations import FAIRNESS, Declaration, Property, Refinement
+from checker.frontend.declarations import FAIRNESS, Declaration, Property, Refinement
 from checker.lang.model import Model
 from checker.result.proof import InductionFailure
 from checker.result.result import Evidence, PropertyResult, Verdict
 from checker.result.trace import Trace
 from checker.temporal.refinement.abstract import abstract_of
-from checker.temporal.refinement.check import Refining, refining
-from checker.temporal.refinement.explain import beside_states, explain_refinement
+from checker.temporal.refinement.check import RefinementCheck, refining
+from checker.temporal.refinement.explain import abstract_trace_of_states, explain_refinement
 from checker.temporal.refinement.fairness import fairness_formulas
 from checker.temporal.refinement.mapping import Mapping
 
-BEGINNINGS_S = 10.0
+INITIAL_STATES_S = 10.0
 """Time limit for checking initial states in CPython. An inductive proof covers all of them anyway."""
 
 
@@ -46,10 +46,10 @@ class RefinementGoal:
 
 
 @frozen(eq=False)
-class Proving:
+class RefinementProof:
     """The refinements to prove. `declaration` includes them among its properties."""
 
-    refined: Refining
+    refined: RefinementCheck
     declaration: Declaration
     own: tuple[Property, ...]
     """The properties that are methods of the model."""
@@ -62,7 +62,7 @@ class Proving:
         """The refinement mappings by name."""
         return {mapping.name: mapping for mapping in self.refined.mappings}
 
-    def judged(self, results: Sequence[PropertyResult]) -> tuple[PropertyResult, ...]:
+    def convert_results(self, results: Sequence[PropertyResult]) -> tuple[PropertyResult, ...]:
         """Convert step-property results back to refinement results, each followed by its fairness part, if any."""
         converted: list[PropertyResult] = []
         for result in results:
@@ -84,7 +84,7 @@ class Proving:
         """The refinements that an initial state violates, regardless of what is proved about steps."""
         return {violation.name: violation for violation in self.refined.violations}
 
-    def shown(self, failure: InductionFailure) -> InductionFailure:
+    def add_abstract_trace(self, failure: InductionFailure) -> InductionFailure:
         """Add the abstract trace to a counterexample to induction."""
         mapping = self.mappings.get(failure.conjunct)
         return failure if mapping is None else evolve(failure, trace=self._beside(failure.trace, mapping))
@@ -93,17 +93,21 @@ class Proving:
     def _beside(trace: Trace | None, mapping: Mapping) -> Trace:
         if trace is None or trace.beside is not None:
             return trace  # type: ignore[return-value]
-        return evolve(trace, beside=beside_states(mapping, [step.state for step in trace.steps], trace.kind))
+        return evolve(
+            trace, beside=abstract_trace_of_states(mapping, [step.state for step in trace.steps], trace.kind)
+        )
 
 
-def proving(declaration: Declaration, chosen: Sequence[Refinement]) -> Proving:
+def prepare_refinements(declaration: Declaration, chosen: Sequence[Refinement]) -> RefinementProof:
     """Prepare the chosen refinements for a proof."""
-    until = time.monotonic() + BEGINNINGS_S
+    until = time.monotonic() + INITIAL_STATES_S
 
     def poll() -> None:
         if time.monotonic() > until:
             raise OutOfBudget(
-                Diagnostic(StopReason.PHASE_TIME_LIMIT, f"CPython checks them for at most {BEGINNINGS_S:g} s")
+                Diagnostic(
+                    StopReason.PHASE_TIME_LIMIT, f"CPython checks them for at most {INITIAL_STATES_S:g} s"
+                )
             )
 
     parts = {item.whole: _provable(declaration, item) for item in chosen}
@@ -113,7 +117,7 @@ def proving(declaration: Declaration, chosen: Sequence[Refinement]) -> Proving:
         Property(item.name, "step", RefinementGoal(item), item.refinement.doc) for item in refined.mappings
     )
     extended = evolve(refined.declaration, properties=(*declaration.properties, *added))
-    return Proving(refined, extended, declaration.properties, added, unproved)
+    return RefinementProof(refined, extended, declaration.properties, added, unproved)
 
 
 def _provable(declaration: Declaration, refinement: Refinement) -> tuple[Refinement, PropertyResult | None]:

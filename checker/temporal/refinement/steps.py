@@ -36,14 +36,14 @@ from checker.compiler.ir.nodes import (
     Update,
     Where,
 )
-from checker.compiler.ir.passes.bodies import is_nothing, known_before
-from checker.compiler.ir.passes.facts import Facts
-from checker.compiler.ir.passes.within import contains, has_bounds
+from checker.compiler.ir.passes.analysis import Analysis
+from checker.compiler.ir.passes.bounds import has_bounds, type_contains
+from checker.compiler.ir.passes.rewriting import facts_before_choices, is_none_literal
 from checker.compiler.ir.program import Choice, Function, Program, Transition, Variable
-from checker.compiler.ir.scopes import item_of
-from checker.compiler.ir.walk import transformed
+from checker.compiler.ir.scopes import item_type_of
+from checker.compiler.ir.traversal import rewrite_bottom_up
 from checker.lang.types import BagType, FiniteType, IntType, MapType, NoneType, RecordType, SeqType, SetType
-from checker.temporal.refinement.type_bounds import NO, YES, Inside, both
+from checker.temporal.refinement.type_bounds import NO, YES, BoundsTest, both
 
 GOAL = "goal__"
 """The name of the parameter that holds the target state."""
@@ -55,8 +55,8 @@ class Steps:
     def __init__(self, program: Program, prefix: str) -> None:
         self._program = program
         self._prefix = prefix
-        self._facts = Facts(program)
-        self._inside = Inside("item__")
+        self._facts = Analysis(program)
+        self._inside = BoundsTest("item__")
 
     def functions(self) -> Iterator[Function]:
         """Yield, for each action, a function that tests whether it leads from one state to another."""
@@ -75,7 +75,7 @@ class Steps:
             before = (Variable(action.state, self._program.state),)
             yield self._function(name, action, before, leads_away=True)
 
-    def beginnings(self) -> Iterator[Function]:
+    def initial_tests(self) -> Iterator[Function]:
         """Yield, for each @initial method, a function that tests whether it can produce a given state."""
         for source in self._program.initial:
             yield self._function(f"{self._prefix}begins_{source.name}", source, ())
@@ -84,13 +84,13 @@ class Steps:
         self, name: str, transition: Transition, before: tuple[Variable, ...], *, leads_away: bool = False
     ) -> Function:
         goal = Local(GOAL, type=self._program.state)
-        known = known_before(transition)
+        known = facts_before_choices(transition)
         qualifiers: list[Qualifier] = []
         body = self._reaches(transition.body, goal, leads_away)
         for position in range(len(transition.choices) + 1):
             qualifiers += [Where(guard) for at, guard in transition.guards if at == position]
             if position < len(transition.choices):
-                qualifiers += self._chosen(transition.choices[position], known[position])
+                qualifiers += self._qualifiers_for(transition.choices[position], known[position])
         if any(isinstance(qualifier, For) for qualifier in qualifiers):
             condition: Expr = Quantifier("any", tuple(qualifiers), body, type=BOOL)
         else:
@@ -98,7 +98,7 @@ class Steps:
                 [*(qualifier.test for qualifier in qualifiers if isinstance(qualifier, Where)), body]
             )
         for choice in transition.choices:
-            condition = _seen_at(condition, choice)
+            condition = _retype_choice(condition, choice)
         title = f"{self._program.name}.{transition.name}"
         return Function(
             name, (*before, Variable(GOAL, self._program.state)), condition, title, at=transition.at
@@ -106,11 +106,11 @@ class Steps:
 
     # -- choices --
 
-    def _chosen(self, choice: Choice, known: frozenset[str]) -> Iterator[Qualifier]:
+    def _qualifiers_for(self, choice: Choice, known: frozenset[str]) -> Iterator[Qualifier]:
         if choice.domain is None:
             yield For(choice.name, Every(type=SetType(choice.type)))
             return
-        item = item_of(choice.domain.type)
+        item = item_type_of(choice.domain.type)
         assert item is not None
         if not choice.subsets:
             yield For(choice.name, choice.domain)
@@ -132,7 +132,7 @@ class Steps:
         self, name: str, kind: FiniteType, domain: Expr, item: FiniteType, known: frozenset[str]
     ) -> Iterator[Qualifier]:
         """Yield the test that a domain element has the parameter's type. CPython raises an error if it does not."""
-        if not has_bounds(kind) or (contains(kind, item) and self._facts.within(domain, known)):
+        if not has_bounds(kind) or (type_contains(kind, item) and self._facts.is_in_bounds(domain, known)):
             return
         value = Local(name, type=item)
         yield Where(
@@ -144,7 +144,7 @@ class Steps:
     def _reaches(self, body: Expr, goal: Expr, away: bool = False) -> Expr:
         """Build the condition that an action body yields `goal`; with `away`, that it yields any other state."""
         match body:
-            case _ if is_nothing(body):
+            case _ if is_none_literal(body):
                 return NO
             case If(test=test, then=then, other=other):
                 first, second = self._reaches(then, goal, away), self._reaches(other, goal, away)
@@ -194,13 +194,13 @@ def _as_set(domain: Expr, item: FiniteType, name: str) -> Expr:
             return domain
 
 
-def _seen_at(condition: Expr, choice: Choice) -> Expr:
+def _retype_choice(condition: Expr, choice: Choice) -> Expr:
     """Retype a parameter's variable to its domain's element type, which differs only in its bounds."""
-    item = None if choice.domain is None else item_of(choice.domain.type)
+    item = None if choice.domain is None else item_type_of(choice.domain.type)
     if item is None or item == choice.type or choice.subsets or not isinstance(item, IntType):
         return condition
 
     def change(node: Expr) -> Expr:
         return evolve(node, type=item) if isinstance(node, Local) and node.name == choice.name else node
 
-    return transformed(condition, change)
+    return rewrite_bottom_up(condition, change)

@@ -10,7 +10,7 @@ from checker.explore.system import Predicate, State
 from checker.temporal.refinement.mapping import Mapping
 
 
-def unmoved(
+def find_stuttering_refinements(
     system: ReferenceSystem, steps: Sequence[Predicate], states: Sequence[State]
 ) -> tuple[Diagnostic, ...]:
     """Return a warning for each refinement among `steps` whose abstract state never changes.
@@ -20,13 +20,13 @@ def unmoved(
     warnings = []
     for predicate in steps:
         mapping = getattr(predicate.holds, "__self__", None)
-        if isinstance(mapping, Mapping) and not _moves(system, mapping, states):
+        if isinstance(mapping, Mapping) and not _has_abstract_step(system, mapping, states):
             text = f"every step maps to a stuttering step of {mapping.abstract.name}, so nothing tests `{predicate.name}`."
             warnings.append(Diagnostic(WarningCode.VACUOUS_PROPERTY, text, name=predicate.name))
     return tuple(warnings)
 
 
-def _moves(system: ReferenceSystem, mapping: Mapping, states: Sequence[State]) -> bool:
+def _has_abstract_step(system: ReferenceSystem, mapping: Mapping, states: Sequence[State]) -> bool:
     """True if some step changes the abstract state."""
     return any(
         mapping.image(after) != mapping.image(state)

@@ -30,7 +30,7 @@ from checker.compiler.ir.nodes import (
     Quantifier,
     Total,
 )
-from checker.compiler.ir.passes.within import has_bounds
+from checker.compiler.ir.passes.bounds import has_bounds
 from checker.lang.types import (
     BagType,
     FiniteType,
@@ -52,7 +52,7 @@ def both(conditions: list[Expr]) -> Expr:
     return conditions[0] if len(conditions) == 1 else And(tuple(conditions), type=BOOL) if conditions else YES
 
 
-class Inside:
+class BoundsTest:
     """Builds bounds tests, using fresh variable names."""
 
     def __init__(self, prefix: str) -> None:
@@ -65,7 +65,7 @@ class Inside:
         """
         if not has_bounds(kind):
             return YES
-        parts = _PARTS[type(kind)](self, value, kind)
+        parts = _HANDLERS[type(kind)](self, value, kind)
         return both([part for part in parts if part is not YES])
 
     def each(self, collection: Expr, item: FiniteType, condition: Callable[[Expr], Expr]) -> Expr:
@@ -82,20 +82,20 @@ def _at_most(value: Expr, limit: int | None) -> Expr:
     return YES if limit is None else Less(value, Literal(limit, type=INT), False, type=BOOL)
 
 
-def _integer(_: Inside, value: Expr, kind: IntType) -> list[Expr]:
+def _integer(_: BoundsTest, value: Expr, kind: IntType) -> list[Expr]:
     low = YES if kind.low is None else Less(Literal(kind.low, type=INT), value, False, type=BOOL)
     return [low, _at_most(value, kind.high)]
 
 
-def _record(inside: Inside, value: Expr, kind: RecordType) -> list[Expr]:
+def _record(inside: BoundsTest, value: Expr, kind: RecordType) -> list[Expr]:
     return [inside(Field(value, name, type=of), of) for name, of in kind.fields]
 
 
-def _tuple(inside: Inside, value: Expr, kind: TupleType) -> list[Expr]:
+def _tuple(inside: BoundsTest, value: Expr, kind: TupleType) -> list[Expr]:
     return [inside(Item(value, index, type=of), of) for index, of in enumerate(kind.items)]
 
 
-def _union(inside: Inside, value: Expr, kind: UnionType) -> list[Expr]:
+def _union(inside: BoundsTest, value: Expr, kind: UnionType) -> list[Expr]:
     conditions: list[Expr] = []
     for option in kind.options:
         if has_bounds(option):
@@ -104,17 +104,17 @@ def _union(inside: Inside, value: Expr, kind: UnionType) -> list[Expr]:
     return conditions
 
 
-def _sequence(inside: Inside, value: Expr, kind: SeqType) -> list[Expr]:
+def _sequence(inside: BoundsTest, value: Expr, kind: SeqType) -> list[Expr]:
     items = inside.each(value, kind.item, lambda element: inside(element, kind.item))
     return [_at_most(Length(value, type=INT), kind.limit), items]
 
 
-def _set(inside: Inside, value: Expr, kind: SetType) -> list[Expr]:
+def _set(inside: BoundsTest, value: Expr, kind: SetType) -> list[Expr]:
     items = inside.each(value, kind.item, lambda element: inside(element, kind.item))
     return [_at_most(Length(value, type=INT), kind.capacity), items]
 
 
-def _bag(inside: Inside, value: Expr, kind: BagType) -> list[Expr]:
+def _bag(inside: BoundsTest, value: Expr, kind: BagType) -> list[Expr]:
     def member(element: Expr) -> Expr:
         copies = _at_most(CountOf(value, element, type=INT), kind.max_count)
         return both([part for part in (copies, inside(element, kind.item)) if part is not YES])
@@ -122,14 +122,14 @@ def _bag(inside: Inside, value: Expr, kind: BagType) -> list[Expr]:
     return [_at_most(Total(value, type=INT), kind.capacity), inside.each(value, kind.item, member)]
 
 
-def _map(inside: Inside, value: Expr, kind: MapType) -> list[Expr]:
+def _map(inside: BoundsTest, value: Expr, kind: MapType) -> list[Expr]:
     def item(key: Expr) -> Expr:
         return inside(Get(value, key, type=kind.value), kind.value)
 
     return [inside.each(value, kind.key, item)]
 
 
-_PARTS: dict[type[Any], Callable[[Inside, Expr, Any], list[Expr]]] = {
+_HANDLERS: dict[type[Any], Callable[[BoundsTest, Expr, Any], list[Expr]]] = {
     IntType: _integer,
     RecordType: _record,
     TupleType: _tuple,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import httpx
 
 from impl.cluster.client import Client
-from impl.http.names import in_url
+from impl.http.names import quote_name
 from impl.services.bank.ledger import Transfer
 from impl.services.bank.numbers import new_number
 
@@ -22,7 +22,9 @@ class BankClient(Client):
         if number is None:  # an empty number is an error, not a new transfer
             number = new_number(Transfer(payer, payee, amount))
         return self.persist(
-            "PUT", f"/v1/transfers/{in_url(number)}", json={"payer": payer, "payee": payee, "amount": amount}
+            "PUT",
+            f"/v1/transfers/{quote_name(number)}",
+            json={"payer": payer, "payee": payee, "amount": amount},
         )
 
     def balances(self) -> dict[str, dict[str, int] | None]:

@@ -12,30 +12,30 @@ could commit anyway.
 from __future__ import annotations
 
 from impl.node import Instance
-from impl.services.bank.numbers import DATED, date_of
+from impl.services.bank.numbers import UUID7, date_of
 
-KEPT = 10_000
+MIN_RETAINED = 10_000
 """Minimum number of timestamped transfers whose outcome a bank retains."""
 STEP = 1_000
 """Number of additional transfers that accumulate before the next garbage collection."""
 END = "end:"
 
 
-def last_of(instance: Instance) -> str | None:
+def marker_cutoff(instance: Instance) -> str | None:
     """Return the last transfer number that an end marker covers, or None for any other transaction."""
     date = instance.removeprefix(END)
-    return date if date != instance and DATED.fullmatch(date) else None
+    return date if date != instance and UUID7.fullmatch(date) else None
 
 
-def age_of(instance: Instance) -> str | None:
+def timestamp_of(instance: Instance) -> str | None:
     """Return the timestamped number of a transfer or end marker, or None if the transaction is kept forever."""
-    return last_of(instance) or date_of(instance)
+    return marker_cutoff(instance) or date_of(instance)
 
 
 class Forgetting:
     """Tracks a bank's timestamped transactions. `name in self` is true for transactions that were forgotten."""
 
-    def __init__(self, *, begins_ends: bool = False, kept: int = KEPT, step: int = STEP) -> None:
+    def __init__(self, *, begins_ends: bool = False, kept: int = MIN_RETAINED, step: int = STEP) -> None:
         self._begins_ends = begins_ends
         self._kept = kept
         self._step = step
@@ -46,35 +46,35 @@ class Forgetting:
         self._rejected_through = ""  # no transaction up to this number may start
 
     def __contains__(self, instance: object) -> bool:
-        date = age_of(str(instance))
+        date = timestamp_of(str(instance))
         return date is not None and date <= self._forgotten_through and not self._is_known(str(instance))
 
     def refuses(self, instance: Instance) -> bool:
         """True if a transaction is too old to start."""
-        date = age_of(instance)
+        date = timestamp_of(instance)
         return date is not None and date <= self._rejected_through and not self._is_known(instance)
 
     def may_end(self, end: Instance) -> bool:
         """True if no transaction that this end marker would delete is still undecided here."""
-        last = last_of(end)
+        last = marker_cutoff(end)
         return last is not None and all(date > last for date in self._undecided.values())
 
-    def begins(self, instance: Instance) -> None:
+    def record_start(self, instance: Instance) -> None:
         """Record that the bank is taking part in a transaction."""
-        if date := age_of(instance):
+        if date := timestamp_of(instance):
             self._undecided[instance] = date
             self._update_rejected(instance)
 
-    def decides(self, instance: Instance, *, commit: bool) -> None:
+    def record_decision(self, instance: Instance, *, commit: bool) -> None:
         """Record the decision of a transaction, which may date from before the last restart."""
-        if date := age_of(instance):
+        if date := timestamp_of(instance):
             self._undecided.pop(instance, None)
             self._decided[instance] = date
-            if commit and last_of(instance):
+            if commit and marker_cutoff(instance):
                 self._forgotten_through = max(self._forgotten_through, date)
             self._update_rejected(instance)
 
-    def forgets(self) -> frozenset[Instance]:
+    def collect(self) -> frozenset[Instance]:
         """Forget and return all transactions covered by the committed end marker, except the marker itself."""
         forgotten = frozenset(
             name
@@ -98,6 +98,6 @@ class Forgetting:
 
     def _update_rejected(self, instance: Instance) -> None:
         """Reject the transactions that an end marker would delete, unless it aborts."""
-        if last_of(instance):
-            ends = (date for name, date in self._undecided.items() if last_of(name))
+        if marker_cutoff(instance):
+            ends = (date for name, date in self._undecided.items() if marker_cutoff(name))
             self._rejected_through = max(self._forgotten_through, *ends, "")

@@ -17,15 +17,15 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 
-from impl.http.application import Exactly, Resource
-from impl.http.requests import fields, given, integer, named
+from impl.http.application import ExactRoute, Resource
+from impl.http.requests import parse_json_int, path_name, query_parameters, read_fields
 from impl.network.messages import INSTANCE
-from impl.services.bank.ledger import Transfer, transfer_of
+from impl.services.bank.ledger import Transfer, parse_transfer
 from impl.services.bank.numbers import date_of, seconds_of
 from impl.services.bank.service import BankService
 from specs.transactions.transaction_commit import Outcome
 
-FAST_S = 24 * 3600
+MAX_CLOCK_SKEW_S = 24 * 3600
 """Maximum seconds that a client's clock may be ahead. Numbers from the future would displace current ones."""
 FORGOTTEN = (
     "this number is older than those that the banks remember, so the outcome is unknown: check the "
@@ -44,8 +44,8 @@ class Bank:
         self._service = service
         self._banks = banks
         self.routes = [
-            Exactly("/v1/transfers/{name:path}", Resource(put=self.transfer, get=self.outcome)),
-            Exactly("/v1/balances", Resource(get=self.balances)),
+            ExactRoute("/v1/transfers/{name:path}", Resource(put=self.transfer, get=self.outcome)),
+            ExactRoute("/v1/balances", Resource(get=self.balances)),
         ]
 
     async def transfer(self, request: Request) -> Response:
@@ -60,15 +60,15 @@ class Bank:
           503:
           504:
         """
-        payer, payee, amount = await fields(request, payer=str, payee=str, amount=object)
-        name = Transfer(payer, payee, integer(amount, "amount")).named(named(request))
+        payer, payee, amount = await read_fields(request, payer=str, payee=str, amount=object)
+        name = Transfer(payer, payee, parse_json_int(amount, "amount")).transaction_name(path_name(request))
         banks_exist = {account.partition("@")[2] for account in (payer, payee)} <= {*self._banks}
-        if transfer_of(name) is None or not INSTANCE.fullmatch(name) or not banks_exist:
+        if parse_transfer(name) is None or not INSTANCE.fullmatch(name) or not banks_exist:
             raise HTTPException(
                 422,
                 "a transfer needs a hexadecimal number, accounts at existing banks (such as ann@n1) and a positive amount",
             )
-        if conflict := self._service.rival(name):
+        if conflict := self._service.find_conflict(name):
             raise HTTPException(422, f"another transfer has this number: {conflict}")
         outcome = self._service.outcomes.get(name)
         if outcome is None:
@@ -87,7 +87,7 @@ class Bank:
             fields: {outcome: {enum: [commit, abort, null]}, transaction: string}
           410: the number is older than those that the banks remember
         """
-        name = self._service.found(named(request))
+        name = self._service.resolve_name(path_name(request))
         outcome = self._service.outcomes.get(name)
         if outcome is None and self._service.is_forgotten(name):
             raise HTTPException(410, FORGOTTEN)
@@ -102,7 +102,7 @@ class Bank:
         if self._service.is_forgotten(name):
             raise HTTPException(410, FORGOTTEN)
         date = date_of(name)
-        if date and seconds_of(date) > time.time() + FAST_S:
+        if date and seconds_of(date) > time.time() + MAX_CLOCK_SKEW_S:
             raise HTTPException(
                 422, "the number is a UUIDv7 with a timestamp in the future: correct the client's clock"
             )
@@ -118,7 +118,7 @@ class Bank:
             content: {application/json: {schema: {type: object, additionalProperties: {type: [integer, string]}}}}
           422:
         """
-        form, balances = given(request, "as").get("as", "number"), self._service.balances
+        form, balances = query_parameters(request, "as").get("as", "number"), self._service.balances
         if form not in {"number", "text"}:
             raise HTTPException(422, "`as` must be `number` or `text`")
         return JSONResponse(

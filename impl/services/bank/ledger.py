@@ -25,12 +25,12 @@ class Transfer:
     payee: str
     amount: int
 
-    def named(self, number: str) -> str:
+    def transaction_name(self, number: str) -> str:
         """Return the transaction name for this transfer."""
         return f"{number}:{self.payer}:{self.payee}:{self.amount}"
 
 
-def transfer_of(transaction: str) -> Transfer | None:
+def parse_transfer(transaction: str) -> Transfer | None:
     """Parse a transaction name into a transfer. Return None if the name is invalid."""
     match = TRANSFER.fullmatch(transaction)
     return None if match is None else Transfer(match[2], match[3], int(match[4]))
@@ -49,7 +49,7 @@ class Ledger:
         self.balances: Counter[str] = Counter()
         self._held: dict[str, Transfer] = {}
 
-    def can(self, transaction: str, transfer: Transfer) -> bool:
+    def can_pay(self, transaction: str, transfer: Transfer) -> bool:
         """True if the payer has enough unreserved funds, is a `cash` account, or is at another bank."""
         owner, _, bank = transfer.payer.partition("@")
         held = sum(
@@ -61,7 +61,7 @@ class Ledger:
 
     def hold(self, transaction: str) -> None:
         """Reserve the funds for a transfer until it is decided."""
-        if transfer := transfer_of(transaction):
+        if transfer := parse_transfer(transaction):
             self._held[transaction] = transfer
 
     def settle(self, transaction: str, *, commit: bool) -> dict[str, int]:

@@ -12,9 +12,9 @@ import time
 
 from impl.services.bank.ledger import Transfer, number_of
 
-DATED = re.compile(r"0(?:19|1[a-f]|2[0-9a-f])[0-9a-f]{9}7[0-9a-f]{3}[89ab][0-9a-f]{15}")
+UUID7 = re.compile(r"0(?:19|1[a-f]|2[0-9a-f])[0-9a-f]{9}7[0-9a-f]{3}[89ab][0-9a-f]{15}")
 """Matches a UUIDv7 from the years 2024 to 2074, without hyphens. A random number is very unlikely to match."""
-LONGEST = 200
+MAX_NAME_LENGTH = 200
 """Maximum length of a transaction name, as enforced by `impl.network.links`."""
 
 
@@ -23,13 +23,13 @@ def new_number(transfer: Transfer) -> str:
     bits = secrets.randbits(74)
     low, middle = bits & ((1 << 60) - 1), bits >> 60 & 0b11
     uuid = f"{time.time_ns() // 10**6:012x}7{bits >> 62:03x}{0b1000 | middle:x}{low:015x}"
-    return uuid if len(transfer.named(uuid)) <= LONGEST else secrets.token_hex(8)
+    return uuid if len(transfer.transaction_name(uuid)) <= MAX_NAME_LENGTH else secrets.token_hex(8)
 
 
 def date_of(transaction: str) -> str | None:
     """Return a transaction's number if it is a UUIDv7, else None. Such numbers sort by time as strings."""
     number = number_of(transaction)
-    return number if DATED.fullmatch(number) else None
+    return number if UUID7.fullmatch(number) else None
 
 
 def seconds_of(date: str) -> float:

@@ -15,8 +15,8 @@ from typing import Any
 from checker.lang import Request, Start
 from impl.calls import Caller
 from impl.node import Batch, Changes, Input, Node, Records, Service, Step
-from impl.services.bank.forgetting import Forgetting, last_of
-from impl.services.bank.ledger import Ledger, number_of, transfer_of
+from impl.services.bank.forgetting import Forgetting, marker_cutoff
+from impl.services.bank.ledger import Ledger, number_of, parse_transfer
 from specs.transactions.transaction_commit import Outcome
 
 PREFIX = "balance/"
@@ -57,7 +57,7 @@ class BankService(Service):
         undecided = []
         for name, site in node.states.items():
             if isinstance(site.log, Outcome):
-                self.forgetting.decides(name, commit=site.log is Outcome.COMMIT)
+                self.forgetting.record_decision(name, commit=site.log is Outcome.COMMIT)
                 self._remember(name, site.log)
             else:
                 undecided.append(name)
@@ -82,21 +82,21 @@ class BankService(Service):
         """True if this bank should vote yes on the transaction."""
         if self.forgetting.refuses(name):
             return False
-        if last_of(name):
+        if marker_cutoff(name):
             return self.forgetting.may_end(name)
-        transfer = transfer_of(name)
-        return transfer is not None and not self.rival(name) and self.ledger.can(name, transfer)
+        transfer = parse_transfer(name)
+        return transfer is not None and not self.find_conflict(name) and self.ledger.can_pay(name, transfer)
 
     def _reserve(self, name: str) -> None:
         """Reserve the funds and the transfer number of an undecided transaction."""
-        self.forgetting.begins(name)
-        if not last_of(name):
+        self.forgetting.record_start(name)
+        if not marker_cutoff(name):
             self._names[number_of(name)] = name
             self.ledger.hold(name)
 
     def _remember(self, name: str, outcome: Outcome) -> None:
         """Record a decision that is now durable."""
-        if last_of(name):
+        if marker_cutoff(name):
             self._ends.add(name)
             return
         self.outcomes[name] = outcome
@@ -121,12 +121,12 @@ class BankService(Service):
         """True if a transfer is older than any that this bank remembers."""
         return self.forgetting.refuses(transaction)
 
-    def rival(self, transaction: str) -> str | None:
+    def find_conflict(self, transaction: str) -> str | None:
         """Return another transaction with the same number that has committed or may still commit, if any."""
         other = self._names.get(number_of(transaction), transaction)
         return None if other == transaction or self.outcomes.get(other) is Outcome.ABORT else other
 
-    def found(self, name: str) -> str:
+    def resolve_name(self, name: str) -> str:
         """Return the transaction name for a transfer number. Any other string is returned unchanged."""
         return self._names.get(name, name)
 
@@ -136,13 +136,13 @@ class BankService(Service):
         """
         changed: dict[str, int] = {}
         ended = False
-        for step in filter(decides, batch.steps):
+        for step in filter(is_decision, batch.steps):
             commit = step.after.log is Outcome.COMMIT
             changed.update(self.ledger.settle(step.instance, commit=commit))
-            self.forgetting.decides(step.instance, commit=commit)
-            ended |= commit and last_of(step.instance) is not None
+            self.forgetting.record_decision(step.instance, commit=commit)
+            ended |= commit and marker_cutoff(step.instance) is not None
         if ended:
-            batch.forgotten = self.forgetting.forgets()
+            batch.forgotten = self.forgetting.collect()
         return {PREFIX + account: b"%d" % balance for account, balance in changed.items()}
 
     def after_write(self, batch: Batch) -> Iterable[Input]:
@@ -152,7 +152,7 @@ class BankService(Service):
             name = step.instance
             if isinstance(step.event, Request) and step.caller:
                 self._waiting[name] = step.caller
-            if decides(step):
+            if is_decision(step):
                 self._remember(name, step.after.log)
                 if name in self._waiting:
                     self._waiting.pop(name).answer(step.after.log)
@@ -167,6 +167,6 @@ class BankService(Service):
         return () if end is None else [Input(end, Request(self.command(end)))]
 
 
-def decides(step: Step) -> bool:
+def is_decision(step: Step) -> bool:
     """True if the site reaches its decision in this step."""
     return isinstance(step.after.log, Outcome) and not isinstance(step.before.log, Outcome)

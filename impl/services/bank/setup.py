@@ -7,12 +7,12 @@ from collections.abc import Callable
 from typing import Any
 
 from checker.lang import NodeProtocol
-from impl.calls import ask
+from impl.calls import submit_and_wait
 from impl.codec import TEXT, Codec
 from impl.host import Host
 from impl.http.application import application
 from impl.node import Node
-from impl.services.assembly import Assembly, Place, fitting
+from impl.services.assembly import Assembly, NodeConfig, select_protocol
 from impl.services.bank import http
 from impl.services.bank.forgetting import Forgetting
 from impl.services.bank.ledger import Ledger
@@ -22,16 +22,16 @@ from specs.transactions import two_phase_commit_site as two_phase
 from specs.transactions.transaction_commit import RM, Outcome
 
 
-def assemble_two_phase(config: Place, spec: type[Any] | None = None) -> Assembly:
+def assemble_two_phase(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a bank that uses two-phase commit. It blocks while a failed coordinator is down."""
-    protocol = fitting(spec, two_phase.TwoPhaseCommitSite)(sites=len(config.nodes))
+    protocol = select_protocol(spec, two_phase.TwoPhaseCommitSite)(sites=len(config.nodes))
     delays = {two_phase.Timer.PATIENCE: config.timing.patience}
-    return assembled(config, protocol, two_phase.Timer.PATIENCE, delays, lambda name: name)
+    return assemble_bank(config, protocol, two_phase.Timer.PATIENCE, delays, lambda name: name)
 
 
-def assemble_three_phase(config: Place, spec: type[Any] | None = None) -> Assembly:
+def assemble_three_phase(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a bank that uses three-phase commit. It continues without a failed coordinator."""
-    protocol = fitting(spec, three_phase.ThreePhaseCommitSite)(sites=len(config.nodes))
+    protocol = select_protocol(spec, three_phase.ThreePhaseCommitSite)(sites=len(config.nodes))
     low, high = config.timing.patience
     delays = {three_phase.Timer.ANSWERS: (low, low), three_phase.Timer.PATIENCE: (low + high, low + high)}
     members = config.members(RM)
@@ -40,11 +40,11 @@ def assemble_three_phase(config: Place, spec: type[Any] | None = None) -> Assemb
         """Return the banks that take over from this coordinator, in configuration order."""
         return tuple(member for member, node in members.items() if node != config.name)
 
-    return assembled(config, protocol, three_phase.Timer.PATIENCE, delays, successors)
+    return assemble_bank(config, protocol, three_phase.Timer.PATIENCE, delays, successors)
 
 
-def assembled(
-    config: Place,
+def assemble_bank(
+    config: NodeConfig,
     protocol: NodeProtocol[Any, Any, Any, Any, Any, Any],
     patience: Any,
     delays: dict[Any, tuple[float, float]],
@@ -57,7 +57,7 @@ def assembled(
 
     def app(host: Host) -> Any:
         async def commit(name: str) -> Outcome:
-            outcome: Outcome = await ask(host, name, service.command(name))
+            outcome: Outcome = await submit_and_wait(host, name, service.command(name))
             return outcome
 
         def status() -> dict[str, Any]:

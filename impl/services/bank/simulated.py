@@ -9,13 +9,13 @@ from typing import Any, cast
 from impl.services.bank.ledger import CASH, Transfer
 from impl.services.bank.service import BankService
 from impl.simulation.cluster import Cluster, Host
-from impl.simulation.services import Served
+from impl.simulation.services import ServiceSubject
 from impl.simulation.users import Event, History, User
 from specs.transactions.transaction_commit import Outcome
 
 BANKS = ("n1", "n2", "n3")
 OWNERS = ("ann", "bob")
-HOARD = 1_000_000
+INITIAL_CASH = 1_000_000
 """Initial `cash` balance in the history, large enough that the history never shows an overdraft."""
 AUDITOR = -1
 
@@ -43,7 +43,7 @@ class Customer(User):
             before = audit(balances, 0)
             for bank in banks:
                 balances |= bank.balances
-            history[:] = [*before, *history, *audit(balances, cluster.clockwork.now)]
+            history[:] = [*before, *history, *audit(balances, cluster.scheduler.now)]
         return decided
 
     def command(self, host: Host) -> tuple[str, Any]:
@@ -54,9 +54,7 @@ class Customer(User):
 
     def hosts(self) -> list[Host]:
         """Choose the banks that receive the request. Some requests go to two banks at once."""
-        return self.cluster.chance.sample(
-            [*self.cluster.hosts.values()], self.cluster.chance.choice((1, 1, 2))
-        )
+        return self.cluster.rng.sample([*self.cluster.hosts.values()], self.cluster.rng.choice((1, 1, 2)))
 
     def retry(self, *, done: bool | None) -> None:
         """Resend the request, which is safe because transfers are idempotent."""
@@ -79,17 +77,18 @@ class Customer(User):
 def audit(balances: Mapping[str, int], time: float) -> list[Event]:
     """Return the history events of a read of all accounts."""
     reported = {
-        account: balance + HOARD * account.startswith(f"{CASH}@") for account, balance in balances.items()
+        account: balance + INITIAL_CASH * account.startswith(f"{CASH}@")
+        for account, balance in balances.items()
     }
     event = {"process": AUDITOR, "time": time, "f": "read"}
     return [{**event, "type": "invoke", "value": None}, {**event, "type": "ok", "value": reported}]
 
 
-def two_phase_bank() -> Served:
+def two_phase_bank() -> ServiceSubject:
     """Return the simulation of banks with two-phase commit."""
-    return Served("two-phase-bank", Customer)
+    return ServiceSubject("two-phase-bank", Customer)
 
 
-def three_phase_bank() -> Served:
+def three_phase_bank() -> ServiceSubject:
     """Return the simulation of banks with three-phase commit."""
-    return Served("three-phase-bank", Customer)
+    return ServiceSubject("three-phase-bank", Customer)

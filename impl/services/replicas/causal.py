@@ -17,22 +17,22 @@ from starlette.responses import JSONResponse, Response
 
 from checker.lang import Map, frozen
 from checker.lang.values import number_of
-from impl.calls import Refused, ask
-from impl.codec import BYTES, TEXT, Codec, Names, Values
+from impl.calls import Refused, submit_and_wait
+from impl.codec import BYTES, TEXT, Codec, Conversion, Names
 from impl.host import Host
-from impl.http.application import Exactly, Resource, application, stored
-from impl.http.listing import chosen, first_of, page
-from impl.http.requests import content, named, unconditional
+from impl.http.application import ExactRoute, Resource, application, value_response
+from impl.http.listing import parse_page_query, select_keys, with_last_key
+from impl.http.requests import path_name, read_body, reject_conditions
 from impl.monitoring.metrics import STARTS, Vitals
 from impl.node import Node
-from impl.services.assembly import Assembly, Place, fitting
+from impl.services.assembly import Assembly, NodeConfig, select_protocol
 from impl.services.replicas.reply_service import ReplyService
 from impl.tables import Table
 from specs.consistency import causal_replica as causal
 from specs.consistency.causal_replica import CausalReplica, Local, Update
 from specs.consistency.histories import Key, Replica
 
-ENDLESS = 1 << 62
+UNBOUNDED = 1 << 62
 """An effectively unlimited number of writes per replica. Only a model needs a real bound."""
 BATCH = 1000
 MAX_SIZE = 128 << 20
@@ -71,7 +71,7 @@ def size_of(update: Update | None) -> int:
     return OVERHEAD + len(key.encode()) + len(value or b"")
 
 
-def growing(replica: type[CausalReplica]) -> type[CausalReplica]:
+def with_unbounded_tables(replica: type[CausalReplica]) -> type[CausalReplica]:
     """Subclass a replica protocol to use unbounded tables and to rank replicas in configuration order."""
 
     @frozen
@@ -85,29 +85,31 @@ def growing(replica: type[CausalReplica]) -> type[CausalReplica]:
     return Growing
 
 
-def codec_of(names: Names) -> Codec:
+def build_codec(names: Names) -> Codec:
     """Build the codec for replica states and messages."""
-    values: dict[Any, Values[Any]] = {Key: TEXT, causal.Value: BYTES}
+    values: dict[Any, Conversion[Any]] = {Key: TEXT, causal.Value: BYTES}
     plain = Codec(names, dict(values))
     numbered = tuple[Replica, causal.Number]
-    values[Map[Key, Update | None]] = listed(plain, tuple[tuple[Key, Update], ...])
-    values[Map[numbered, Update | None]] = listed(plain, tuple[tuple[numbered, Update], ...])
+    values[Map[Key, Update | None]] = table_conversion(plain, tuple[tuple[Key, Update], ...])
+    values[Map[numbered, Update | None]] = table_conversion(plain, tuple[tuple[numbered, Update], ...])
     return Codec(names, values)
 
 
-def listed(plain: Codec, pairs: Any) -> Values[Writes[Any]]:
+def table_conversion(plain: Codec, pairs: Any) -> Conversion[Writes[Any]]:
     """Return a conversion that encodes a table of writes as a list of pairs of the given type."""
-    return Values(
+    return Conversion(
         to_data=lambda table: plain.plain(tuple(sorted(table.content.items(), key=repr)), pairs),
         from_data=lambda data: Writes(plain.value(data, pairs)),
     )
 
 
-def assemble(config: Place, spec: type[Any] | None = None) -> Assembly:
+def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a replica and its HTTP application."""
     names = config.members(Replica)
-    protocol = growing(fitting(spec, CausalReplica))(replicas=len(names), writes=ENDLESS, batch=BATCH)
-    codec = codec_of(names)
+    protocol = with_unbounded_tables(select_protocol(spec, CausalReplica))(
+        replicas=len(names), writes=UNBOUNDED, batch=BATCH
+    )
+    codec = build_codec(names)
     service = ReplyService([""])
 
     def app(host: Host) -> Any:
@@ -139,17 +141,17 @@ def status(host: Host) -> dict[str, Any]:
 def vitals(host: Host) -> Vitals:
     """Return the replica's health. Of its two size-limited tables, the fuller one is reported."""
     local = host.node.states.get("")
-    if local is None or not host.figures.turns:
+    if local is None or not host.metrics.turns:
         return Vitals(STARTS, limit=MAX_SIZE)
     return Vitals(size=max(local.copies.size, local.log.size), limit=MAX_SIZE)
 
 
 def key_of(request: Request) -> Any:
     """Return the key in the request path. At runtime, strings replace the members of the spec's `Key` sort."""
-    return named(request)
+    return path_name(request)
 
 
-def see_room(local: Any, value: bytes | None) -> None:
+def check_capacity(local: Any, value: bytes | None) -> None:
     """Check that the replica has room for a client write. A `value` of None is a deletion.
 
     Raises:
@@ -178,8 +180,8 @@ class Store:
         self._host = host
         self._settled = settled
         self.routes = [
-            Exactly("/v1/kv", Resource(get=self.list)),
-            Exactly("/v1/kv/{name:path}", Resource(get=self.get, put=self.put, delete=self.delete)),
+            ExactRoute("/v1/kv", Resource(get=self.list)),
+            ExactRoute("/v1/kv/{name:path}", Resource(get=self.get, put=self.put, delete=self.delete)),
         ]
 
     async def get(self, request: Request) -> Response:
@@ -193,7 +195,7 @@ class Store:
           504:
         """
         value = await self._submit(causal.Read(key_of(request)))
-        return JSONResponse({"error": "key not found"}, 404) if value is None else stored(value)
+        return JSONResponse({"error": "key not found"}, 404) if value is None else value_response(value)
 
     async def list(self, request: Request) -> Response:
         """
@@ -206,10 +208,10 @@ class Store:
           422:
           503:
         """
-        query, local = chosen(request), self._settled()
+        query, local = parse_page_query(request), self._settled()
         if local is None:
             raise Refused(done=False)
-        return JSONResponse(page(await asyncio.to_thread(first_of, keys_of(local), *query)))
+        return JSONResponse(with_last_key(await asyncio.to_thread(select_keys, keys_of(local), *query)))
 
     async def put(self, request: Request) -> Response:
         """
@@ -220,7 +222,7 @@ class Store:
           503:
           504:
         """
-        return await self._write(request, await content(request))
+        return await self._write(request, await read_body(request))
 
     async def delete(self, request: Request) -> Response:
         """
@@ -235,10 +237,10 @@ class Store:
         return await self._write(request, None)
 
     async def _write(self, request: Request, value: bytes | None) -> Response:
-        unconditional(request)
-        see_room(self._host.node.states.get(""), value)
+        reject_conditions(request)
+        check_capacity(self._host.node.states.get(""), value)
         await self._submit(causal.Write(key_of(request), cast(Any, value)))
         return JSONResponse({"written": True})
 
     async def _submit(self, command: causal.Command) -> Any:
-        return (await ask(self._host, "", command)).value
+        return (await submit_and_wait(self._host, "", command)).value

@@ -12,7 +12,7 @@ from impl.codec import Codec
 from impl.host import Host
 from impl.http.application import application
 from impl.node import Node
-from impl.services.assembly import Assembly, Place, fitting
+from impl.services.assembly import Assembly, NodeConfig, select_protocol
 from impl.services.replicas.reply_service import ReplyService
 from specs.availability.failure_detector import Process
 from specs.availability.heartbeat_node import HeartbeatNode, Timer
@@ -21,10 +21,10 @@ SHORTEST, LONGEST = 3, 100
 """Initial and maximum suspicion timeout in ticks. The timeout grows with each false suspicion."""
 
 
-def assemble(config: Place, spec: type[Any] | None = None) -> Assembly:
+def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a failure detector node."""
     names = config.members(Process)
-    protocol = fitting(spec, HeartbeatNode)(processes=len(names), shortest=SHORTEST, longest=LONGEST)
+    protocol = select_protocol(spec, HeartbeatNode)(processes=len(names), shortest=SHORTEST, longest=LONGEST)
 
     def status(host: Host) -> dict[str, Any]:
         local, detector = host.node.states.get(""), cast(Any, protocol)
@@ -46,5 +46,5 @@ def assemble(config: Place, spec: type[Any] | None = None) -> Assembly:
         names,
         delays,
         app,
-        forgets=True,
+        tolerates_disk_loss=True,
     )

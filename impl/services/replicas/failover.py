@@ -19,14 +19,14 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 
 from checker.lang import Receive, Sort
-from impl.calls import ask
-from impl.codec import Codec, Values, exactly
+from impl.calls import submit_and_wait
+from impl.codec import Codec, Conversion, require_type
 from impl.host import Host
-from impl.http.application import Exactly, Resource, application, stored
-from impl.http.listing import chosen, first_of, page
-from impl.http.requests import content, named, unconditional
+from impl.http.application import ExactRoute, Resource, application, value_response
+from impl.http.listing import parse_page_query, select_keys, with_last_key
+from impl.http.requests import path_name, read_body, reject_conditions
 from impl.node import Batch, Input, Node
-from impl.services.assembly import Assembly, Place, fitting
+from impl.services.assembly import Assembly, NodeConfig, select_protocol
 from impl.services.replicas.register_names import instance_of, name_of
 from impl.services.replicas.reply_service import ReplyService
 from specs.availability import failover_server as failover
@@ -41,17 +41,17 @@ Every heartbeat carries the value. At this limit all registers together cost a f
 would cost 20 MB/s.
 """
 
-KEPT: Values[bytes | None] = Values(
-    to_data=lambda value: value, from_data=lambda data: None if data is None else exactly(bytes, data)
+OPTIONAL_BYTES: Conversion[bytes | None] = Conversion(
+    to_data=lambda value: value, from_data=lambda data: None if data is None else require_type(bytes, data)
 )
 """Conversion for a register's value: bytes or None."""
 
 
-def assemble(config: Place, spec: type[Any] | None = None) -> Assembly:
+def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a failover node and its HTTP application."""
     names = config.members(failover.Node)
-    protocol = fitting(spec, FailoverServer)(nodes=len(names))
-    codec = Codec(names, {failover.Value: KEPT})
+    protocol = select_protocol(spec, FailoverServer)(nodes=len(names))
+    codec = Codec(names, {failover.Value: OPTIONAL_BYTES})
 
     service = Backups(names, config.urls)
 
@@ -123,8 +123,8 @@ class Registers:
         self._instead = instead
         self._settled = settled
         self.routes = [
-            Exactly("/v1/kv", Resource(get=self.list)),
-            Exactly("/v1/kv/{name:path}", Resource(get=self.get, put=self.put, delete=self.delete)),
+            ExactRoute("/v1/kv", Resource(get=self.list)),
+            ExactRoute("/v1/kv/{name:path}", Resource(get=self.get, put=self.put, delete=self.delete)),
         ]
 
     async def get(self, request: Request) -> Response:
@@ -143,7 +143,7 @@ class Registers:
         return (
             JSONResponse({"error": "key not found"}, 404)
             if copy.value is None
-            else stored(cast(Any, copy.value))
+            else value_response(cast(Any, copy.value))
         )
 
     async def list(self, request: Request) -> Response:
@@ -163,7 +163,7 @@ class Registers:
             for instance, local in self._settled().items()
             if local.copy.value is not None
         )
-        return JSONResponse(page(first_of(names, *chosen(request))))
+        return JSONResponse(with_last_key(select_keys(names, *parse_page_query(request))))
 
     async def put(self, request: Request) -> Response:
         """
@@ -175,7 +175,7 @@ class Registers:
           503:
           504:
         """
-        return await self._write(request, await content(request, MAX_VALUE))
+        return await self._write(request, await read_body(request, MAX_VALUE))
 
     async def delete(self, request: Request) -> Response:
         """
@@ -191,13 +191,13 @@ class Registers:
         return await self._write(request, None)
 
     async def _write(self, request: Request, value: bytes | None) -> Response:
-        unconditional(request)
+        reject_conditions(request)
         copy = await self._submit(request, failover.Keep(cast(Any, value)))
         return JSONResponse({"epoch": copy.epoch, "number": copy.number})
 
     async def _submit(self, request: Request, command: failover.Command) -> failover.Copy:
         try:
-            name = instance_of(named(request))
+            name = instance_of(path_name(request))
         except ValueError as error:
             raise HTTPException(414, str(error)) from error
         if name not in self._host.node.states and len(self._host.node.states) >= MAX_REGISTERS:
@@ -206,5 +206,5 @@ class Registers:
                 f"not done: there are {MAX_REGISTERS} registers already, each with its own heartbeats;"
                 "deleted registers still count",
             )
-        copy: failover.Copy = await ask(self._host, name, command, lambda: self._instead(name))
+        copy: failover.Copy = await submit_and_wait(self._host, name, command, lambda: self._instead(name))
         return copy

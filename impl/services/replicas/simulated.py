@@ -11,14 +11,14 @@ from typing import Any, cast
 from impl.services.store import operations as op
 from impl.services.store.simulated import StoreUser
 from impl.simulation.cluster import Host
-from impl.simulation.services import Served
+from impl.simulation.services import ServiceSubject
 from specs.availability import failover_server as failover
 from specs.consistency import causal_replica as causal
 
 KEYS = "xy"
 
 
-class Neighbour(StoreUser):
+class CausalUser(StoreUser):
     """A causal store client that sticks to one replica, since causal consistency holds per replica."""
 
     model = "causal"
@@ -54,13 +54,13 @@ class Neighbour(StoreUser):
 
     def learn(self, answer: causal.Answer) -> None:
         """Record the reply in the store's format."""
-        self.end(told(self.left[0], answer.value))
+        self.end(to_store_answer(self.left[0], answer.value))
 
 
-class Caller(StoreUser):
+class RegisterUser(StoreUser):
     """A register client that tries nodes until it finds the primary."""
 
-    drawn = Neighbour.drawn
+    drawn = CausalUser.drawn
 
     def command(self, host: Host) -> tuple[str, failover.Command]:
         """Translate the next operation into a protocol command. Each key is a separate register."""
@@ -75,21 +75,21 @@ class Caller(StoreUser):
 
     def learn(self, answer: failover.Copy) -> None:
         """Record the reply in the store's format."""
-        self.end(told(self.left[0], answer.value))
+        self.end(to_store_answer(self.left[0], answer.value))
 
 
-def told(operation: op.Operation, value: Any) -> op.Answer:
+def to_store_answer(operation: op.Operation, value: Any) -> op.Answer:
     """Convert a reply to the store's format, with revision 0."""
     if isinstance(operation, op.Put | op.Delete):
         return op.Written(0)
     return op.Missing() if value is None else op.Entry(value, 0)
 
 
-def causal_store() -> Served:
+def causal_store() -> ServiceSubject:
     """Return the simulation of the causal store."""
-    return Served("causal-store", Neighbour)
+    return ServiceSubject("causal-store", CausalUser)
 
 
-def registers() -> Served:
+def registers() -> ServiceSubject:
     """Return the simulation of the failover registers."""
-    return Served("failover", Caller)
+    return ServiceSubject("failover", RegisterUser)

@@ -36,7 +36,7 @@ class Change:
         return len(self.key) + len(self.value or b"")
 
 
-class Missing(Exception):
+class HistoryCompacted(Exception):
     """Raised when requested changes are no longer retained. The history is complete only after revision `since`."""
 
     def __init__(self, since: int) -> None:
@@ -44,7 +44,7 @@ class Missing(Exception):
         self.since = since
 
 
-def made(before: State, after: State) -> list[Change]:
+def diff_states(before: State, after: State) -> list[Change]:
     """Return the changes that a single request made.
 
     Expired keys come first, each with its own revision. The request's writes follow and share the final
@@ -95,7 +95,7 @@ class Changes:
         self.revision = after.revision
         if after.entries is before.entries:
             return []
-        new = made(before, after)
+        new = diff_states(before, after)
         self._changes += new
         self._bytes += sum(map(len, new))
         if len(self._changes) > MAX_CHANGES * 5 // 4 or self._bytes > MAX_BYTES * 5 // 4:
@@ -121,7 +121,7 @@ class Changes:
         """
         return self._changes[self._first_after(revision) :]
 
-    def some_after(self, revision: int, max_count: int, max_bytes: int) -> list[Change]:
+    def page_after(self, revision: int, max_count: int, max_bytes: int) -> list[Change]:
         """Return the first changes after a revision, up to about `max_count` changes or `max_bytes`. A
         revision is never split.
 
@@ -139,5 +139,5 @@ class Changes:
 
     def _first_after(self, revision: int) -> int:
         if revision < self.since:
-            raise Missing(self.since)
+            raise HistoryCompacted(self.since)
         return bisect_right(self._changes, revision, key=attrgetter("revision"))

@@ -12,8 +12,8 @@ import httpx
 
 from checker.lang.errors import CallError
 from impl.cluster.client import Client, Unanswered
-from impl.http.names import MAX_IN_URL, in_url, too_long
-from impl.services.store.json_values import condition_in_json, value_in_json
+from impl.http.names import MAX_IN_URL, name_too_long, quote_name
+from impl.services.store.json_values import condition_to_json, value_to_json
 from impl.services.store.operations import Condition
 
 CHANGED = "not done: the entry has changed"
@@ -29,13 +29,13 @@ class StoreClient(Client):
 
     def get(self, key: str) -> httpx.Response:
         """Read a key. The status is 404 if it does not exist."""
-        return self.persist("GET", f"/v1/kv/{in_url(key)}")
+        return self.persist("GET", f"/v1/kv/{quote_name(key)}")
 
     def list(self, prefix: str = "", after: str = "") -> httpx.Response:
         """List up to 1000 keys that start with `prefix` and sort after `after`."""
-        query = f"prefix={in_url(prefix)}&after={in_url(after)}"
+        query = f"prefix={quote_name(prefix)}&after={quote_name(after)}"
         if len(query) > MAX_IN_URL:
-            raise too_long(prefix)  # a long prefix plus an equally long key
+            raise name_too_long(prefix)  # a long prefix plus an equally long key
         if self.service == "failover" and self.node is None:
             return self._list_registers(query)
         return self.persist("GET", f"/v1/kv?{query}")
@@ -58,7 +58,9 @@ class StoreClient(Client):
         expires.
         """
         if lease_ms is None:
-            return self.ask("PUT", f"/v1/kv/{in_url(key)}", content=value, headers=_revision_header(revision))
+            return self.ask(
+                "PUT", f"/v1/kv/{quote_name(key)}", content=value, headers=_revision_header(revision)
+            )
         # Use a transaction: earlier versions reject it, whereas they would ignore a lease on a PUT.
         conditions = [] if revision is None else [Condition(key, revision)]
         response = self.transact(conditions, {key: value}, lease_ms=lease_ms)
@@ -72,13 +74,13 @@ class StoreClient(Client):
 
     def delete(self, key: str, revision: int | None = None) -> httpx.Response:
         """Delete a key. The status is 412 if `revision` is given and does not match."""
-        return self.ask("DELETE", f"/v1/kv/{in_url(key)}", headers=_revision_header(revision))
+        return self.ask("DELETE", f"/v1/kv/{quote_name(key)}", headers=_revision_header(revision))
 
     def swap(self, key: str, old: str | None, new: str | None) -> httpx.Response:
         """Compare and swap. The status is 412 if the current value is not `old`."""
         return self.ask(
             "POST",
-            f"/v1/kv/{in_url(key)}",
+            f"/v1/kv/{quote_name(key)}",
             json={"old": _require_text(old, "The old value"), "new": _require_text(new, "The new value")},
         )
 
@@ -97,11 +99,11 @@ class StoreClient(Client):
         """
         conditions, puts, delete, get = [*conditions], dict(put or {}), [*delete], [*get]
         for key in (*(each.key for each in conditions), *puts, *delete, *get):
-            in_url(key)  # raises if the key is not valid text or is too long
+            quote_name(key)  # raises if the key is not valid text or is too long
         lease = {} if lease_ms is None else {"lease_ms": lease_ms}
         body = {
-            "if": [condition_in_json(each) for each in conditions],
-            "put": [{"key": key, **value_in_json(value), **lease} for key, value in puts.items()],
+            "if": [condition_to_json(each) for each in conditions],
+            "put": [{"key": key, **value_to_json(value), **lease} for key, value in puts.items()],
             "delete": delete,
             "get": get,
         }
@@ -109,16 +111,16 @@ class StoreClient(Client):
 
     def add(self, counter: str, amount: int) -> httpx.Response:
         """Add to a counter."""
-        return self.ask("POST", f"/v1/counters/{in_url(counter)}", json={"amount": amount})
+        return self.ask("POST", f"/v1/counters/{quote_name(counter)}", json={"amount": amount})
 
     def acquire(self, lock: str, owner: str, lease_ms: int) -> httpx.Response:
         """Acquire a lock. The status is 409 if another owner holds it."""
         body = {"owner": _require_text(owner, "The owner"), "lease_ms": lease_ms}
-        return self.ask("POST", f"/v1/locks/{in_url(lock)}", json=body)
+        return self.ask("POST", f"/v1/locks/{quote_name(lock)}", json=body)
 
     def release(self, lock: str, token: int) -> httpx.Response:
         """Release a lock."""
-        return self.ask("DELETE", f"/v1/locks/{in_url(lock)}", params={"token": token})
+        return self.ask("DELETE", f"/v1/locks/{quote_name(lock)}", params={"token": token})
 
     # -- sessions --
 

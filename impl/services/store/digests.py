@@ -13,19 +13,19 @@ from typing import Any
 import msgpack
 from attrs import frozen
 
-from impl.codec import Values, exactly
+from impl.codec import Conversion, require_type
 from impl.services.store import machine
-from impl.services.store.pieces import CODEC, REST, TABLES
 from impl.services.store.snapshot import Applied
+from impl.services.store.snapshot_records import CODEC, SCALAR_FIELDS, TABLES
 
-AT_ONCE = 1 << 18
+SMALL_STATE_BYTES = 1 << 18
 """Largest state, in bytes of keys and values, that can be encoded without a noticeable pause. Larger states
 have no digest.
 """
 
 
 @frozen(eq=False)
-class Unseen:
+class OpaqueState:
     """A placeholder for a state that is known only by its digest, or not at all. It equals any state that it
     could represent.
     """
@@ -33,27 +33,27 @@ class Unseen:
     digest: str | None = None
 
     def __eq__(self, other: object) -> bool:
-        if not isinstance(other, Unseen | machine.State):
+        if not isinstance(other, OpaqueState | machine.State):
             return NotImplemented
-        other_digest = other.digest if isinstance(other, Unseen) else digest(other)
+        other_digest = other.digest if isinstance(other, OpaqueState) else digest(other)
         return self.digest is None or other_digest is None or self.digest == other_digest
 
     __hash__ = None  # type: ignore[assignment]  # equality is not transitive
 
 
-def unseen(state: Any, command: Any) -> tuple[Unseen, None]:
+def apply_opaque(state: Any, command: Any) -> tuple[OpaqueState, None]:
     """Apply a command to a placeholder state. The result is a placeholder without a digest."""
-    return Unseen(), None
+    return OpaqueState(), None
 
 
 def digest(state: machine.State) -> str | None:
     """Return a 16-character hash of the state, or None if the state is too large."""
-    if state.size > AT_ONCE:
+    if state.size > SMALL_STATE_BYTES:
         return None
-    hasher = blake2b(msgpack.packb([getattr(state, name) for name in REST]), digest_size=8)
+    hasher = blake2b(msgpack.packb([getattr(state, name) for name in SCALAR_FIELDS]), digest_size=8)
     for name, (key_type, value_type) in TABLES.items():
         items = getattr(state, name).items()  # iteration order differs between processes
-        if not items and name in machine.ADDED:
+        if not items and name in machine.NEWER_FIELDS:
             continue  # keeps the digest equal to that of earlier versions
         packed = [(CODEC.pack(key, key_type), CODEC.pack(value, value_type)) for key, value in items]
         hasher.update(msgpack.packb(sorted(packed)))
@@ -61,10 +61,10 @@ def digest(state: machine.State) -> str | None:
 
 
 def _from_digest(data: Any) -> Applied:
-    return Applied(unseen, Unseen(None if data is None else exactly(str, data)))
+    return Applied(apply_opaque, OpaqueState(None if data is None else require_type(str, data)))
 
 
-DIGEST: Values[Applied] = Values(lambda snapshot: digest(snapshot.state), _from_digest)
+DIGEST: Conversion[Applied] = Conversion(lambda snapshot: digest(snapshot.state), _from_digest)
 """Encodes a snapshot's state as its digest, for journals."""
-NOTHING: Values[Applied] = Values(lambda snapshot: None, _from_digest)
+OMITTED: Conversion[Applied] = Conversion(lambda snapshot: None, _from_digest)
 """Encodes a snapshot's state as None, so that a server's digest does not depend on it."""

@@ -7,11 +7,11 @@ from typing import IO, Any
 import httpx
 
 from checker.lang.errors import CallError
-from impl.cluster.client import Client, Unanswered, is_of_earlier_version, reason
-from impl.services.store.export_file import Progress, Told, copy
+from impl.cluster.client import Client, Unanswered, error_message, is_unknown_path
+from impl.services.store.export_file import Progress, ProgressStream, copy
 from impl.services.store.export_route import PATH
 
-TRIES = 5
+MAX_ATTEMPTS = 5
 """Maximum number of export attempts, since the serving node may stop partway."""
 
 
@@ -22,10 +22,10 @@ def fetch(client: Client, out: IO[bytes], progress: Progress = lambda part: None
         Unanswered: if no node sent a complete export.
         CallError: if the nodes do not support exports.
     """
-    for _ in range(TRIES if out.seekable() else 1):
+    for _ in range(MAX_ATTEMPTS if out.seekable() else 1):
         response = client.persist("GET", PATH, newer=True, stream=True)
         try:
-            if is_of_earlier_version(response):
+            if is_unknown_path(response):
                 raise CallError(
                     "export/earlier-version",
                     "the nodes of this cluster cannot export yet",
@@ -33,8 +33,8 @@ def fetch(client: Client, out: IO[bytes], progress: Progress = lambda part: None
                     instead="Stop them, and read their folders with --from-folder; or upgrade them first.",
                 )
             if not response.is_success:
-                raise Unanswered(reason(response), done=False)
-            stream = Told(response.iter_bytes(), progress)
+                raise Unanswered(error_message(response), done=False)
+            stream = ProgressStream(response.iter_bytes(), progress)
             if copy(stream, out):
                 return stream.head
         except httpx.TransportError:
@@ -45,5 +45,7 @@ def fetch(client: Client, out: IO[bytes], progress: Progress = lambda part: None
             out.seek(0)
             out.truncate()
     raise Unanswered(
-        "the node stopped before it finished sending the export", done=False, runs=client.who_runs()
+        "the node stopped before it finished sending the export",
+        done=False,
+        runs=client.describe_reachability(),
     )

@@ -23,30 +23,30 @@ from typing import IO, Any
 
 from attrs import frozen
 
-from checker.files.kinds import kind_of_data, kind_of_text
-from checker.files.packed import kind_of
+from checker.files.archives import describe_binary
+from checker.files.kinds import describe_json, describe_text
 from checker.lang.errors import CallError
 from impl.codec import Malformed
 from impl.http.requests import REPLACED
-from impl.services.store.export_lines import SCHEMA, last_line, state_of
+from impl.services.store.export_lines import SCHEMA, last_line, parse_state
 from impl.services.store.machine import MAX_SIZE, State
-from impl.storage.atomic_files import written_whole
-from impl.storage.file_errors import reason
+from impl.storage.atomic_files import atomic_writer
+from impl.storage.file_errors import explain_file_error
 
-LAST = len(last_line("0" * 64))
+TRAILER_BYTES = len(last_line("0" * 64))
 """Length of the checksum line in bytes."""
-HEAD = 1 << 16
+MAX_HEADER_BYTES = 1 << 16
 """Maximum number of bytes to read when looking for the header line."""
-PIECE = 1 << 20
+CHUNK_BYTES = 1 << 20
 OPENERS: dict[bytes, Callable[[Any], Any]] = {
     b"\x1f\x8b": gzip.open,
     b"BZh": bz2.open,
     b"\xfd7zXZ": lzma.open,
 }
 """Maps the magic bytes of each compression format to the function that opens it."""
-BROKEN = (EOFError, zlib.error, lzma.LZMAError, gzip.BadGzipFile)
+DECOMPRESSION_ERRORS = (EOFError, zlib.error, lzma.LZMAError, gzip.BadGzipFile)
 """Exceptions that indicate a corrupt compressed file."""
-AGAIN = "Copy the file again from its source, or make a new export."
+DAMAGED_HINT = "Copy the file again from its source, or make a new export."
 
 Progress = Callable[[float], None]
 """A callback that periodically receives the completed fraction."""
@@ -60,7 +60,7 @@ class Export:
     head: dict[str, Any]
 
 
-class Sum:
+class Checksum:
     """Incrementally verifies that a file ends with the correct checksum line."""
 
     def __init__(self) -> None:
@@ -70,15 +70,15 @@ class Sum:
     def add(self, chunk: bytes) -> None:
         """Feed in the next chunk of the file."""
         data = self._end + chunk
-        cut = max(0, len(data) - LAST)
+        cut = max(0, len(data) - TRAILER_BYTES)
         self._digest.update(data[:cut])
         self._end = data[cut:]
 
-    def fits(self) -> bool:
+    def is_valid(self) -> bool:
         """True if the last line holds the checksum of all preceding lines."""
         return self._end == last_line(self._digest.hexdigest())
 
-    def ends(self) -> bool:
+    def has_trailer(self) -> bool:
         """True if the file ends with a checksum line, correct or not."""
         return self._end.startswith(b'{"sha256": ')
 
@@ -121,15 +121,15 @@ def export_to(file: Path) -> Iterator[IO[bytes]]:
     target = file.resolve()  # follow symlinks
     is_stream = target.exists() and not target.is_file()  # a pipe, or /dev/null
     try:
-        with target.open("wb") if is_stream else written_whole(target) as opened:
+        with target.open("wb") if is_stream else atomic_writer(target) as opened:
             yield opened
     except BrokenPipeError:
         raise
     except OSError as error:
-        raise _cannot_write(file, reason(error, target)) from error
+        raise _cannot_write(file, explain_file_error(error, target)) from error
 
 
-class Told:
+class ProgressStream:
     """Passes the chunks of an export through, and reports progress from the item counts in its header."""
 
     def __init__(self, chunks: Iterable[bytes], progress: Progress) -> None:
@@ -153,11 +153,11 @@ class Told:
 
 def copy(chunks: Iterable[bytes], out: IO[bytes]) -> bool:
     """Write the chunks of an export to `out`. Return True if they end with a valid checksum."""
-    checksum = Sum()
+    checksum = Checksum()
     for chunk in chunks:
         checksum.add(chunk)
         out.write(chunk)
-    return checksum.fits()
+    return checksum.is_valid()
 
 
 # -- reading --------------------------------------------------------------------------------------
@@ -175,7 +175,7 @@ def read(name: str, progress: Progress = lambda part: None) -> Export:
             _verify_checksum(name, file)
             file.seek(0)
             return Export(_read_state(name, head, file, progress), head)
-    except BROKEN as error:
+    except DECOMPRESSION_ERRORS as error:
         raise _damaged_error(name, f"It cannot be decompressed: {error}.") from error
     except OSError as error:
         raise CallError(
@@ -207,10 +207,10 @@ def _read_header(name: str, file: IO[bytes]) -> dict[str, Any]:
     Raises:
         CallError: if the file is not an export, has another format version, or is too large for a store.
     """
-    first = file.readline(HEAD)
+    first = file.readline(MAX_HEADER_BYTES)
     match = re.match(rb'\{"schema": "quorate\.export/(\d+)"', first)
     if match is None or first.endswith(b"\r\n"):
-        more = file.read(HEAD)
+        more = file.read(MAX_HEADER_BYTES)
         if b"quorate.export/" in (first + more).replace(b"\0", b""):
             raise _damaged_error(
                 name, "It was changed after it was written, by an editor or a text-mode transfer."
@@ -245,12 +245,12 @@ def _read_header(name: str, file: IO[bytes]) -> dict[str, Any]:
 
 def _describe_file(first: bytes, more: bytes) -> str:
     """Describe the type of a file that is not an export, judging by its first bytes."""
-    if (kind := kind_of(first)) is not None:
+    if (kind := describe_binary(first)) is not None:
         return kind
     with suppress(ValueError, RecursionError):
-        return kind_of_data(json.loads(first))
+        return describe_json(json.loads(first))
     text = (first + more).decode(errors="replace")
-    return "no text" if REPLACED in text[:100] else kind_of_text(text)
+    return "no text" if REPLACED in text[:100] else describe_text(text)
 
 
 def _verify_checksum(name: str, file: IO[bytes]) -> None:
@@ -260,12 +260,12 @@ def _verify_checksum(name: str, file: IO[bytes]) -> None:
         CallError: if the checksum is wrong or missing.
     """
     file.seek(0)
-    checksum = Sum()
-    while chunk := file.read(PIECE):
+    checksum = Checksum()
+    while chunk := file.read(CHUNK_BYTES):
         checksum.add(chunk)
-    if checksum.fits():
+    if checksum.is_valid():
         return
-    if checksum.ends():
+    if checksum.has_trailer():
         raise _damaged_error(name, "Its contents do not match the checksum in its last line.")
     raise _damaged_error(name, "It is truncated: the last line, with the checksum, is missing.")
 
@@ -275,13 +275,13 @@ def _read_state(name: str, head: dict[str, Any], file: IO[bytes], progress: Prog
     file.readline()
     count = head["items"]
     try:
-        return state_of(head, islice(file, count), lambda number: progress(number / count))
+        return parse_state(head, islice(file, count), lambda number: progress(number / count))
     except Malformed as error:
         raise _newer_version_error(name, f"This version does not understand all of it: {error}.") from error
 
 
 def _damaged_error(name: str, why: str) -> CallError:
-    return CallError("export/damaged", f"the export `{name}` is damaged", why=why, instead=AGAIN)
+    return CallError("export/damaged", f"the export `{name}` is damaged", why=why, instead=DAMAGED_HINT)
 
 
 def _newer_version_error(name: str, why: str) -> CallError:

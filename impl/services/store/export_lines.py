@@ -24,19 +24,19 @@ from typing import Any
 from attrs import NOTHING, fields, frozen, has
 
 from checker.lang.hints import field_hints
-from impl.codec import BYTES, Codec, Form, Malformed
+from impl.codec import BYTES, Codec, Malformed, Representation
 from impl.services.store import machine
-from impl.services.store.pieces import HINTS, REST, TABLES
+from impl.services.store.snapshot_records import HINTS, SCALAR_FIELDS, TABLES
 from impl.tables import Table
 from specs.consensus.raft_server import Command
 
 SCHEMA = "quorate.export/1"
-NOTHING_YET = machine.State()
-AT_ONCE = 1 << 15
+EMPTY_STATE = machine.State()
+CHUNK_BYTES = 1 << 15
 """Approximate chunk size in bytes. Encoding blocks the node, so a chunk is about a millisecond of work."""
 
 Line = dict[str, Any]
-encoded = json.JSONEncoder(ensure_ascii=False, separators=(", ", ": ")).encode
+encode_json = json.JSONEncoder(ensure_ascii=False, separators=(", ", ": ")).encode
 
 
 def _bytes_to_data(value: bytes) -> Any:
@@ -50,21 +50,21 @@ def _bytes_from_data(data: Any) -> bytes:
     return data.encode() if isinstance(data, str) else b64decode(data["base64"], validate=True)
 
 
-CODEC = Codec({}, {Command: BYTES}, {bytes: Form(Any, _bytes_to_data, _bytes_from_data)})
+CODEC = Codec({}, {Command: BYTES}, {bytes: Representation(Any, _bytes_to_data, _bytes_from_data)})
 
 
 @frozen
-class Items:
+class TableFormat:
     """Converts the items of one table to and from export lines."""
 
     table: str
-    word: str  # the JSON field that holds the item's key
-    key_kind: Any
-    value_kind: Any
+    key_field: str  # the JSON field that holds the item's key
+    key_type: Any
+    value_type: Any
     defaults: Mapping[str, Any]  # encoded defaults; fields with these values are omitted
 
     @classmethod
-    def of(cls, table: str) -> Items:
+    def of(cls, table: str) -> TableFormat:
         """Build the converter for the named table of the state."""
         key_type, value_type = TABLES[table]
         word = {"entries": "entry"}.get(table, table.removesuffix("s"))
@@ -72,9 +72,9 @@ class Items:
 
     def line(self, key: Any, value: Any) -> Line:
         """Convert a table item to an export line."""
-        data = CODEC.plain(value, self.value_kind)
-        rest = without(self.defaults, data) if has(self.value_kind) else {"value": data}
-        return {self.word: CODEC.plain(key, self.key_kind), **rest}
+        data = CODEC.plain(value, self.value_type)
+        rest = omit_defaults(self.defaults, data) if has(self.value_type) else {"value": data}
+        return {self.key_field: CODEC.plain(key, self.key_type), **rest}
 
     def item(self, line: Line) -> tuple[Any, Any]:
         """Parse an export line into a (key, value) pair.
@@ -82,12 +82,12 @@ class Items:
         Raises:
             Malformed: if the line is invalid.
         """
-        rest = {name: data for name, data in line.items() if name != self.word}
-        if not has(self.value_kind):
+        rest = {name: data for name, data in line.items() if name != self.key_field}
+        if not has(self.value_type):
             if [*rest] != ["value"]:
                 raise Malformed(f"`value` expected, not {', '.join(rest)}")
             rest = rest["value"]
-        return CODEC.value(line[self.word], self.key_kind), CODEC.value(rest, self.value_kind)
+        return CODEC.value(line[self.key_field], self.key_type), CODEC.value(rest, self.value_type)
 
 
 def defaults_of(type_: Any) -> dict[str, Any]:
@@ -99,12 +99,12 @@ def defaults_of(type_: Any) -> dict[str, Any]:
     return {name: CODEC.plain(default, hints[name]) for name, default in defaults.items()}
 
 
-def without(defaults: Mapping[str, Any], data: Line) -> Line:
+def omit_defaults(defaults: Mapping[str, Any], data: Line) -> Line:
     """Return an encoded record without the fields that have their default values."""
     return {name: value for name, value in data.items() if name not in defaults or value != defaults[name]}
 
 
-ITEMS = {items.word: items for items in map(Items.of, TABLES)}
+ITEMS = {items.key_field: items for items in map(TableFormat.of, TABLES)}
 """The converter for each table, keyed by the first field of its lines."""
 
 
@@ -113,7 +113,7 @@ def counts_of(state: machine.State) -> dict[str, int]:
     return {table: count for table in TABLES if (count := len(getattr(state, table)))}
 
 
-def head_of(state: machine.State, about: Mapping[str, str]) -> Line:
+def build_header(state: machine.State, about: Mapping[str, str]) -> Line:
     """Build the header line, including the metadata in `about`."""
     return {
         "schema": SCHEMA,
@@ -122,7 +122,9 @@ def head_of(state: machine.State, about: Mapping[str, str]) -> Line:
         **about,
         "counts": counts_of(state),
         "state": {
-            name: value for name in REST if (value := getattr(state, name)) != getattr(NOTHING_YET, name)
+            name: value
+            for name in SCALAR_FIELDS
+            if (value := getattr(state, name)) != getattr(EMPTY_STATE, name)
         },
     }
 
@@ -138,14 +140,14 @@ def lines(state: machine.State, head: Line) -> Iterator[bytes]:
 
 def last_line(digest: str) -> bytes:
     """Return the checksum line that ends an export."""
-    return encoded({"sha256": digest}).encode() + b"\n"
+    return encode_json({"sha256": digest}).encode() + b"\n"
 
 
 def _all_lines(head: Line, state: machine.State) -> Iterator[bytes]:
-    yield encoded(head).encode() + b"\n"
+    yield encode_json(head).encode() + b"\n"
     for items in ITEMS.values():
         for key, value in getattr(state, items.table).items():
-            yield encoded(items.line(key, value)).encode() + b"\n"
+            yield encode_json(items.line(key, value)).encode() + b"\n"
 
 
 def _coalesce(parts: Iterator[bytes]) -> Iterator[bytes]:
@@ -155,14 +157,14 @@ def _coalesce(parts: Iterator[bytes]) -> Iterator[bytes]:
     for part in parts:
         buffer.append(part)
         length += len(part)
-        if length >= AT_ONCE:
+        if length >= CHUNK_BYTES:
             yield b"".join(buffer)
             buffer, length = [], 0
     if buffer:
         yield b"".join(buffer)
 
 
-def state_of(head: Line, rest: Iterator[bytes], progress: Callable[[int], None]) -> machine.State:
+def parse_state(head: Line, rest: Iterator[bytes], progress: Callable[[int], None]) -> machine.State:
     """Parse a state from the header and the item lines. `progress` receives the number of lines read.
 
     Raises:
@@ -180,7 +182,7 @@ def state_of(head: Line, rest: Iterator[bytes], progress: Callable[[int], None])
             progress(number)
     if {table: len(items) for table, items in tables.items()} != head["counts"]:
         raise Malformed("line 1: the item counts do not match the file")
-    unknown = {*head["state"]} - {*REST}
+    unknown = {*head["state"]} - {*SCALAR_FIELDS}
     if unknown:
         raise Malformed(f"line 1: unknown state field {', '.join(sorted(unknown))}")
     scalars: dict[str, Any] = {name: CODEC.value(data, HINTS[name]) for name, data in head["state"].items()}

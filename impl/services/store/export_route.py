@@ -14,15 +14,15 @@ from starlette.requests import Request
 from starlette.responses import Response, StreamingResponse
 
 from impl.calls import Pending
-from impl.http.application import Exactly
-from impl.http.requests import given
+from impl.http.application import ExactRoute
+from impl.http.requests import query_parameters
 from impl.services.store import operations as op
-from impl.services.store.export_lines import head_of, lines
+from impl.services.store.export_lines import build_header, lines
 from impl.services.store.machine import State
 from impl.services.store.server import StoreNode
 
 PATH = "/v1/export"
-LINES = "application/jsonl"
+MEDIA_TYPE = "application/jsonl"
 
 
 class ExportRoute:
@@ -32,7 +32,7 @@ class ExportRoute:
         """`about` is metadata for the export's header."""
         self._store = store
         self._about = about
-        self.routes = [Exactly(PATH, self.get)]
+        self.routes = [ExactRoute(PATH, self.get)]
 
     async def get(self, request: Request) -> Response:
         """
@@ -44,8 +44,8 @@ class ExportRoute:
           503:
           504:
         """
-        given(request)
-        return StreamingResponse(gently(await self._read_state(), self._about), media_type=LINES)
+        query_parameters(request)
+        return StreamingResponse(stream_export(await self._read_state(), self._about), media_type=MEDIA_TYPE)
 
     async def _read_state(self) -> State:
         """Return a state that includes every write acknowledged so far.
@@ -64,9 +64,9 @@ class ExportRoute:
         return state
 
 
-async def gently(state: State, about: Mapping[str, str]) -> AsyncIterator[bytes]:
+async def stream_export(state: State, about: Mapping[str, str]) -> AsyncIterator[bytes]:
     """Yield the chunks of an export, pausing after each for as long as it took to encode."""
-    chunks = lines(state, head_of(state, about))
+    chunks = lines(state, build_header(state, about))
     while True:
         started = time.perf_counter()
         chunk = next(chunks, b"")

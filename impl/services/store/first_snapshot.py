@@ -22,25 +22,25 @@ from checker.lang import Start, evolve
 from impl.cluster import certificates, files, lineage
 from impl.cluster.settings import Settings
 from impl.node import Batch, Changes, Step
-from impl.services.assembly import Assembly, Place
+from impl.services.assembly import Assembly, NodeConfig
 from impl.services.store import machine
-from impl.services.store.protocol import NOTHING_TO_DO
+from impl.services.store.protocol import NO_OP
 from impl.services.store.protocol import apply as apply_command
 from impl.services.store.setup import assemble
 from impl.services.store.snapshot import Applied, CompactedLog
 from impl.storage.archive import Archive
-from impl.storage.atomic_files import synchronise
+from impl.storage.atomic_files import sync_path
 from impl.storage.disk import SQLiteDisk
 from impl.storage.integrity import Files, Owner
 from specs.consensus.raft_server import Entry, Node
 from specs.consensus.raft_store import StoreState
 
 FIRST_TERM = 1
-STEP = 1 << 32
+MIN_GAP = 1 << 32
 """Minimum number of revisions to skip, since the old cluster may have kept running after the export."""
 LAP = 1 << 42
 """Microseconds (51 days) that are added to the time, repeatedly, until it is far enough ahead of the revision."""
-LATEST = 1 << 52
+MAX_TIME_US = 1 << 52
 """Cap on the clock-derived revision, because some languages round integers above 2^53."""
 
 
@@ -55,21 +55,21 @@ def next_revision(revision: int, now_us: int) -> int:
     revision. Whole laps are then added to the time. Two imports thus start as far apart as they are in time,
     unless exactly one lap separates them.
     """
-    time_us = min(now_us, LATEST)
-    missing = max(0, revision + STEP - time_us)
+    time_us = min(now_us, MAX_TIME_US)
+    missing = max(0, revision + MIN_GAP - time_us)
     return time_us + -(-missing // LAP) * LAP
 
 
-def renewed(state: machine.State) -> machine.State:
+def skip_revisions(state: machine.State) -> machine.State:
     """Advance the state's revision for a new cluster. Keys, locks and sessions keep their numbers, which
     clients already know.
     """
     return evolve(state, revision=next_revision(state.revision, time.time_ns() // 1000))
 
 
-def begun(assembly: Assembly, state: machine.State) -> StoreState:
+def initial_server(assembly: Assembly, state: machine.State) -> StoreState:
     """Return the initial Raft state of a server whose snapshot holds `state`."""
-    last = Entry(FIRST_TERM, cast(Any, NOTHING_TO_DO))
+    last = Entry(FIRST_TERM, cast(Any, NO_OP))
     log: Any = CompactedLog(Applied(apply_command, state, 1, last))
     booted: StoreState = assembly.node.protocol.boot(assembly.node.me)
     return evolve(booted, current_term=FIRST_TERM, voted_for=Node(1), log=log, covered=1)
@@ -79,10 +79,10 @@ def records(assembly: Assembly, state: machine.State) -> Changes:
     """Return the disk records of a server whose snapshot holds `state`."""
     archive = Archive(assembly.node.protocol, assembly.node.me, assembly.codec)
     booted = assembly.node.protocol.boot(assembly.node.me)
-    return archive.changes(Batch([Step("", Start(), None, booted, begun(assembly, state), ())]))
+    return archive.changes(Batch([Step("", Start(), None, booted, initial_server(assembly, state), ())]))
 
 
-def begin(
+def seed_nodes(
     folder: Path,
     cluster: Settings,
     state: machine.State,
@@ -95,7 +95,7 @@ def begin(
     """
     names = tuple(cluster.nodes)
     identity = certificates.identity(folder / files.AUTHORITY)
-    first = assemble(Place(names[0], names, dict.fromkeys(names, ""), cluster.timing, ""))
+    first = assemble(NodeConfig(names[0], names, dict.fromkeys(names, ""), cluster.timing, ""))
     disk = SQLiteDisk(folder / names[0], Owner(cluster=identity))  # a node adds its name when it starts
     try:
         disk.write(records(first, state))
@@ -106,7 +106,7 @@ def begin(
         if name != names[0]:
             _copy(disk.files, Files(folder / name))
         # From now on, the node refuses to start without its database.
-        lineage.begin(folder / name, cluster)
+        lineage.record_lineage(folder / name, cluster)
         progress((1 + done / len(names)) / 2)
 
 
@@ -118,5 +118,5 @@ def _copy(source: Files, target: Files) -> None:
     ):
         new.touch(mode=0o600)
         shutil.copyfile(old, new)
-        synchronise(new)
-    synchronise(target.folder)
+        sync_path(new)
+    sync_path(target.folder)

@@ -21,18 +21,18 @@ COUNTS = "add-and-get"
 LEASES = "acquire"
 TRANSACTION = "txn"
 WATCH = "watch"
-LAST = "\U0010ffff"
+MAX_KEY = "\U0010ffff"
 """A string that sorts after every key."""
 OBJECTS = {COUNTS: "counter", "transfer": "bank", "read": "bank"}
 """Maps each operation that is not on keys to its history object."""
 
 
-def called(process: int, time: float, operation: op.Operation) -> Event:
+def invocation_event(process: int, time: float, operation: op.Operation) -> Event:
     """Return the history event for the invocation of an operation."""
     return {"process": process, "type": "invoke", "time": time, **_encode_operation(operation)}
 
 
-def answered(process: int, time: float, operation: op.Operation, answer: op.Answer | None) -> Event:
+def completion_event(process: int, time: float, operation: op.Operation, answer: op.Answer | None) -> Event:
     """Return the history event for the completion of an operation. `answer` is None if the outcome is unknown."""
     invocation = _encode_operation(operation)
     if answer is None or isinstance(answer, op.Expired | op.Passed):
@@ -150,11 +150,11 @@ def _text(value: bytes | None) -> str | None:
     return None if value is None else value.decode()
 
 
-EARLY = 0.5
+EARLIEST_EXPIRY = 0.5
 """Fraction of a lease after which a key may already expire, since clocks can run fast."""
 
 
-def with_ends(history: list[Event]) -> list[Event]:
+def add_expiries(history: list[Event]) -> list[Event]:
     """Return the history with an extra operation for each lease expiry.
 
     Each expiry is a separate process that deletes the key if it still has the leased value. It may take
@@ -164,7 +164,7 @@ def with_ends(history: list[Event]) -> list[Event]:
         {
             "process": f"lease {index} {key}",
             "type": "invoke",
-            "time": event["time"] + lease * EARLY,
+            "time": event["time"] + lease * EARLIEST_EXPIRY,
             "f": "cas",
             "key": key,
             "value": [event["value"]["put"][key], None],
@@ -179,10 +179,10 @@ def with_ends(history: list[Event]) -> list[Event]:
     return sorted(events + ends, key=lambda event: event["time"])
 
 
-def by_object(history: list[Event]) -> dict[str, list[Event]]:
+def group_by_object(history: list[Event]) -> dict[str, list[Event]]:
     """Group events by history object, omitting objects without a successful operation."""
     objects: dict[str, list[Event]] = {"kv": [], "counter": [], "bank": []}
-    for event in with_ends(history):
+    for event in add_expiries(history):
         if event["f"] not in {LEASES, WATCH}:
             objects[OBJECTS.get(event["f"], "kv")].append(event)
     if any(event["f"] == TRANSACTION for event in objects["kv"]):
@@ -192,7 +192,7 @@ def by_object(history: list[Event]) -> dict[str, list[Event]]:
     }
 
 
-def wrong_token(history: list[Event]) -> str | None:
+def find_token_violation(history: list[Event]) -> str | None:
     """Check the fencing tokens in a history. Return a description of the first violation, or None.
 
     Each token has one owner, which may be granted it again. A request that starts after a token was granted
@@ -220,7 +220,7 @@ def wrong_token(history: list[Event]) -> str | None:
     return None
 
 
-def watched(process: str, time: float, after: int, upto: int, changes: Iterable[Change]) -> Event:
+def watch_event(process: str, time: float, after: int, upto: int, changes: Iterable[Change]) -> Event:
     """Return the history event for a watcher of all keys that received the changes from `after` (exclusive)
     to `upto`.
     """
@@ -239,7 +239,7 @@ def watched(process: str, time: float, after: int, upto: int, changes: Iterable[
     }
 
 
-def wrong_watch(history: list[Event]) -> str | None:
+def find_watch_violation(history: list[Event]) -> str | None:
     """Check the watch events in a history. Return a description of the first violation, or None.
 
     All watchers must receive the same changes in revision order, including every acknowledged write.
@@ -270,7 +270,7 @@ def wrong_watch(history: list[Event]) -> str | None:
         if len({*delivered}) < len(delivered) or revisions != sorted(revisions):
             return f"{name} was told changes twice, or in another order than that of their revisions"
         expected = all_changes[
-            bisect_right(all_changes, (after, LAST)) : bisect_right(all_changes, (event["upto"], LAST))
+            bisect_right(all_changes, (after, MAX_KEY)) : bisect_right(all_changes, (event["upto"], MAX_KEY))
         ]
         if missing := [change for change in expected if change not in {*delivered}]:
             return f"{name} was not told that {missing[0][1]} changed with revision {missing[0][0]}"

@@ -20,29 +20,29 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 
 from checker.lang.introspection import own_annotations
-from impl.http.application import Exactly, Resource, stored
-from impl.http.listing import chosen, page
+from impl.http.application import ExactRoute, Resource, value_response
+from impl.http.listing import parse_page_query, with_last_key
 from impl.http.requests import (
-    content,
-    fields,
-    given,
-    integer,
-    json_object,
-    named,
-    whole,
-    without_other_conditions,
+    parse_bounded_int,
+    parse_json_int,
+    path_name,
+    query_parameters,
+    read_body,
+    read_fields,
+    read_json_object,
+    reject_http_conditions,
 )
 from impl.services.store import operations as op
 from impl.services.store.changes import Changes
 from impl.services.store.machine import MAX_COUNT
 from impl.services.store.sorted_keys import SortedKeys
 from impl.services.store.sorted_keys import listed as listed  # keeps the import path of earlier releases
-from impl.services.store.transactions import MAX_LEASE_MS, transacted, transaction
+from impl.services.store.transactions import MAX_LEASE_MS, parse_transaction, transaction_response
 
-Ask = Callable[[op.Operation, int, int], Awaitable[op.Answer]]
+Execute = Callable[[op.Operation, int, int], Awaitable[op.Answer]]
 """Executes an operation, given a session ID and a serial number."""
 
-REFUSALS: dict[type[Any], tuple[int, str]] = {
+ERRORS: dict[type[Any], tuple[int, str]] = {
     op.Missing: (404, "key not found"),
     op.Conflict: (412, "not done: the entry has changed"),
     op.Held: (409, "another owner has the lock"),
@@ -68,19 +68,19 @@ MAX_OWNER = 500
 class Store:
     """The HTTP routes for keys, counters, locks, sessions and transactions."""
 
-    def __init__(self, execute: Ask, changes: Changes | None = None) -> None:
+    def __init__(self, execute: Execute, changes: Changes | None = None) -> None:
         self._execute = execute
         self._keys = SortedKeys(changes)
         self.routes = [
-            Exactly("/v1/kv", Resource(get=self.list)),
-            Exactly(
+            ExactRoute("/v1/kv", Resource(get=self.list)),
+            ExactRoute(
                 "/v1/kv/{name:path}",
                 Resource(get=self.get, put=self.put, delete=self.delete, post=self.swap),
             ),
-            Exactly("/v1/counters/{name:path}", Resource(get=self.count, post=self.add)),
-            Exactly("/v1/locks/{name:path}", Resource(post=self.acquire, delete=self.release)),
-            Exactly("/v1/sessions", Resource(post=self.open)),
-            Exactly("/v1/transactions", Resource(post=self.transact)),
+            ExactRoute("/v1/counters/{name:path}", Resource(get=self.count, post=self.add)),
+            ExactRoute("/v1/locks/{name:path}", Resource(post=self.acquire, delete=self.release)),
+            ExactRoute("/v1/sessions", Resource(post=self.open)),
+            ExactRoute("/v1/transactions", Resource(post=self.transact)),
         ]
 
     async def get(self, request: Request) -> Response:
@@ -94,7 +94,7 @@ class Store:
           503:
           504:
         """
-        return await self._respond(request, op.Get(named(request)))
+        return await self._respond(request, op.Get(path_name(request)))
 
     async def list(self, request: Request) -> Response:
         """
@@ -109,11 +109,11 @@ class Store:
           503:
           504:
         """
-        prefix, after, limit = chosen(request)
+        prefix, after, limit = parse_page_query(request)
         everything = await self._execute(op.List(), *_parse_session(request))
         assert isinstance(everything, op.Everything)
         content = await self._keys.listed(everything, prefix, after, limit)
-        return JSONResponse({**page(content), "revision": everything.revision})
+        return JSONResponse({**with_last_key(content), "revision": everything.revision})
 
     async def put(self, request: Request) -> Response:
         """
@@ -133,15 +133,19 @@ class Store:
           503:
           504:
         """
-        key, value, revision = named(request, "lease_ms"), await content(request), _parse_revision(request)
-        if not (lease := given(request, "lease_ms")):
+        key, value, revision = (
+            path_name(request, "lease_ms"),
+            await read_body(request),
+            _parse_revision(request),
+        )
+        if not (lease := query_parameters(request, "lease_ms")):
             return await self._respond(request, op.Put(key, value, revision))
-        write = op.Write(key, value, whole(lease["lease_ms"], "lease_ms", 1, MAX_LEASE_MS))
+        write = op.Write(key, value, parse_bounded_int(lease["lease_ms"], "lease_ms", 1, MAX_LEASE_MS))
         conditions = () if revision is None else (op.Condition(key, revision),)
         result = await self._execute(op.Transact(conditions, (write,)), *_parse_session(request))
         if isinstance(result, op.Unmet):
             result = op.Conflict(result.failed[0][1])
-        return answered(op.Written(result.revision) if isinstance(result, op.Committed) else result)
+        return to_response(op.Written(result.revision) if isinstance(result, op.Committed) else result)
 
     async def delete(self, request: Request) -> Response:
         """
@@ -155,7 +159,7 @@ class Store:
           503:
           504:
         """
-        return await self._respond(request, op.Delete(named(request), _parse_revision(request)))
+        return await self._respond(request, op.Delete(path_name(request), _parse_revision(request)))
 
     async def swap(self, request: Request) -> Response:
         """
@@ -169,8 +173,8 @@ class Store:
           503:
           504:
         """
-        old, new = await fields(request, old=object, new=object)
-        return await self._respond(request, op.Swap(named(request), _bytes(old), _bytes(new)))
+        old, new = await read_fields(request, old=object, new=object)
+        return await self._respond(request, op.Swap(path_name(request), _bytes(old), _bytes(new)))
 
     async def count(self, request: Request) -> Response:
         """
@@ -182,7 +186,7 @@ class Store:
           503:
           504:
         """
-        return await self._respond(request, op.Add(named(request), 0))
+        return await self._respond(request, op.Add(path_name(request), 0))
 
     async def add(self, request: Request) -> Response:
         """
@@ -195,11 +199,11 @@ class Store:
           503:
           504:
         """
-        (amount,) = await fields(request, amount=object)
-        amount = integer(amount, "amount")
+        (amount,) = await read_fields(request, amount=object)
+        amount = parse_json_int(amount, "amount")
         if abs(amount) > MAX_COUNT:
             raise HTTPException(422, f"`amount` must be between -{MAX_COUNT} and {MAX_COUNT}")
-        return await self._respond(request, op.Add(named(request), amount))
+        return await self._respond(request, op.Add(path_name(request), amount))
 
     async def acquire(self, request: Request) -> Response:
         """
@@ -215,12 +219,12 @@ class Store:
           503:
           504:
         """
-        owner, lease_ms = await fields(request, owner=str, lease_ms=int)
+        owner, lease_ms = await read_fields(request, owner=str, lease_ms=int)
         if not 0 < lease_ms <= MAX_LEASE_MS:
             raise HTTPException(422, f"`lease_ms` must be between 1 and {MAX_LEASE_MS}, which is 30 days")
         if len(owner.encode()) > MAX_OWNER:
             raise HTTPException(422, f"`owner` is limited to {MAX_OWNER} bytes")
-        return await self._respond(request, op.Acquire(named(request), owner, lease_ms))
+        return await self._respond(request, op.Acquire(path_name(request), owner, lease_ms))
 
     async def release(self, request: Request) -> Response:
         """
@@ -232,8 +236,8 @@ class Store:
           503:
           504:
         """
-        token = whole(request.query_params.get("token", ""), "token", 1, MAX_COUNT)
-        return await self._respond(request, op.Release(named(request, "token"), token))
+        token = parse_bounded_int(request.query_params.get("token", ""), "token", 1, MAX_COUNT)
+        return await self._respond(request, op.Release(path_name(request, "token"), token))
 
     async def open(self, request: Request) -> Response:
         """
@@ -281,27 +285,29 @@ class Store:
           503:
           504:
         """
-        given(request)
-        operation = transaction(await json_object(request))
+        query_parameters(request)
+        operation = parse_transaction(await read_json_object(request))
         result = await self._execute(operation, *_parse_session(request))
         return (
-            transacted(operation, result) if isinstance(result, op.Committed | op.Unmet) else answered(result)
+            transaction_response(operation, result)
+            if isinstance(result, op.Committed | op.Unmet)
+            else to_response(result)
         )
 
     async def _respond(self, request: Request, operation: op.Operation) -> Response:
-        return answered(await self._execute(operation, *_parse_session(request)))
+        return to_response(await self._execute(operation, *_parse_session(request)))
 
 
-def answered(result: op.Answer) -> Response:
+def to_response(result: op.Answer) -> Response:
     """Convert a result of the state machine to an HTTP response."""
     if isinstance(result, op.Entry):
-        return stored(result.value, {"Revision": str(result.revision)})
+        return value_response(result.value, {"Revision": str(result.revision)})
     content = {name: getattr(result, name) for name in own_annotations(type(result))}
     if isinstance(result, op.Count):
         content["text"] = str(result.value)  # some languages round numbers beyond 2^53
-    if type(result) not in REFUSALS:
+    if type(result) not in ERRORS:
         return JSONResponse(content)
-    status, error = REFUSALS[type(result)]
+    status, error = ERRORS[type(result)]
     return JSONResponse({"error": error, **content}, status)
 
 
@@ -317,9 +323,9 @@ def _parse_session(request: Request) -> tuple[int, int]:
 
 
 def _parse_revision(request: Request) -> int | None:
-    without_other_conditions(request, "If-Revision takes the revision that the entry must have")
+    reject_http_conditions(request, "If-Revision takes the revision that the entry must have")
     text = request.headers.get("If-Revision")
-    return None if text is None else whole(text, "If-Revision", 0, MAX_COUNT)
+    return None if text is None else parse_bounded_int(text, "If-Revision", 0, MAX_COUNT)
 
 
 def _bytes(text: Any) -> bytes | None:

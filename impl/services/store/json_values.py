@@ -9,7 +9,7 @@ from typing import Any
 from impl.services.store.operations import Condition
 
 
-def value_in_json(value: bytes) -> dict[str, str]:
+def value_to_json(value: bytes) -> dict[str, str]:
     """Encode a value as a `value` field if it is UTF-8, else as a `base64` field."""
     try:
         return {"value": value.decode()}
@@ -37,10 +37,10 @@ def value_from_json(fields: Mapping[str, Any]) -> bytes | None:
         raise ValueError(f"has invalid `base64`: {error}") from error
 
 
-def condition_in_json(condition: Condition) -> dict[str, Any]:
+def condition_to_json(condition: Condition) -> dict[str, Any]:
     """Encode a transaction condition as a JSON object."""
     if condition.revision is None and condition.value is None:
         return {"key": condition.key, "exists": True}
     revision = {} if condition.revision is None else {"revision": condition.revision}
-    value = {} if condition.value is None else value_in_json(condition.value)
+    value = {} if condition.value is None else value_to_json(condition.value)
     return {"key": condition.key, **revision, **value}

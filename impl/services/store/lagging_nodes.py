@@ -19,22 +19,22 @@ if TYPE_CHECKING:
 else:
     Rules = object  # see `impl.services.store.running_membership`
 
-BEHIND = 16
+PROBE_LAG = 16
 """Number of committed entries that a follower must be missing before the leader switches to probing it."""
-PORTION_ENTRIES = 256
+BATCH_ENTRIES = 256
 """Initial number of entries per message to a lagging learner."""
 GROWS_AFTER = 64
 """A learner's batch grows by one entry each time it has accepted this many."""
 
 
-def portion(leader: StoreState, learner: Node) -> int:
+def batch_size(leader: StoreState, learner: Node) -> int:
     """Return the number of entries to send to a learner in one message.
 
     A learner accepts one batch per round trip, and clients may write more than a small batch in that time.
     The batch therefore grows with the leader's uncommitted entries and with the learner's progress.
     """
     uncommitted, accepted = len(leader.log) - leader.commit_index, leader.next_index[learner] - leader.covered
-    return PORTION_ENTRIES + 2 * uncommitted + accepted // GROWS_AFTER
+    return BATCH_ENTRIES + 2 * uncommitted + accepted // GROWS_AFTER
 
 
 class Probing(Rules):
@@ -42,7 +42,7 @@ class Probing(Rules):
 
     def append_to(self, leader: StoreState, peer: Node) -> Send[Node, StoreMessage]:
         """Build the AppendEntries for a peer, with fewer entries if the peer is lagging."""
-        if leader.covered < leader.next_index[peer] <= leader.commit_index - BEHIND:
+        if leader.covered < leader.next_index[peer] <= leader.commit_index - PROBE_LAG:
             leader = evolve(leader, log=leader.log[: self.last_to_send(leader, peer)])
         return super().append_to(leader, peer)
 
@@ -57,7 +57,7 @@ class SparingLearners(Probing):
     def last_to_send(self, leader: StoreState, peer: Node) -> int:
         """Return the index of the last entry to send. A responsive learner gets one batch."""
         if peer in leader.backers and peer in self.configuration(leader).learners:
-            return leader.next_index[peer] - 1 + portion(leader, peer)
+            return leader.next_index[peer] - 1 + batch_size(leader, peer)
         return super().last_to_send(leader, peer)
 
     def ask(self, leader: StoreState) -> tuple[Send[Node, StoreMessage], ...]:
@@ -69,6 +69,6 @@ class SparingLearners(Probing):
         return tuple(send for send in sends if send.to not in learners) if learners else sends
 
 
-def rules_of(journal: int) -> tuple[type[Probing], ...]:
+def mixins_for(journal: int) -> tuple[type[Probing], ...]:
     """Return the mixins that apply to a journal version."""
     return (SparingLearners,) if journal >= SPARING_LEARNERS else (Probing,) if journal >= PROBING else ()

@@ -20,7 +20,7 @@ from specs.consensus.raft_server import Node as NodeId
 from specs.consensus.raft_server import Role
 from specs.consensus.raft_store import StoreState
 
-TAKES_OVER = "it is a new node and is still catching up"
+CATCHING_UP = "it is a new node and is still catching up"
 
 
 class Leadership:
@@ -37,13 +37,13 @@ class Leadership:
         self._is_leader = False
         self.learns = False
 
-    def see_vote(self, *, learns: bool) -> None:
+    def observe_learner(self, *, learns: bool) -> None:
         """Record whether this node is a learner, and log any change."""
         if learns != self.learns:
             self.learns = learns
             self._log("has no vote yet" if learns else "votes")
 
-    def see(self, server: StoreState, sender: NodeId | None) -> None:
+    def observe(self, server: StoreState, sender: NodeId | None) -> None:
         """Update the leader from the server's state. `sender` is the node whose entries it last received."""
         was_leader, self._is_leader = self._is_leader, server.role is Role.LEADER
         in_contact = sender is not None and server.hears_leader
@@ -65,7 +65,7 @@ class Leadership:
             self._log("follows", leader=self.leader, term=server.current_term)
 
 
-class Observed(Replicated):
+class MonitoredService(Replicated):
     """The replicated service, extended to track leader changes."""
 
     def __init__(self, initial: Applied, leadership: Leadership, roster: Roster) -> None:
@@ -76,17 +76,17 @@ class Observed(Replicated):
     def after_write(self, batch: Batch) -> Iterable[Input]:
         """Apply the batch, then record the leadership state, which is now durable."""
         inputs = super().after_write(batch)
-        self.leadership.see_vote(learns=self._is_learner(self._node.me))
-        self.leadership.see(server_of(self._node), self.leader)
+        self.leadership.observe_learner(learns=self._is_learner(self._node.me))
+        self.leadership.observe(server_of(self._node), self.leader)
         return inputs
 
     def vitals(self, host: Host) -> Vitals:
         """Return the node's health. A leader steps down when it loses its majority, so a leader can serve requests."""
-        if not host.figures.turns:
+        if not host.metrics.turns:
             return Vitals(STARTS, leads=False, limit=MAX_SIZE)
         has_leader = self.leadership.leader is not None
         return Vitals(
-            trouble=TAKES_OVER if self.is_new() else "" if has_leader else "there is no leader",
+            trouble=CATCHING_UP if self.is_new() else "" if has_leader else "there is no leader",
             leads=server_of(host.node).role is Role.LEADER,
             has_leader=has_leader,
             leader_changes=self.leadership.changes,

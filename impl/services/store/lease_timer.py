@@ -17,12 +17,12 @@ from impl.node import Input
 from impl.services.store import operations as op
 from impl.services.store.leases import TICK_MS
 from impl.services.store.machine import State
-from impl.services.store.protocol import command_of
+from impl.services.store.protocol import encode_command
 from impl.services.store.server_state import is_leader
 
-AHEAD = 600
+LOOKAHEAD_TICKS = 600
 """Number of ticks (one minute) to scan for the next lease expiry."""
-AGAIN_S = 1.0
+RETRY_S = 1.0
 """Seconds before the leader retries a rejected clock update."""
 
 
@@ -38,17 +38,17 @@ def wait_ms(state: State, clock: int, read_ms: int) -> int | None:
         return 0
     now_ms = state.now_ms + max(0, read_ms - state.read_ms)
     first = state.now_ms // TICK_MS + 1
-    ahead = range(first, first + AHEAD)
-    end = next((tick for tick in ahead if tick in state.due), first + AHEAD)
+    ahead = range(first, first + LOOKAHEAD_TICKS)
+    end = next((tick for tick in ahead if tick in state.due), first + LOOKAHEAD_TICKS)
     return max(0, end * TICK_MS - now_ms)
 
 
-def no_request(read_ms: int, clock: int) -> bytes:
+def clock_update(read_ms: int, clock: int) -> bytes:
     """Return a no-op command that only records a clock reading in the log."""
-    return command_of(op.Get(""), read_ms, clock)
+    return encode_command(op.Get(""), read_ms, clock)
 
 
-class PassingTime:
+class LeaseTimer:
     """Proposes clock updates while this node is the leader. Call `reschedule` whenever requests have been applied."""
 
     def __init__(self, host: Host, state: Callable[[], State], clock: int) -> None:
@@ -59,7 +59,7 @@ class PassingTime:
         self._timer: asyncio.TimerHandle | None = None
         self._in_flight = False
 
-    def look(self) -> None:
+    def reschedule(self) -> None:
         """Set the timer for the next lease expiry."""
         if self._timer is not None:
             self._timer.cancel()
@@ -74,23 +74,23 @@ class PassingTime:
         """Propose a clock update, unless another request has already advanced the clock."""
         self._timer = None
         if wait_ms(self._state(), self._clock, read_clock()) != 0 or not is_leader(self._host.node):
-            self.look()
+            self.reschedule()
             return
         self._in_flight = True
         try:
-            self._host.ask(Input("", Request(no_request(read_clock(), self._clock)), self))
+            self._host.submit(Input("", Request(clock_update(read_clock(), self._clock)), self))
         except Busy:
             self.refuse(done=False)
 
     def answer(self, answer: Any) -> None:
         """Schedule the next clock update now that this one is applied."""
         self._in_flight = False
-        self.look()
+        self.reschedule()
 
     def refuse(self, *, done: bool | None) -> None:
         """Retry later, since this node may have lost leadership."""
         self._in_flight = False
-        self._timer = asyncio.get_running_loop().call_later(AGAIN_S, self.look)
+        self._timer = asyncio.get_running_loop().call_later(RETRY_S, self.reschedule)
 
 
 def read_clock() -> int:

@@ -30,7 +30,7 @@ class Leases:
     ends: Ends
     due: Due
 
-    def changed(self, key: str, now_ms: int, lease_ms: int) -> Leases:
+    def after_write(self, key: str, now_ms: int, lease_ms: int) -> Leases:
         """Return the leases after a write to a key. A write without a lease removes the key's existing lease."""
         ends, due = self.ends, self.due
         before = ends[key]
@@ -42,7 +42,7 @@ class Leases:
         return evolve(self, ends=ends, due=due)
 
 
-def over(due: Due, before_ms: int, now_ms: int) -> Iterator[str]:
+def expired_keys(due: Due, before_ms: int, now_ms: int) -> Iterator[str]:
     """Yield the keys whose leases expired between two times, in expiry order."""
     first, last = before_ms // TICK_MS + 1, now_ms // TICK_MS
     ticks = range(first, last + 1) if last - first < len(due) else sorted(due)

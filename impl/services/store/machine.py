@@ -20,7 +20,7 @@ from typing import Any
 
 from checker.lang import evolve, frozen
 from impl.services.store import operations as op
-from impl.services.store.leases import Leases, over
+from impl.services.store.leases import Leases, expired_keys
 from impl.tables import Table
 
 MAX_SESSIONS = 10_000
@@ -29,13 +29,13 @@ MAX_SIZE = 128 << 20
 """Maximum size of the state in bytes. A node that needs a snapshot receives the whole state in one message."""
 OVERHEAD = 40
 """Bytes charged for each key or counter, in addition to its name and value."""
-HELD = 1000
+RECORD_BYTES = 1000
 """Bytes charged for a session, or for a lock in addition to its name. This exceeds their memory use because
 they are scanned periodically.
 """
-LEASED = 200
+LEASE_BYTES = 200
 """Bytes charged for a key's lease."""
-FORGETS_MS = 10_000
+LOCK_SWEEP_MS = 10_000
 """Milliseconds between sweeps of expired locks."""
 MAX_READ = 4 << 20
 """Maximum total size in bytes of the values that one transaction reads."""
@@ -80,7 +80,7 @@ class State:
     due: Table[int, frozenset[str]] = Table()
 
 
-ADDED = frozenset({"ends", "due"})
+NEWER_FIELDS = frozenset({"ends", "due"})
 """Fields that earlier versions do not have. They are omitted when empty, so those versions can still decode
 the state.
 """
@@ -92,7 +92,7 @@ def apply(state: State, request: op.Request) -> Outcome:
     """Apply a request and return the new state and the result. A retry in a session gets the cached result;
     reads bypass sessions.
     """
-    state = without_old(at_time_of(state, request))
+    state = sweep_locks(advance_clock(state, request))
     if not request.session or is_read(request.operation, request.session):
         return perform(state, request.operation)
     session = state.sessions.get(request.session)
@@ -103,23 +103,23 @@ def apply(state: State, request: op.Request) -> Outcome:
     if request.serial == session.serial:
         return state, session.answer if request.digest == session.digest else op.Mistaken()
     after, answer = perform(state, request.operation)
-    growth = remembered_bytes(answer) - remembered_bytes(session.answer)
-    if growth > 0 and not fits(state, after.size + growth):
+    growth = cached_bytes(answer) - cached_bytes(session.answer)
+    if growth > 0 and not has_room(state, after.size + growth):
         after, answer = state, op.Full(MAX_SIZE)
-        growth = -remembered_bytes(session.answer)
+        growth = -cached_bytes(session.answer)
     if growth:
         after = evolve(after, size=after.size + growth)
     updated = Session(request.serial, answer, after.revision, request.digest)
     return evolve(after, sessions=after.sessions.set(request.session, updated)), answer
 
 
-def remembered_bytes(answer: op.Answer) -> int:
+def cached_bytes(answer: op.Answer) -> int:
     """Return the bytes that a cached result adds to its session, beyond `RECORD_BYTES`."""
     entries = answer.found if isinstance(answer, op.Committed | op.Unmet) else ()
     return sum(len(entry.value) for entry in entries if entry is not None)
 
 
-def at_time_of(state: State, request: op.Request) -> State:
+def advance_clock(state: State, request: op.Request) -> State:
     """Advance the state's time by however much the request's clock has advanced since its last reading."""
     if request.clock != state.clock:
         return evolve(state, clock=request.clock, read_ms=request.read_ms)
@@ -128,19 +128,19 @@ def at_time_of(state: State, request: op.Request) -> State:
         return state
     before_ms = state.now_ms
     state = evolve(state, now_ms=before_ms + elapsed, read_ms=state.read_ms + elapsed)
-    return without_expired(state, before_ms) if state.due else state
+    return expire_keys(state, before_ms) if state.due else state
 
 
-def without_expired(state: State, before_ms: int) -> State:
+def expire_keys(state: State, before_ms: int) -> State:
     """Delete the keys that have expired since `before_ms`. Each deletion gets its own revision."""
-    for key in over(state.due, before_ms, state.now_ms):
+    for key in expired_keys(state.due, before_ms, state.now_ms):
         state = with_entry(state, key, None, state.revision + 1)
     return state
 
 
 def perform(state: State, operation: op.Operation) -> Outcome:
     """Execute an operation and return the new state and the result."""
-    return PERFORMS[type(operation)](state, operation)
+    return HANDLERS[type(operation)](state, operation)
 
 
 def is_read(operation: op.Operation, session: int = 0) -> bool:
@@ -170,7 +170,7 @@ def put(state: State, operation: op.Put) -> Outcome:
     revision = revision_of(state, operation.key)
     if operation.revision not in {None, revision}:
         return state, op.Conflict(revision)
-    return written(state, operation.key, operation.value)
+    return write_key(state, operation.key, operation.value)
 
 
 def swap(state: State, operation: op.Swap) -> Outcome:
@@ -178,7 +178,7 @@ def swap(state: State, operation: op.Swap) -> Outcome:
     entry = state.entries.get(operation.key)
     if (None if entry is None else entry.value) != operation.old:
         return state, op.Conflict(revision_of(state, operation.key))
-    return written(state, operation.key, operation.new)
+    return write_key(state, operation.key, operation.new)
 
 
 def delete(state: State, operation: op.Delete) -> Outcome:
@@ -188,7 +188,7 @@ def delete(state: State, operation: op.Delete) -> Outcome:
         return state, op.Missing()
     if operation.revision not in {None, revision}:
         return state, op.Conflict(revision)
-    return written(state, operation.key, None)
+    return write_key(state, operation.key, None)
 
 
 def revision_of(state: State, key: str) -> int:
@@ -197,10 +197,10 @@ def revision_of(state: State, key: str) -> int:
     return 0 if entry is None else entry.revision
 
 
-def written(state: State, key: str, value: bytes | None) -> Outcome:
+def write_key(state: State, key: str, value: bytes | None) -> Outcome:
     """Set a key, or delete it if `value` is None. Fails with `Full` if the store has no room."""
     after = with_entry(state, key, value, state.revision + 1)
-    return (after, op.Written(after.revision)) if fits(state, after.size) else (state, op.Full(MAX_SIZE))
+    return (after, op.Written(after.revision)) if has_room(state, after.size) else (state, op.Full(MAX_SIZE))
 
 
 def with_entry(state: State, key: str, value: bytes | None, revision: int, lease_ms: int = 0) -> State:
@@ -210,8 +210,8 @@ def with_entry(state: State, key: str, value: bytes | None, revision: int, lease
     entries = state.entries.set(key, entry)
     if not lease_ms and key not in state.ends:
         return evolve(state, revision=revision, size=size, entries=entries)
-    size += LEASED * (bool(lease_ms) - (key in state.ends))
-    leases = Leases(state.ends, state.due).changed(key, state.now_ms, lease_ms)
+    size += LEASE_BYTES * (bool(lease_ms) - (key in state.ends))
+    leases = Leases(state.ends, state.due).after_write(key, state.now_ms, lease_ms)
     return evolve(state, revision=revision, size=size, entries=entries, ends=leases.ends, due=leases.due)
 
 
@@ -232,7 +232,11 @@ def transact(state: State, operation: op.Transact) -> Outcome:
     after, revision = state, state.revision + 1
     for write in operation.writes:
         after = with_entry(after, write.key, write.value, revision, write.lease_ms)
-    return (after, op.Committed(revision, entries)) if fits(state, after.size) else (state, op.Full(MAX_SIZE))
+    return (
+        (after, op.Committed(revision, entries))
+        if has_room(state, after.size)
+        else (state, op.Full(MAX_SIZE))
+    )
 
 
 def holds(state: State, condition: op.Condition) -> bool:
@@ -244,7 +248,7 @@ def holds(state: State, condition: op.Condition) -> bool:
     return has_value and condition.revision in {None, revision_of(state, condition.key)}
 
 
-def fits(state: State, size: int) -> bool:
+def has_room(state: State, size: int) -> bool:
     """True if the store can grow to `size` bytes. A write that does not grow the state is always allowed."""
     return size <= max(MAX_SIZE, state.size)
 
@@ -264,7 +268,7 @@ def add(state: State, operation: op.Add) -> Outcome:
     size = state.size + (
         0 if operation.counter in state.counters else OVERHEAD + len(operation.counter.encode())
     )
-    if not fits(state, size):
+    if not has_room(state, size):
         return state, op.Full(MAX_SIZE)
     counters = state.counters.set(operation.counter, value)
     return evolve(state, revision=state.revision + 1, size=size, counters=counters), op.Count(value)
@@ -276,8 +280,8 @@ def acquire(state: State, operation: op.Acquire) -> Outcome:
     free = lock is None or lock.until_ms <= state.now_ms
     if lock is not None and not free and lock.owner != operation.owner:
         return state, op.Held(lock.owner, lock.until_ms - state.now_ms)
-    size = state.size + (HELD + len(operation.lock.encode()) if lock is None else 0)
-    if not fits(state, size):
+    size = state.size + (RECORD_BYTES + len(operation.lock.encode()) if lock is None else 0)
+    if not has_room(state, size):
         return state, op.Full(MAX_SIZE)
     revision = state.revision + 1
     token = revision if lock is None or free else lock.token
@@ -290,19 +294,19 @@ def acquire(state: State, operation: op.Acquire) -> Outcome:
     )
 
 
-def without_old(state: State) -> State:
+def sweep_locks(state: State) -> State:
     """Remove expired locks if a sweep is due."""
-    if state.now_ms < state.forgot_ms + FORGETS_MS:
+    if state.now_ms < state.forgot_ms + LOCK_SWEEP_MS:
         return state
     expired = [name for name, lock in state.locks.items() if lock.until_ms <= state.now_ms]
-    return evolve(without_locks(state, expired), forgot_ms=state.now_ms)
+    return evolve(remove_locks(state, expired), forgot_ms=state.now_ms)
 
 
-def without_locks(state: State, names: Iterable[str]) -> State:
+def remove_locks(state: State, names: Iterable[str]) -> State:
     """Return the state with the named locks removed."""
     size, locks = state.size, state.locks
     for name in names:
-        size, locks = size - HELD - len(name.encode()), locks.set(name, None)
+        size, locks = size - RECORD_BYTES - len(name.encode()), locks.set(name, None)
     return evolve(state, size=size, locks=locks)
 
 
@@ -311,7 +315,7 @@ def release(state: State, operation: op.Release) -> Outcome:
     lock = state.locks.get(operation.lock)
     if lock is None or lock.token != operation.token or lock.until_ms <= state.now_ms:
         return state, op.Released(released=False)
-    state = without_locks(state, [operation.lock])
+    state = remove_locks(state, [operation.lock])
     return evolve(state, revision=state.revision + 1), op.Released(released=True)
 
 
@@ -319,18 +323,20 @@ def open_session(state: State, operation: op.Open) -> Outcome:
     """Open a session."""
     revision = state.revision + 1
     opened = Session(0, op.Opened(revision), revision)
-    evicted = too_many(state.sessions)
-    size = state.size + HELD - sum(HELD + remembered_bytes(session.answer) for _, session in evicted)
+    evicted = sessions_to_evict(state.sessions)
+    size = (
+        state.size + RECORD_BYTES - sum(RECORD_BYTES + cached_bytes(session.answer) for _, session in evicted)
+    )
     sessions = state.sessions
     for number, _ in evicted:
         sessions = sessions.set(number, None)
     sessions = sessions.set(revision, opened)
-    if not fits(state, size):
+    if not has_room(state, size):
         return state, op.Full(MAX_SIZE)
     return evolve(state, revision=revision, size=size, sessions=sessions), op.Opened(revision)
 
 
-def too_many(sessions: Table[int, Session]) -> list[tuple[int, Session]]:
+def sessions_to_evict(sessions: Table[int, Session]) -> list[tuple[int, Session]]:
     """Return the least recently used sessions that must be evicted to make room for a new one."""
     if len(sessions) < MAX_SESSIONS:
         return []
@@ -338,7 +344,7 @@ def too_many(sessions: Table[int, Session]) -> list[tuple[int, Session]]:
     return by_use[: -MAX_SESSIONS // 2]
 
 
-PERFORMS: dict[type[Any], Callable[[State, Any], Outcome]] = {
+HANDLERS: dict[type[Any], Callable[[State, Any], Outcome]] = {
     op.Get: get,
     op.List: list_entries,
     op.Put: put,

@@ -13,7 +13,7 @@ from typing import Any
 
 from checker.lang import frozen
 from checker.lang.values import number_of
-from impl.codec import Values, exactly
+from impl.codec import Conversion, require_type
 from impl.labels import label_of
 from specs.consensus.raft_membership import Configuration
 from specs.consensus.raft_server import Node
@@ -58,20 +58,20 @@ def members(
 
 
 @cache
-def first(nodes: int) -> Members:
+def initial_members(nodes: int) -> Members:
     """Return the initial configuration of a cluster with this many nodes."""
     return members(map(Node, range(1, nodes + 1)), (), nodes, ())
 
 
 # -- command encoding -----------------------------------------------------------------------------
 
-CHANGE = 1000
+CONFIGURATION_BYTES = 1000
 """Nominal size of a configuration entry in bytes."""
 
 
 def size_of(command: Any) -> int:
     """Return the approximate size of a command in bytes."""
-    return len(command) if type(command) is bytes else CHANGE
+    return len(command) if type(command) is bytes else CONFIGURATION_BYTES
 
 
 def _to_data(command: Any) -> Any:
@@ -94,24 +94,24 @@ def _from_data(data: Any) -> Any:
     if not isinstance(data, Mapping) or {*data} != {"voters", "learners", "given", "joined"}:
         raise TypeError(f"a request or a configuration expected, not {type(data).__name__}")
     voters, learners = (
-        [Node(exactly(int, number)) for number in data[role]] for role in ("voters", "learners")
+        [Node(require_type(int, number)) for number in data[role]] for role in ("voters", "learners")
     )
     joined = [
-        Joined(Node(exactly(int, number)), *(exactly(str, text) for text in texts))
+        Joined(Node(require_type(int, number)), *(require_type(str, text) for text in texts))
         for number, *texts in data["joined"]
     ]
-    return members(voters, learners, exactly(int, data["given"]), joined)
+    return members(voters, learners, require_type(int, data["given"]), joined)
 
 
-COMMANDS: Values[Any] = Values(_to_data, _from_data)
+COMMANDS: Conversion[Any] = Conversion(_to_data, _from_data)
 """Conversion for the command of a log entry: a client request as bytes, or a configuration."""
 
 
-def nodes_named(names: Mapping[Any, str]) -> Values[Node]:
+def node_conversion(names: Mapping[Any, str]) -> Conversion[Node]:
     """Return a conversion that encodes initial nodes by name and joined nodes by number."""
     members = {name: node for node, name in names.items()}
 
     def from_data(data: Any) -> Node:
-        return members[data] if isinstance(data, str) else Node(exactly(int, data))
+        return members[data] if isinstance(data, str) else Node(require_type(int, data))
 
-    return Values(lambda node: names[node] if node in names else number_of(node), from_data)
+    return Conversion(lambda node: names[node] if node in names else number_of(node), from_data)

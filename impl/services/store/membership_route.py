@@ -18,20 +18,20 @@ from starlette.responses import JSONResponse, Response
 
 from checker.lang.errors import counted
 from checker.lang.values import number_of
-from impl.calls import Refused, ask
-from impl.cluster.settings import address_of, check_host, check_name
-from impl.http.application import Exactly, Resource
-from impl.http.requests import fields, given, named
+from impl.calls import Refused, submit_and_wait
+from impl.cluster.settings import check_host, check_name, parse_address
+from impl.http.application import ExactRoute, Resource
+from impl.http.requests import path_name, query_parameters, read_fields
 from impl.services.store.members import Joined, Members, members
-from impl.services.store.server import StoreNode, hand_over
+from impl.services.store.server import StoreNode, transfer_leadership
 from impl.services.store.server_state import server_of
-from impl.services.store.timing import NEARLY
+from impl.services.store.timing import MAX_LAG
 from specs.consensus.raft_server import Node, Role
 from specs.consensus.raft_store import StoreState
 
-ANSWERS_S = 1.0
+RESPONSE_TIMEOUT_S = 1.0
 """Seconds within which a node must respond to the leader to count as alive."""
-LOOKS_S = 0.02
+POLL_S = 0.02
 """Polling interval in seconds."""
 
 
@@ -44,8 +44,8 @@ class Membership:
         self._roster = store.roster
         self._lock = asyncio.Lock()  # one membership change at a time
         self.routes = [
-            Exactly("/v1/members", Resource(get=self.show, post=self.join)),
-            Exactly("/v1/members/{name}", Resource(put=self.vote, delete=self.leave)),
+            ExactRoute("/v1/members", Resource(get=self.show, post=self.join)),
+            ExactRoute("/v1/members/{name}", Resource(put=self.vote, delete=self.leave)),
         ]
 
     async def show(self, request: Request) -> Response:
@@ -59,7 +59,7 @@ class Membership:
           307:
           503:
         """
-        given(request)
+        query_parameters(request)
         server = await self._await_committed()
         current = self._roster.members
         addresses = {
@@ -89,7 +89,7 @@ class Membership:
           503:
           504:
         """
-        name, peers, clients, replaces = await fields(
+        name, peers, clients, replaces = await read_fields(
             request, name=str, peers=str, clients=str, replaces=object
         )
         try:
@@ -137,7 +137,7 @@ class Membership:
             if node in current.voters:
                 return JSONResponse({"votes": True})
             lag = server.commit_index - self._match_index(server, node)
-            if lag > NEARLY:
+            if lag > MAX_LAG:
                 raise HTTPException(409, f"not done yet: it lacks {counted(lag, 'committed entry')}")
             await self._change(
                 lambda current: members(
@@ -164,7 +164,7 @@ class Membership:
                 raise HTTPException(409, f"not done: {self._roster.name(node)} is the last voter")
             if node == self._host.node.me:
                 await self._check_quorum(current.voters - {node})
-                await hand_over(self._host)
+                await transfer_leadership(self._host)
                 raise Refused(done=False, instead=self._store.leader())
             await self._change(
                 lambda current: members(
@@ -208,7 +208,7 @@ class Membership:
         Raises:
             HTTPException: (404) if there is no such member.
         """
-        name = named(request)
+        name = path_name(request)
         node = self._roster.node(name)
         if node is None or node not in self._roster.members.all:
             raise HTTPException(404, f"there is no member {name}")
@@ -220,7 +220,7 @@ class Membership:
 
     def _snapshot_progress(self, server: StoreState, node: Node) -> dict[str, Any]:
         """Return the progress of the snapshot transfer to a member, or nothing if none has started."""
-        sent, total = self._host.figures.progress(self._roster.names[node])
+        sent, total = self._host.metrics.progress(self._roster.names[node])
         needs = node != self._host.node.me and server.next_index.get(node, 1) <= server.covered
         return {"snapshot": {"sent": sent, "bytes": total}} if total and needs else {}
 
@@ -242,10 +242,10 @@ class Membership:
             )
         new = change(self._roster.members)
         await self._check_quorum(new.voters, stopping)
-        deadline = asyncio.get_running_loop().time() + ANSWERS_S
+        deadline = asyncio.get_running_loop().time() + RESPONSE_TIMEOUT_S
         while True:
             try:
-                await ask(self._host, "", new, self._store.leader)
+                await submit_and_wait(self._host, "", new, self._store.leader)
                 return
             except Refused as error:  # a learner must be fully caught up at the moment of promotion
                 if error.done is None or asyncio.get_running_loop().time() > deadline:
@@ -287,11 +287,11 @@ class Membership:
 
     async def _wait_until(self, condition: Callable[[], bool]) -> bool:
         """Wait up to `RESPONSE_TIMEOUT_S` for a condition. Return True if it became true."""
-        deadline = asyncio.get_running_loop().time() + ANSWERS_S
+        deadline = asyncio.get_running_loop().time() + RESPONSE_TIMEOUT_S
         while not condition():
             if asyncio.get_running_loop().time() > deadline:
                 return False
-            await asyncio.sleep(LOOKS_S)
+            await asyncio.sleep(POLL_S)
         return True
 
     def _names(self, nodes: Iterable[Node]) -> list[str]:
@@ -304,6 +304,6 @@ def _validate_address(text: str) -> str:
     Raises:
         ValueError: if the address is invalid. Once in the log, it would crash every node at every start.
     """
-    address = address_of(text)
+    address = parse_address(text)
     check_host(address.host)
     return str(address)

@@ -8,16 +8,16 @@ from hashlib import blake2b
 from typing import Any, cast, get_args
 
 from checker.lang import evolve, frozen
-from impl.codec import Codec, Divided, Names, Values
+from impl.codec import Codec, Conversion, Names, Splitter
 from impl.services.store import machine
 from impl.services.store import operations as op
-from impl.services.store.lagging_nodes import rules_of
-from impl.services.store.members import COMMANDS, nodes_named, size_of
-from impl.services.store.packed_states import STATES, whole_states
-from impl.services.store.pieces import joined, pieces
+from impl.services.store.lagging_nodes import mixins_for
+from impl.services.store.members import COMMANDS, node_conversion, size_of
 from impl.services.store.running_membership import RunningMembership
-from impl.services.store.server_state import form_of
+from impl.services.store.server_state import representation_of
 from impl.services.store.snapshot import Applied, CompactedLog, log_of
+from impl.services.store.snapshot_records import join_snapshot, split_snapshot
+from impl.services.store.state_encoding import STATES, full_state_conversion
 from impl.storage.journal import VERSION
 from specs.consensus.raft_membership import MembershipServer
 from specs.consensus.raft_reads import Read
@@ -26,13 +26,13 @@ from specs.consensus.raft_snapshots import Compacted, Compaction, SnapshotServer
 from specs.consensus.raft_store import HintingServer, StoreRequest, StoreServer, StoreState, StoreTimer
 
 Entries = tuple[Entry, ...]
-MAX_ENTRIES = 4 << 20
+MAX_MESSAGE_BYTES = 4 << 20
 """Maximum total size in bytes of the commands in one message."""
 REQUESTS = Codec({}, {machine.State: STATES})
 """The codec for requests and states. Raft treats commands as opaque, so a command is an encoded request."""
 
 
-def storing(
+def with_store_log(
     server: type[SnapshotServer],
     usual: type[HintingServer[Any, Any, Any]] = StoreServer,
     *,
@@ -45,7 +45,7 @@ def storing(
     """
 
     # Other server classes do not track responsive peers or learners.
-    lagging = rules_of(journal) if issubclass(usual, StoreServer) else ()
+    lagging = mixins_for(journal) if issubclass(usual, StoreServer) else ()
     base = server if issubclass(server, usual) else frozen(type(server.__name__, (server, usual), {}))
     if issubclass(base, MembershipServer):
         base = frozen(type(server.__name__, (*lagging, RunningMembership, base), {}))
@@ -63,7 +63,7 @@ def storing(
 
         def first_entries(self, leader: Compacted) -> Entries:
             """Return the no-op entry that a new leader appends to learn its commit index quickly."""
-            return (Entry(leader.current_term, cast(Any, NOTHING_TO_DO)),)
+            return (Entry(leader.current_term, cast(Any, NO_OP)),)
 
         def follower_of(self, follower: StoreState, leader: Node) -> StoreState:
             """Become a follower. Fast path: a default server that hears a leader is unchanged, unless the
@@ -82,7 +82,7 @@ def storing(
             size = 0
             for count, entry in enumerate(entries):
                 size += size_of(entry.command)
-                if size > MAX_ENTRIES:
+                if size > MAX_MESSAGE_BYTES:
                     return entries[: max(1, count)]
             return entries
 
@@ -90,57 +90,61 @@ def storing(
     return Storing
 
 
-def command_of(operation: op.Operation, read_ms: int, clock: int, session: int = 0, serial: int = 0) -> bytes:
+def encode_command(
+    operation: op.Operation, read_ms: int, clock: int, session: int = 0, serial: int = 0
+) -> bytes:
     """Encode a client operation as a command, stamped with a clock ID and its reading."""
     digest = b""
     if session:
         digest = blake2b(REQUESTS.pack(operation, op.Operation), digest_size=16).digest()
     request = op.Request(operation, read_ms, session, serial, clock, digest)
     command = REQUESTS.pack(request, op.Request)
-    if type(operation) is op.Put and type(operation.value) is bytes and len(command) <= SHORT:
-        if len(MADE) >= MOST_MADE:  # leftovers that went to another leader or never committed
-            MADE.clear()
-        MADE[command] = request
+    if type(operation) is op.Put and type(operation.value) is bytes and len(command) <= MAX_CACHED_BYTES:
+        if len(ENCODED) >= MAX_ENCODED:  # leftovers that went to another leader or never committed
+            ENCODED.clear()
+        ENCODED[command] = request
     return command
 
 
-MADE: dict[bytes, op.Request] = {}
+ENCODED: dict[bytes, op.Request] = {}
 """Short writes that this process has encoded but not yet applied, so that the leader need not decode them again."""
-MOST_MADE = 10_000
-SHORT = 1000
+MAX_ENCODED = 10_000
+MAX_CACHED_BYTES = 1000
 """Maximum size in bytes of a command that is cached."""
 
 
-def request_of(command: bytes) -> op.Request:
+def decode_command(command: bytes) -> op.Request:
     """Decode a command into a request."""
     request: op.Request = REQUESTS.unpack(command, op.Request)
     return request
 
 
-NOTHING_TO_DO = command_of(op.Get(""), read_ms=0, clock=0)
+NO_OP = encode_command(op.Get(""), read_ms=0, clock=0)
 """A no-op command that earlier versions also understand."""
 
-remembered = lru_cache(maxsize=10_000)(request_of)
+decode_cached = lru_cache(maxsize=10_000)(decode_command)
 """Cached decoding for short commands. Each is applied twice: when it commits and when it is compacted."""
 
 
 def apply(state: machine.State, command: bytes) -> machine.Outcome:
     """Apply a committed command to the state of the store."""
-    cached = MADE.pop(command, None)
-    return machine.apply(state, cached or (remembered if len(command) <= SHORT else request_of)(command))
+    cached = ENCODED.pop(command, None)
+    return machine.apply(
+        state, cached or (decode_cached if len(command) <= MAX_CACHED_BYTES else decode_command)(command)
+    )
 
 
 EMPTY = Applied(apply, machine.State())
 """The initial, empty store."""
 
 
-WHOLE = whole_states(apply)
+FULL_STATE = full_state_conversion(apply)
 """The conversion that encodes a snapshot's full state in a message."""
 
 
-def codec_of(names: Names, content: Values[Applied] = WHOLE) -> Codec:
+def build_codec(names: Names, content: Conversion[Applied] = FULL_STATE) -> Codec:
     """Build the codec for Raft messages and server states. `content` converts the state inside a snapshot."""
-    nodes = nodes_named(names)
+    nodes = node_conversion(names)
     plain = Codec(names, {Command: COMMANDS, Node: nodes})
 
     def snapshot_to_data(snapshot: Applied) -> Any:
@@ -166,24 +170,26 @@ def codec_of(names: Names, content: Values[Applied] = WHOLE) -> Codec:
             return CompactedLog(snapshot_from_data(data))
         return plain.value(data, Entries)
 
-    values: dict[Any, Values[Any]] = {
+    values: dict[Any, Conversion[Any]] = {
         Command: COMMANDS,
         Node: nodes,
-        Entries: Values(log_to_data, log_from_data),
-        Applied: Values(snapshot_to_data, snapshot_from_data, Divided(pieces, partial(joined, apply))),
-        Command | Read: REQUESTED,
-        StoreRequest: REQUESTED,
+        Entries: Conversion(log_to_data, log_from_data),
+        Applied: Conversion(
+            snapshot_to_data, snapshot_from_data, Splitter(split_snapshot, partial(join_snapshot, apply))
+        ),
+        Command | Read: CLIENT_REQUESTS,
+        StoreRequest: CLIENT_REQUESTS,
         Timer | Compaction: TIMERS,
         StoreTimer: TIMERS,
     }
-    return Codec(names, values, {state: form_of(state) for state in (Compacted, StoreState)})
+    return Codec(names, values, {state: representation_of(state) for state in (Compacted, StoreState)})
 
 
-REQUESTED: Values[Any] = Values(
+CLIENT_REQUESTS: Conversion[Any] = Conversion(
     lambda command: None if isinstance(command, Read) else COMMANDS.to_data(command),
     lambda data: Read() if data is None else COMMANDS.from_data(data),
 )
 """Conversion for client requests: a command, or None for a read."""
 ALL_TIMERS: dict[str, Any] = {timer.value: timer for kind in get_args(StoreTimer) for timer in kind}
-TIMERS: Values[Any] = Values(lambda timer: timer.value, ALL_TIMERS.__getitem__)
+TIMERS: Conversion[Any] = Conversion(lambda timer: timer.value, ALL_TIMERS.__getitem__)
 """Conversion for timers. Their values are unique across all timer enums, so no tag is needed."""

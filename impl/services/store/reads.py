@@ -17,13 +17,13 @@ from operator import itemgetter
 from typing import Any
 
 from checker.lang import Request
-from impl.calls import PATIENCE_S, Caller
+from impl.calls import REQUEST_TIMEOUT_S, Caller
 from impl.host import Busy, Host
-from impl.monitoring.metrics import Figures
+from impl.monitoring.metrics import NodeMetrics
 from impl.node import Input
 from specs.consensus.raft_reads import Read
 
-LOOKS_S = 0.05
+MIN_CHECK_S = 0.05
 """Minimum seconds between checks for timed-out reads."""
 
 Waiting = list[tuple[float, Caller]]
@@ -44,7 +44,7 @@ class Round:
         now, loop = time.perf_counter(), asyncio.get_running_loop()
         for arrived, caller in self.reads:
             loop.call_soon(caller.answer, answer)
-            self._owner.figures.answers.took(now - arrived)
+            self._owner.figures.answers.observe(now - arrived)
         self._owner.end(self)
 
     def refuse(self, *, done: bool | None) -> None:
@@ -65,9 +65,9 @@ class Reads:
         self._check_scheduled = False
 
     @property
-    def figures(self) -> Figures:
+    def figures(self) -> NodeMetrics:
         """The node's metrics."""
-        return self._host.figures
+        return self._host.metrics
 
     def __len__(self) -> int:
         """Return the number of pending reads."""
@@ -82,7 +82,7 @@ class Reads:
                 loop.call_soon(self._start_round)  # runs after the other requests that arrived with this one
             if not self._check_scheduled:
                 self._check_scheduled = True
-                loop.call_later(PATIENCE_S, self._check_timeouts)
+                loop.call_later(REQUEST_TIMEOUT_S, self._check_timeouts)
 
     def end(self, round_: Round) -> None:
         """Finish a round, and start the next one if reads are queued."""
@@ -97,13 +97,13 @@ class Reads:
             return
         self._round, self._queued = Round(self._queued, self), []
         try:
-            self._host.ask(Input("", Request(Read()), self._round))
+            self._host.submit(Input("", Request(Read()), self._round))
         except Busy:
             self._round.refuse(done=False)
 
     def _check_timeouts(self) -> None:
         """Fail the reads that have timed out, and schedule the next check."""
-        cutoff = time.perf_counter() - PATIENCE_S
+        cutoff = time.perf_counter() - REQUEST_TIMEOUT_S
         timed_out: Waiting = []
         if self._round is not None:
             expired, self._round.reads = _split_at(self._round.reads, cutoff)
@@ -116,7 +116,9 @@ class Reads:
         oldest = [*([] if self._round is None else self._round.reads[:1]), *self._queued[:1]]
         self._check_scheduled = bool(oldest)
         if oldest:
-            asyncio.get_running_loop().call_later(max(LOOKS_S, oldest[0][0] - cutoff), self._check_timeouts)
+            asyncio.get_running_loop().call_later(
+                max(MIN_CHECK_S, oldest[0][0] - cutoff), self._check_timeouts
+            )
 
 
 def _split_at(reads: Waiting, cutoff: float) -> tuple[Waiting, Waiting]:

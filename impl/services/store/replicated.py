@@ -17,23 +17,23 @@ from impl.services.store.changes import Changes
 from impl.services.store.early_entries import HEARTBEAT, early_steps
 from impl.services.store.machine import State
 from impl.services.store.members import size_of
+from impl.services.store.pending_requests import PendingRequests
 from impl.services.store.roster import Roster
 from impl.services.store.server_state import server_of
 from impl.services.store.snapshot import Applied, log_of
 from impl.services.store.timing import (
     KEY_BYTES,
+    LAG_FACTOR,
     MANY_KEYS,
     MAX_BYTES,
     MAX_LOG,
-    MOST_KEPT,
-    PATIENCE,
+    MAX_RETAINED,
     compactions,
     heartbeats,
     is_better_candidate,
-    only_gathers,
+    is_still_batching,
     stays_far_behind,
 )
-from impl.services.store.waiting import Waiting
 from impl.services.store.watching import Watchers
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import (
@@ -59,11 +59,11 @@ class Replicated(Service):
         self.changes = Changes()
         self.watchers = Watchers(self.changes)
         self.connected: Callable[[], Collection[str]] = tuple  # returns the labels of connected peers
-        self.time_passes: Callable[[], None] = lambda: None  # called after requests are applied
+        self.on_applied: Callable[[], None] = lambda: None  # called after requests are applied
         self.beats = 0  # number of AppendEntries received from a current leader
         self.max_log = max_log
-        self.patience = PATIENCE
-        self.waiting = Waiting()
+        self.patience = LAG_FACTOR
+        self.waiting = PendingRequests()
         self.leader: NodeId | None = None  # the last leader that this node heard from
         self._bytes = 0  # command bytes applied since the last snapshot
         self._keys: set[str] = set()  # keys changed by multi-key requests since the last snapshot
@@ -104,7 +104,7 @@ class Replicated(Service):
         """True if the leader should delay the write until it can send the new entries. The next heartbeat
         ends the wait.
         """
-        return not batch.refused and only_gathers(batch.steps, self._sent)
+        return not batch.refused and is_still_batching(batch.steps, self._sent)
 
     def early(self, batch: Batch) -> Sequence[Step]:
         """Return the steps whose entries the leader may send in parallel with its own write."""
@@ -199,7 +199,7 @@ class Replicated(Service):
         if is_short or not self._has_lagging_peer(server):
             return 0
         state = self.applied.state
-        return min(MOST_KEPT, 2 * max(len(state.entries), state.size // 1000))
+        return min(MAX_RETAINED, 2 * max(len(state.entries), state.size // 1000))
 
     def _observe_message(self, step: Step) -> None:
         """Count replies from peers, and record the sender of AppendEntries in the current term as the leader."""
@@ -222,15 +222,15 @@ class Replicated(Service):
             self._bytes, self._keys, self._earlier_keys = 0, set(), 0
         last_applied, self._earlier_keys = len(self.applied), len(self._keys)
         entries = server.log[last_applied : server.commit_index]
-        self.applied, answers = self.applied.answering(entries, self._record_changes)
+        self.applied, answers = self.applied.apply_entries(entries, self._record_changes)
         self._bytes += sum(size_of(entry.command) for entry in entries)
         if self._covered is not snapshot:
             self._covered.later.clear()  # otherwise the old snapshot would keep all later states in memory
             self._covered = snapshot
         if self.applied is not snapshot:
             snapshot.later[:] = [self.applied]
-        self.watchers.look()
-        self.time_passes()
+        self.watchers.notify()
+        self.on_applied()
         for index, entry, answer in zip(count(last_applied + 1), entries, answers, strict=False):
             self.waiting.applied(index, entry.term, answer)
 

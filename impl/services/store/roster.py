@@ -15,11 +15,11 @@ from typing import Any, cast
 
 from checker.lang.values import number_of
 from impl.labels import name_in, number_in
-from impl.services.store.members import Members, first
+from impl.services.store.members import Members, initial_members
 from specs.consensus.raft_membership import Configuration
 from specs.consensus.raft_server import Node
 
-Told = Callable[[Mapping[str, str | None]], None]
+RosterCallback = Callable[[Mapping[str, str | None]], None]
 """A callback that receives the peer address of each node by label. The address is None for initial nodes."""
 
 
@@ -30,11 +30,11 @@ class Roster:
         """`names` are the initial nodes, and `urls` are their client addresses."""
         self.names: dict[Any, str] = dict(names)  # node labels
         self.urls = dict(urls)
-        self.members: Members = first(len(names))
+        self.members: Members = initial_members(len(names))
         self.is_settled = True
         self._initial = dict(names)
         self._scheme = next(iter(urls.values()), "").partition("://")[0]
-        self._callback: Told | None = None
+        self._callback: RosterCallback | None = None
         self._addresses: dict[str, str | None] = dict.fromkeys(names.values())
         self._early_peers: dict[str, str] = {}  # addresses of nodes that connected before the log named them
 
@@ -43,14 +43,14 @@ class Roster:
         """The names of the initial nodes."""
         return [*self._initial.values()]
 
-    def tell(self, callback: Told) -> None:
+    def tell(self, callback: RosterCallback) -> None:
         """Register a callback, and call it with the known nodes now and after every change."""
         self._callback = callback
         callback(self._addresses)
 
     def follow(self, latest: Configuration | None, *, is_settled: bool) -> None:
         """Update the roster from the latest configuration in the log. `is_settled` is True once it is committed."""
-        members = first(len(self._initial)) if latest is None else cast(Members, latest)
+        members = initial_members(len(self._initial)) if latest is None else cast(Members, latest)
         if members is self.members and is_settled == self.is_settled:
             return
         self.members, self.is_settled = members, is_settled

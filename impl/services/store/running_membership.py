@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, cast
 
 from checker.lang import Map, Send, evolve
-from impl.services.store.members import Members, first
+from impl.services.store.members import Members, initial_members
 from impl.services.store.snapshot import log_of
 from specs.consensus.raft_membership import Configuration
 from specs.consensus.raft_reads import Confirm
@@ -34,7 +34,7 @@ class RunningMembership(Rules):
 
     def configuration(self, server: StoreState) -> Members:
         """Return the latest configuration in the log, committed or not."""
-        return cast(Members, log_of(server).configuration or first(self.nodes))
+        return cast(Members, log_of(server).configuration or initial_members(self.nodes))
 
     def is_settled(self, leader: StoreState) -> bool:
         """True if the latest configuration is committed."""
@@ -80,7 +80,7 @@ class RunningMembership(Rules):
     def tracking(self, server: StoreState, next_index: int) -> StoreState:
         """Return the server with `next_index` and `match_index` entries for exactly the current members."""
         current = self.members(server)
-        if current is first(self.nodes).all or current == server.next_index.keys():
+        if current is initial_members(self.nodes).all or current == server.next_index.keys():
             return server
         return evolve(
             server,

@@ -11,13 +11,13 @@ from typing import Any, cast
 from starlette.exceptions import HTTPException
 
 from checker.lang import Timeout
-from impl.calls import Caller, Pending, Refused, give
+from impl.calls import Caller, Pending, Refused, submit
 from impl.host import Busy, Host
 from impl.node import Input
 from impl.services.store import operations as op
-from impl.services.store.lease_timer import PassingTime, read_clock
+from impl.services.store.lease_timer import LeaseTimer, read_clock
 from impl.services.store.machine import is_read, perform
-from impl.services.store.protocol import command_of
+from impl.services.store.protocol import encode_command
 from impl.services.store.reads import Reads
 from impl.services.store.replicated import Replicated
 from impl.services.store.roster import Roster
@@ -31,25 +31,25 @@ OVERHEAD = 10_000
 """Bytes charged per request on top of its size, since a long log uses more memory than its payload."""
 
 
-HANDS_OVER_S = 1.0
+TRANSFER_TIMEOUT_S = 1.0
 """Maximum seconds that a stopping leader waits for a leadership transfer."""
 
 
-async def leave(host: Host) -> None:
+async def prepare_shutdown(host: Host) -> None:
     """Prepare for shutdown: end all watches so that they resume elsewhere, and transfer leadership."""
     cast(Replicated, host.service).watchers.end()
-    await hand_over(host)
+    await transfer_leadership(host)
 
 
-async def hand_over(host: Host) -> None:
+async def transfer_leadership(host: Host) -> None:
     """If this node is the leader, transfer leadership and wait until that completes or times out."""
 
     if not is_leader(host.node) or host.service.released or len(server_of(host.node).match_index) == 1:
         return
     with suppress(TimeoutError, Busy):  # a halted node accepts no input
-        async with asyncio.timeout(HANDS_OVER_S):
-            await host.room()
-            host.ask(Input("", Timeout(Transfer.TRANSFER)))
+        async with asyncio.timeout(TRANSFER_TIMEOUT_S):
+            await host.wait_for_room()
+            host.submit(Input("", Timeout(Transfer.TRANSFER)))
             while is_leader(host.node):
                 await asyncio.sleep(0.005)
 
@@ -64,7 +64,7 @@ class StoreNode:
         self._waiting = 0
         self._reads = Reads(host)
         self._clock = SystemRandom().getrandbits(62)  # a new clock ID at each start
-        service.time_passes = PassingTime(host, lambda: service.applied.state, self._clock).look
+        service.on_applied = LeaseTimer(host, lambda: service.applied.state, self._clock).reschedule
 
     async def ask(self, operation: op.Operation, session: int, serial: int) -> op.Answer:
         """Execute an operation. Reads bypass the log if all nodes support that.
@@ -85,13 +85,13 @@ class StoreNode:
 
     def write(self, operation: op.Operation, caller: Caller, session: int = 0, serial: int = 0) -> None:
         """Append an operation to the log. The caller receives either the result or a failure."""
-        command = command_of(operation, read_clock(), self._clock, session, serial)
+        command = encode_command(operation, read_clock(), self._clock, session, serial)
         size = len(command) + OVERHEAD
         if not self._has_room(size):
             caller.refuse(done=False)
             return
         self._waiting += size
-        give(self.host, "", command, caller, partial(self._release, size))
+        submit(self.host, "", command, caller, partial(self._release, size))
 
     def _release(self, size: int) -> None:
         """Stop counting a finished request towards the pending bytes."""

@@ -11,7 +11,7 @@ from typing import Any, cast
 
 from checker.lang import Durable, Map, Volatile, frozen
 from impl import node
-from impl.codec import Form
+from impl.codec import Representation
 from impl.services.store.snapshot import Applied, CompactedLog, log_of
 from specs.consensus.raft_server import Entry, Node, Role
 from specs.consensus.raft_snapshots import Compacted
@@ -43,7 +43,7 @@ class StoredServer:
     match_index: Volatile[Map[Node, int]]
 
 
-def stored(server: Compacted) -> StoredServer:
+def to_stored(server: Compacted) -> StoredServer:
     """Convert a server to its serialised form."""
     log = log_of(server)
     return StoredServer(
@@ -59,7 +59,7 @@ def stored(server: Compacted) -> StoredServer:
     )
 
 
-def form_of(state_type: type[Compacted]) -> Form[Any]:
+def representation_of(state_type: type[Compacted]) -> Representation[Any]:
     """Return the serialised representation for a server state class. Fields that earlier versions lack are
     volatile and omitted.
     """
@@ -78,4 +78,4 @@ def form_of(state_type: type[Compacted]) -> Form[Any]:
             covered=len(record.snapshot),
         )
 
-    return Form(StoredServer, stored, from_stored)
+    return Representation(StoredServer, to_stored, from_stored)

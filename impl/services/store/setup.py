@@ -9,17 +9,17 @@ from impl.host import Host
 from impl.http.application import application
 from impl.labels import name_in
 from impl.node import Node
-from impl.services.assembly import Assembly, Place, fitting
+from impl.services.assembly import Assembly, NodeConfig, select_protocol
 from impl.services.store import http
-from impl.services.store.digests import DIGEST, NOTHING
-from impl.services.store.earlier_versions import readable
+from impl.services.store.compatibility import downgrade_message
+from impl.services.store.digests import DIGEST, OMITTED
 from impl.services.store.export_route import ExportRoute
-from impl.services.store.leadership import Leadership, Observed
+from impl.services.store.leadership import Leadership, MonitoredService
 from impl.services.store.membership_route import Membership
-from impl.services.store.packed_states import whole_states
-from impl.services.store.protocol import EMPTY, apply, codec_of, storing
+from impl.services.store.protocol import EMPTY, apply, build_codec, with_store_log
 from impl.services.store.roster import Roster
-from impl.services.store.server import StoreNode, leave
+from impl.services.store.server import StoreNode, prepare_shutdown
+from impl.services.store.state_encoding import full_state_conversion
 from impl.services.store.watch_route import Watch
 from impl.storage.journal import EARLIER
 from specs.consensus.raft_server import Node as Server
@@ -29,19 +29,19 @@ from specs.consensus.raft_store import HintingServer, StoreServer
 from specs.consensus.raft_transfer import Transfer
 
 
-def assemble(config: Place, spec: type[Any] | None = None) -> Assembly:
+def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a store node: a Raft server, its state machine and its HTTP application."""
     names = config.members(Server)
     default: type[Any] = HintingServer if config.journal == EARLIER else StoreServer
-    server = storing(fitting(spec or default, SnapshotServer), default, journal=config.journal)
+    server = with_store_log(select_protocol(spec or default, SnapshotServer), default, journal=config.journal)
     protocol = server(nodes=len(names))
     roster = Roster(names, config.urls)
-    service = Observed(EMPTY, Leadership(name_in(config.name), roster.name, config.log), roster)
+    service = MonitoredService(EMPTY, Leadership(name_in(config.name), roster.name, config.log), roster)
     node = Node(protocol, config.member(Server))
 
     def app(host: Host) -> Any:
         store = StoreNode(host, service, roster)
-        service.connected = lambda: host.figures.connected()
+        service.connected = lambda: host.metrics.connected()
         routes = [
             *http.Store(store.ask, service.changes).routes,
             *Watch(store).routes,
@@ -61,20 +61,20 @@ def assemble(config: Place, spec: type[Any] | None = None) -> Assembly:
     return Assembly(
         node=node,
         service=service,
-        codec=codec_of(names, whole_states(apply)),
-        noted=codec_of(names, DIGEST),
-        brief=codec_of(names, NOTHING),
+        codec=build_codec(names, full_state_conversion(apply)),
+        journal_codec=build_codec(names, DIGEST),
+        digest_codec=build_codec(names, OMITTED),
         names=roster.names,
         delays={
             Timer.ELECTION: config.timing.patience,
             Timer.HEARTBEAT: config.timing.heartbeat,
             Transfer.PATIENCE: config.timing.patience,
         },
-        patient={Timer.ELECTION},
+        deferrable_timers={Timer.ELECTION},
         heartbeat=Timer.HEARTBEAT,
         application=app,
-        for_released=readable,
-        leave=leave,
+        downgrade=downgrade_message,
+        leave=prepare_shutdown,
         runs=SnapshotServer,
         roster=roster,
     )

@@ -12,16 +12,16 @@ from checker.lang.values import number_of
 from impl.node import Input
 from impl.services.store import operations as op
 from impl.services.store import simulated_changes
-from impl.services.store.changes import Missing
-from impl.services.store.histories import answered, called, watched
-from impl.services.store.lease_timer import no_request, wait_ms
+from impl.services.store.changes import HistoryCompacted
+from impl.services.store.histories import completion_event, invocation_event, watch_event
+from impl.services.store.lease_timer import clock_update, wait_ms
 from impl.services.store.machine import State, is_read, perform
-from impl.services.store.protocol import command_of
+from impl.services.store.protocol import encode_command
 from impl.services.store.replicated import Replicated
 from impl.services.store.simulated_changes import Change
 from impl.services.store.watching import Keys, Watcher
 from impl.simulation.cluster import Cluster, Host, Parts
-from impl.simulation.services import Served
+from impl.simulation.services import ServiceSubject
 from impl.simulation.users import Event, History, User
 from impl.timers import Delays
 from specs.consensus.raft_reads import Read
@@ -31,17 +31,17 @@ from specs.consensus.raft_store import Candidacy
 from specs.consensus.raft_transfer import Transfer
 
 MAX_LOG = 6
-GIVES_UP = 0.01
+GIVE_UP_PROBABILITY = 0.01
 """Probability that a client gives up instead of retrying, and never learns the outcome."""
 LEASE_MS = 100
 EXPIRES_MS = 150
-TELLS_S = 0.05
+CLOCK_CHECK_S = 0.05
 """Seconds between checks for whether the log needs a clock update."""
-LOOKS_S = (0.02, 0.2)
+POLL_S = (0.02, 0.2)
 """Range of seconds between two polls by a watcher."""
-MOVES = 0.1
+SWITCH_PROBABILITY = 0.1
 """Probability that a watcher switches to another node on a poll."""
-HANDS_OVER_S = (0.1, 3.0)
+TRANSFER_S = (0.1, 3.0)
 AT_ONCE_S = (0.01, 1.0)
 
 
@@ -52,11 +52,15 @@ class StoreUser(User):
 
     def called(self, time: float) -> Event | None:
         """Return the invocation event, or None when opening a session, which is not part of the history."""
-        return None if isinstance(self.left[0], op.Open) else called(self.name, time, self.left[0])
+        return None if isinstance(self.left[0], op.Open) else invocation_event(self.name, time, self.left[0])
 
     def answered(self, time: float, answer: op.Answer | None) -> Event | None:
         """Return the completion event, or None when opening a session."""
-        return None if isinstance(self.left[0], op.Open) else answered(self.name, time, self.left[0], answer)
+        return (
+            None
+            if isinstance(self.left[0], op.Open)
+            else completion_event(self.name, time, self.left[0], answer)
+        )
 
 
 class Client(StoreUser):
@@ -131,11 +135,11 @@ class Client(StoreUser):
         if is_read(self.left[0], self._session):
             return "", Read()
         read_ms, clock = int(host.clock() * 1000), number_of(host.me)
-        return "", command_of(self.left[0], read_ms, clock, self._session, self._serial)
+        return "", encode_command(self.left[0], read_ms, clock, self._session, self._serial)
 
     def retry(self, *, done: bool | None) -> None:
         """Resend the request, which the session makes safe. Occasionally give up instead."""
-        if self.cluster.chance.random() < GIVES_UP and not isinstance(self.left[0], op.Open):
+        if self.cluster.rng.random() < GIVE_UP_PROBABILITY and not isinstance(self.left[0], op.Open):
             self.give_up()
         else:
             self.later()
@@ -169,38 +173,42 @@ class SimulatedWatcher:
         self._service: Replicated | None = None
         self._watcher: Watcher | None = None
 
-    def look(self) -> None:
+    def poll(self) -> None:
         """Poll for changes, first switching nodes if necessary or at random. The new node must have reached
         the same revision.
         """
-        self._cluster.clockwork.after(self._cluster.chance.uniform(*LOOKS_S), self.look)
+        self._cluster.scheduler.after(self._cluster.rng.uniform(*POLL_S), self.poll)
         services = [cast(Replicated, host.parts.service) for host in self._cluster.hosts.values() if host.up]
-        if self._watcher is None or self._service not in services or self._cluster.chance.random() < MOVES:
+        if (
+            self._watcher is None
+            or self._service not in services
+            or self._cluster.rng.random() < SWITCH_PROBABILITY
+        ):
             self._switch_node([service for service in services if service.changes.revision >= self._revision])
         if self._service is None or self._watcher is None:
             return
         after = self._revision
         try:
             changes = self._service.watchers.take(self._watcher)
-        except Missing as error:  # a real client would list the keys again
+        except HistoryCompacted as error:  # a real client would list the keys again
             self._revision, self._watcher = max(after, error.since), None
             return
         self._revision = self._watcher.revision
         if self._revision > after:
-            now = self._cluster.clockwork.now
-            self._history.append(watched(self._name, now, after, self._revision, changes))
+            now = self._cluster.scheduler.now
+            self._history.append(watch_event(self._name, now, after, self._revision, changes))
 
     def _switch_node(self, services: list[Replicated]) -> None:
         if self._service is not None and self._watcher is not None:
             self._service.watchers.remove(self._watcher)
-        self._service = self._cluster.chance.choice(services) if services else None
+        self._service = self._cluster.rng.choice(services) if services else None
         self._watcher = None
         if self._service is not None:
             self._watcher = Watcher(Keys("", prefix=True), self._revision)
             self._service.watchers.add(self._watcher)
 
 
-class Unheard:
+class NullCaller:
     """A caller that discards the outcome of its request."""
 
     def answer(self, answer: Any) -> None:
@@ -210,7 +218,7 @@ class Unheard:
         """Ignore the failure."""
 
 
-class SimulatedStore(Served):
+class SimulatedStore(ServiceSubject):
     """The simulation of the store. `server` is its protocol, which may be a deliberately broken variant."""
 
     def __init__(self, server: type[SnapshotServer] | None = None) -> None:
@@ -220,11 +228,11 @@ class SimulatedStore(Served):
         """Add timers for leadership transfers and for elections without pre-vote, which operators and
         upgrades cause.
         """
-        return {**super().pace(rng), Transfer.TRANSFER: HANDS_OVER_S, Candidacy.AT_ONCE: AT_ONCE_S}
+        return {**super().pace(rng), Transfer.TRANSFER: TRANSFER_S, Candidacy.AT_ONCE: AT_ONCE_S}
 
     def work(self, rng: Random, seconds: float) -> tuple[Any, ...]:
         """Generate the client operations and the membership changes."""
-        return super().work(rng, seconds) + simulated_changes.drawn(rng, seconds / 2)
+        return super().work(rng, seconds) + simulated_changes.draw_changes(rng, seconds / 2)
 
     def parts(self, me: Any) -> Parts:
         """Build a server that compacts its log often, so that peers need snapshots."""
@@ -236,20 +244,20 @@ class SimulatedStore(Served):
     def begin(self, cluster: Cluster, work: Sequence[Any], history: History) -> Callable[[], bool]:
         """Start the clients, two watchers, the membership changes and the lease timer."""
         for number in (1, 2):
-            SimulatedWatcher(cluster, f"watcher {number}", history).look()
-        tell_time(cluster)
+            SimulatedWatcher(cluster, f"watcher {number}", history).poll()
+        run_lease_timer(cluster)
         operator = tuple(item for item in work if isinstance(item, Change))
-        simulated_changes.begin(cluster, operator)
+        simulated_changes.schedule(cluster, operator)
         return super().begin(cluster, [item for item in work if not isinstance(item, Change)], history)
 
 
-def tell_time(cluster: Cluster) -> None:
+def run_lease_timer(cluster: Cluster) -> None:
     """Periodically make each leader propose a clock update if a lease is due."""
-    cluster.clockwork.after(TELLS_S, partial(tell_time, cluster))
+    cluster.scheduler.after(CLOCK_CHECK_S, partial(run_lease_timer, cluster))
     for host in cluster.hosts.values():
         server = host.parts.node.states.get("") if host.up else None
         if server is None or server.role is not Role.LEADER:
             continue
         read_ms, clock = int(host.clock() * 1000), number_of(host.me)
         if wait_ms(cast(Replicated, host.parts.service).applied.state, clock, read_ms) == 0:
-            host.hear(Input("", Request(no_request(read_ms, clock)), Unheard()))
+            host.enqueue(Input("", Request(clock_update(read_ms, clock)), NullCaller()))

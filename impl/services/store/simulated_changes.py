@@ -19,17 +19,17 @@ from impl.services.store.members import Joined, Members, members
 from impl.services.store.running_membership import RunningMembership
 from impl.services.store.server_state import is_leader, server_of
 from impl.simulation.cluster import Cluster, Host
-from impl.simulation.protocols import Nobody
+from impl.simulation.protocols import NullCaller
 from specs.consensus.raft_server import Node
 from specs.consensus.raft_store import StoreState
 
-SHARE = 0.5
+CHANGE_PROBABILITY = 0.5
 """Fraction of simulation runs that include membership changes."""
-CHANGES = 8
+MAX_CHANGES = 8
 """Maximum number of membership changes per run."""
-HIGHEST = 6
+MAX_NODE = 6
 """Maximum node number."""
-AGAIN_S = 0.1
+RETRY_S = 0.1
 """Seconds before the operator retries."""
 
 
@@ -43,39 +43,41 @@ class Change:
     choice: float
 
 
-def drawn(rng: Random, seconds: float) -> tuple[Change, ...]:
+def draw_changes(rng: Random, seconds: float) -> tuple[Change, ...]:
     """Generate the random membership changes for one run."""
-    if rng.random() > SHARE:
+    if rng.random() > CHANGE_PROBABILITY:
         return ()
-    times = sorted(round(rng.uniform(0, seconds), 4) for _ in range(rng.randint(1, CHANGES)))
+    times = sorted(round(rng.uniform(0, seconds), 4) for _ in range(rng.randint(1, MAX_CHANGES)))
     return tuple(Change(at, round(rng.random(), 4)) for at in times)
 
 
-def begin(cluster: Cluster, changes: tuple[Change, ...]) -> None:
+def schedule(cluster: Cluster, changes: tuple[Change, ...]) -> None:
     """Schedule the membership changes."""
     for change in changes:
-        cluster.clockwork.after(change.at, partial(ask, cluster, change))
+        cluster.scheduler.after(change.at, partial(propose, cluster, change))
 
 
-def ask(cluster: Cluster, change: Change) -> None:
+def propose(cluster: Cluster, change: Change) -> None:
     """Submit a change to a leader, or retry later if no leader can accept one."""
     for host in [*cluster.hosts.values()]:
         if host.up and is_leader(host.parts.node):
             protocol = cast(RunningMembership, host.parts.node.protocol)
-            if options := host.compute(partial(allowed, protocol, server_of(host.parts.node))):
+            if options := host.compute(partial(allowed_configurations, protocol, server_of(host.parts.node))):
                 new = options[int(change.choice * len(options))]
-                make_room(cluster, new)
-                host.hear(Input("", Request(new), Nobody()))
+                start_new_hosts(cluster, new)
+                host.enqueue(Input("", Request(new), NullCaller()))
                 return
-    cluster.clockwork.after(AGAIN_S, partial(ask, cluster, change))
+    cluster.scheduler.after(RETRY_S, partial(propose, cluster, change))
 
 
-def allowed(protocol: RunningMembership, leader: StoreState) -> list[Members]:
+def allowed_configurations(protocol: RunningMembership, leader: StoreState) -> list[Members]:
     """Return the configurations that the leader would accept now."""
-    return [new for new in possible(protocol.configuration(leader)) if protocol.may_follow(leader, new)]
+    return [
+        new for new in next_configurations(protocol.configuration(leader)) if protocol.may_follow(leader, new)
+    ]
 
 
-def possible(current: Members) -> list[Members]:
+def next_configurations(current: Members) -> list[Members]:
     """Return every configuration that adds, promotes or removes one node."""
 
     def changed(voters: frozenset[Node], learners: frozenset[Node], *joined: Joined) -> Members:
@@ -84,19 +86,19 @@ def possible(current: Members) -> list[Members]:
     new = Node(current.given + 1)
     joins = [changed(current.voters, current.learners | {new}, Joined(new, f"n{current.given + 1}", "", ""))]
     votes = [
-        changed(current.voters | {node}, current.learners - {node}) for node in ordered(current.learners)
+        changed(current.voters | {node}, current.learners - {node}) for node in sort_nodes(current.learners)
     ]
-    leaves = [changed(current.voters - {node}, current.learners - {node}) for node in ordered(current.all)]
-    return [*(joins if current.given < HIGHEST else []), *votes, *leaves]
+    leaves = [changed(current.voters - {node}, current.learners - {node}) for node in sort_nodes(current.all)]
+    return [*(joins if current.given < MAX_NODE else []), *votes, *leaves]
 
 
-def ordered(nodes: frozenset[Node]) -> list[Node]:
+def sort_nodes(nodes: frozenset[Node]) -> list[Node]:
     """Sort nodes by number."""
     return sorted(nodes, key=number_of)
 
 
-def make_room(cluster: Cluster, new: Members) -> None:
+def start_new_hosts(cluster: Cluster, new: Members) -> None:
     """Start a simulated host for each new learner."""
-    for node in ordered(new.learners - cluster.hosts.keys()):
+    for node in sort_nodes(new.learners - cluster.hosts.keys()):
         cluster.hosts[node] = host = Host(cluster, node)
         host.start()

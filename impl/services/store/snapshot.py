@@ -54,9 +54,9 @@ class Applied:
         for cached in self.later:
             if entries and len(cached) == len(self) + len(entries) and cached.last == entries[-1]:
                 return cached
-        return self.answering(entries)[0]
+        return self.apply_entries(entries)[0]
 
-    def answering(
+    def apply_entries(
         self,
         entries: tuple[Entry, ...],
         on_request: Callable[[Any, Any], object] = lambda before, after: None,

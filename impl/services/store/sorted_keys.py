@@ -15,9 +15,9 @@ from heapq import merge
 from itertools import groupby, islice, takewhile
 from typing import Any
 
-from impl.http.listing import first_of
+from impl.http.listing import select_keys
 from impl.services.store import operations as op
-from impl.services.store.changes import Changes, Missing
+from impl.services.store.changes import Changes, HistoryCompacted
 from impl.tables import Table
 
 MAX_CHANGED = 20_000
@@ -42,11 +42,11 @@ class SortedKeys:
         async with self._sorting:
             keys, changed = self._keys, self._changed_keys(store.revision)
             if changed is None and after and self._changes is not None:
-                keys, changed = await asyncio.to_thread(in_order, store.entries), []
+                keys, changed = await asyncio.to_thread(sort_keys, store.entries), []
                 self._keys, self._revision = keys, store.revision
         if changed is None:
             return await asyncio.to_thread(listed, store.entries, prefix, after, limit)
-        return await asyncio.to_thread(listed_among, store.entries, [keys, changed], prefix, after, limit)
+        return await asyncio.to_thread(merge_page, store.entries, [keys, changed], prefix, after, limit)
 
     def _changed_keys(self, revision: int) -> list[str] | None:
         """Return the sorted keys that changed since the index was built, or None if they are unknown or too many."""
@@ -54,7 +54,7 @@ class SortedKeys:
             return None
         try:
             changes = self._changes.after(self._revision)
-        except Missing:
+        except HistoryCompacted:
             return None
         return sorted({change.key for change in changes}) if len(changes) <= MAX_CHANGED else None
 
@@ -63,10 +63,10 @@ def listed(entries: Entries, prefix: str, after: str, limit: int) -> dict[str, A
     """Scan for up to `limit` keys with `prefix` that sort after `after`. The result has their revisions and
     whether more follow.
     """
-    return first_of(((key, entry.revision) for key, entry in entries.items()), prefix, after, limit)
+    return select_keys(((key, entry.revision) for key, entry in entries.items()), prefix, after, limit)
 
 
-def listed_among(
+def merge_page(
     entries: Entries, candidates: Iterable[Sequence[str]], prefix: str, after: str, limit: int
 ) -> dict[str, Any]:
     """Return a page of keys by merging sorted sequences, which together must contain every key."""
@@ -76,10 +76,10 @@ def listed_among(
     )
     matching = takewhile(lambda key: key.startswith(prefix), (key for key, _ in groupby(merge(*tails))))
     items = ((key, entry.revision) for key in matching if (entry := entries[key]) is not None)
-    return first_of(islice(items, limit + 1), prefix, after, limit)
+    return select_keys(islice(items, limit + 1), prefix, after, limit)
 
 
-def in_order(keys: Iterable[str]) -> list[str]:
+def sort_keys(keys: Iterable[str]) -> list[str]:
     """Sort keys in short runs and merge them, so that other threads can run in between."""
     rest, runs = iter(keys), list[list[str]]()
     while run := sorted(islice(rest, RUN_LENGTH)):

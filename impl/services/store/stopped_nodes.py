@@ -27,18 +27,25 @@ from impl.cluster.lineage import BORN
 from impl.cluster.settings import FILE, Timing
 from impl.labels import name_in
 from impl.node import Records
-from impl.services.assembly import Place
+from impl.services.assembly import NodeConfig
 from impl.services.store.machine import State
 from impl.services.store.setup import assemble
 from impl.services.store.snapshot import Applied, log_of
 from impl.storage.archive import Archive
 from impl.storage.disk import checksum_of
-from impl.storage.file_errors import reason
-from impl.storage.integrity import ANYBODY, VERSION, Files, has_content, look, objection
+from impl.storage.file_errors import explain_file_error
+from impl.storage.integrity import (
+    UNKNOWN_OWNER,
+    VERSION,
+    Files,
+    find_integrity_problem,
+    has_content,
+    inspect_database,
+)
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_store import StoreServer, StoreState
 
-OTHERS = "Use the folder of another node, or restore this folder from a backup."
+UNREADABLE_HINT = "Use the folder of another node, or restore this folder from a backup."
 
 
 @frozen
@@ -61,7 +68,7 @@ class StoppedNode:
         return self.after.last.term if self.after.last else 0, len(self.after)
 
 
-def folders_of_nodes(folder: Path) -> list[Path]:
+def find_node_folders(folder: Path) -> list[Path]:
     """Return `folder` itself if it is a node's folder, else the node folders inside it.
 
     Raises:
@@ -81,7 +88,7 @@ def folders_of_nodes(folder: Path) -> list[Path]:
 
 
 @frozen
-class Remains:
+class Survivors:
     """What survives of a cluster: the node with the most up-to-date log, and the nodes that never lost a
     write or a disk.
     """
@@ -99,7 +106,7 @@ class Remains:
         """True if the intact nodes form a majority, so no committed entry can be missing."""
         return self.best.protocol.is_quorum(self.best.server, self.whole)
 
-    def doubts(self) -> list[str]:
+    def caveats(self) -> list[str]:
         """Return notes for the operator about which writes may be missing."""
         voters = self.best.protocol.voters(self.best.server)
         count = len(self.whole & voters)
@@ -114,7 +121,7 @@ class Remains:
         return [*self.unreadable, *lines]
 
 
-def read_best(folders: Sequence[Path]) -> Remains:
+def read_best(folders: Sequence[Path]) -> Survivors:
     """Read the folders and select the node with the most up-to-date log.
 
     Raises:
@@ -147,7 +154,7 @@ def read_best(folders: Sequence[Path]) -> Remains:
     if best is None:
         raise errors[0]
     trusted = frozenset(node.me for node in intact if len(born_ids.get(node.label, ())) < 2)
-    return Remains(best, trusted, tuple(f"{e.problem.what}: {e.problem.why}" for e in errors))
+    return Survivors(best, trusted, tuple(f"{e.problem.what}: {e.problem.why}" for e in errors))
 
 
 def read(folder: Path) -> StoppedNode:
@@ -161,7 +168,7 @@ def read(folder: Path) -> StoppedNode:
             return _read(folder, _copy_database(folder, Path(copy)))
     except (OSError, sqlite3.Error) as error:
         path = Path(getattr(error, "filename", None) or folder)
-        raise _unreadable_error(folder, reason(error, path)) from error
+        raise _unreadable_error(folder, explain_file_error(error, path)) from error
 
 
 @contextmanager
@@ -192,21 +199,23 @@ def _copy_database(folder: Path, copy: Path) -> Files:
 
 
 def _read(folder: Path, files: Files) -> StoppedNode:
-    info = look(files)
+    info = inspect_database(files)
     if info.version != VERSION:
         raise _unreadable_error(
             folder, f"another version of Quorate wrote the files (schema {info.version}, not {VERSION})"
         )
     if not info.fits:
         raise _unreadable_error(folder, "the files are damaged, or date from different times")
-    is_whole = not objection(files, ANYBODY)  # check first: opening the database empties the WAL
-    owner = info.owner or ANYBODY
+    is_whole = not find_integrity_problem(
+        files, UNKNOWN_OWNER
+    )  # check first: opening the database empties the WAL
+    owner = info.owner or UNKNOWN_OWNER
     service, nodes = _read_origin(folder)
     if service != "store":
         raise _unreadable_error(
             folder, f"the files belong to a `{service}`, and only a store can be exported"
         )
-    config = Place(owner.node or folder.resolve().name, nodes, dict.fromkeys(nodes, ""), Timing(), "")
+    config = NodeConfig(owner.node or folder.resolve().name, nodes, dict.fromkeys(nodes, ""), Timing(), "")
     try:
         node = assemble(config)
     except ValueError as error:  # an earlier version did not write the name
@@ -258,5 +267,5 @@ def _unreadable_error(folder: Path, why: str) -> CallError:
         "export/no-node",
         f"the data of the node in `{folder}` cannot be read",
         why=f"{why[:1].upper()}{why[1:]}.",
-        instead=OTHERS,
+        instead=UNREADABLE_HINT,
     )

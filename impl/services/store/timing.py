@@ -26,17 +26,17 @@ KEY_BYTES = 2000
 """Bytes charged for each key that a multi-key entry changes. Compaction writes one record per changed key
 while all clients wait.
 """
-PATIENCE = 16
+LAG_FACTOR = 16
 """Factor by which a leader's log may exceed the compaction limits while a peer is lagging."""
 MANY_KEYS = 50_000
 """Number of changed keys that take about a second to write. A leader that retained its log for a peer may
 have far more.
 """
-MOST_KEPT = 1 << 18
+MAX_RETAINED = 1 << 18
 """Maximum number of entries that a leader retains for a peer that is catching up."""
-NEARLY = 1000
+MAX_LAG = 1000
 """Maximum lag, in entries, at which a node counts as nearly caught up. Clients may be appending all the time."""
-MOST_GATHERED = 256
+MAX_BATCH = 256
 """Number of batched requests at which a leader writes even though it cannot send them yet."""
 
 
@@ -65,10 +65,10 @@ def heartbeats(server: StoreState, sent: int) -> list[Input]:
     return [Input("", Timeout(Timer.HEARTBEAT))] if should_send else []
 
 
-def only_gathers(steps: Sequence[Step], sent: int) -> bool:
+def is_still_batching(steps: Sequence[Step], sent: int) -> bool:
     """True if a small batch only appends requests to the log of a leader that is still waiting for `sent` to commit."""
     return (
-        0 < len(steps) < MOST_GATHERED
+        0 < len(steps) < MAX_BATCH
         and steps[-1].after.commit_index < sent
         and all(isinstance(step.event, Request) and type(step.event.command) is bytes for step in steps)
     )
@@ -82,7 +82,7 @@ def stays_far_behind(step: Step) -> bool:
     """
     match step.event:
         case Receive(_, AppendEntries(leader_commit=committed)):
-            return bool(step.before.commit_index < step.after.commit_index < committed - NEARLY)
+            return bool(step.before.commit_index < step.after.commit_index < committed - MAX_LAG)
     return False
 
 

@@ -17,29 +17,31 @@ from starlette.exceptions import HTTPException
 from starlette.responses import JSONResponse, Response
 
 from checker.lang.errors import CallError
-from impl.http.names import in_url
+from impl.http.names import quote_name
 from impl.services.store import operations as op
-from impl.services.store.json_values import value_from_json, value_in_json
+from impl.services.store.json_values import value_from_json, value_to_json
 from impl.services.store.machine import MAX_COUNT
 
 MAX_STEPS = 1000
 """Maximum total number of conditions, writes, deletions and reads in a transaction."""
 MAX_LEASE_MS = 30 * 24 * 3600 * 1000
 """Maximum lease of a key or lock: 30 days."""
-PARTS = ("if", "put", "delete", "get")
+SECTIONS = ("if", "put", "delete", "get")
 
 T = TypeVar("T")
 Fields = Mapping[str, Any]
 
 
-def transaction(body: Fields) -> op.Transact:
+def parse_transaction(body: Fields) -> op.Transact:
     """Parse a request body into a transaction.
 
     Raises:
         HTTPException: (422) if the body is invalid, or (413) if it has too many steps.
     """
-    if unknown := [name for name in body if name not in PARTS]:
-        raise wrong(f"there is no `{unknown[0]}` in a transaction: the fields are {', '.join(PARTS)}")
+    if unknown := [name for name in body if name not in SECTIONS]:
+        raise invalid_request(
+            f"there is no `{unknown[0]}` in a transaction: the fields are {', '.join(SECTIONS)}"
+        )
     steps = sum(len(part) for part in body.values() if isinstance(part, list))
     if steps > MAX_STEPS:
         raise HTTPException(413, f"a transaction has at most {MAX_STEPS} steps, and this one has {steps}")
@@ -48,16 +50,16 @@ def transaction(body: Fields) -> op.Transact:
         _parse_list(body, "if", _parse_condition), (*puts, *deletes), _parse_list(body, "get", _parse_key)
     )
     if not operation.writes and not operation.reads and not operation.conditions:
-        raise wrong("a transaction needs at least one step")
+        raise invalid_request("a transaction needs at least one step")
     keys = Counter(write.key for write in operation.writes)
     if duplicates := [key for key, count in keys.items() if count > 1]:
-        raise wrong(
+        raise invalid_request(
             f"a transaction writes a key once, and this one writes {duplicates[0]!r} {keys[duplicates[0]]} times"
         )
     return operation
 
 
-def wrong(why: str) -> HTTPException:
+def invalid_request(why: str) -> HTTPException:
     """Return the 422 error for an invalid transaction."""
     return HTTPException(422, f"not done: {why}")
 
@@ -66,18 +68,18 @@ def _parse_list(body: Fields, name: str, read: Callable[[Any, str], T]) -> tuple
     """Parse each item of the list `name` in the body."""
     part = body.get(name, [])
     if not isinstance(part, list):
-        raise wrong(f"`{name}` must be a list")
+        raise invalid_request(f"`{name}` must be a list")
     return tuple(read(item, f"`{name}` number {index}") for index, item in enumerate(part, 1))
 
 
 def _parse_key(key: Any, where: str) -> str:
     """Validate a key. It must also be addressable in a URL."""
     if not isinstance(key, str) or not key:
-        raise wrong(f"{where} must be a key, which is a non-empty string")
+        raise invalid_request(f"{where} must be a key, which is a non-empty string")
     try:
-        in_url(key)
+        quote_name(key)
     except CallError as error:
-        raise wrong(f"{where}: {error.args[0]}") from error
+        raise invalid_request(f"{where}: {error.args[0]}") from error
     return key
 
 
@@ -90,7 +92,7 @@ def _parse_put(step: Any, where: str) -> op.Write:
     fields = _check_fields(step, where, "value", "base64", "lease_ms")
     value = _parse_value(fields, where)
     if value is None:
-        raise wrong(f"{where} has no `value`; `delete` removes a key")
+        raise invalid_request(f"{where} has no `value`; `delete` removes a key")
     lease_ms = fields.get("lease_ms", 0)
     if "lease_ms" in fields:
         _check_number(lease_ms, f"`lease_ms` in {where}", 1, MAX_LEASE_MS)
@@ -103,28 +105,30 @@ def _parse_condition(step: Any, where: str) -> op.Condition:
     key, value = _parse_key(fields["key"], where), _parse_value(fields, where)
     if "exists" in fields:
         if len(fields) > 2 or type(fields["exists"]) is not bool:
-            raise wrong(
+            raise invalid_request(
                 f"`exists` in {where} must be true or false, and cannot be combined with another condition"
             )
         return op.Condition(key) if fields["exists"] else op.Condition(key, 0)
     if "revision" in fields:
         _check_number(fields["revision"], f"`revision` in {where}", 0, MAX_COUNT)
     elif value is None:
-        raise wrong(f"{where} has no condition: write `value`, `base64`, `revision` or `exists`")
+        raise invalid_request(f"{where} has no condition: write `value`, `base64`, `revision` or `exists`")
     return op.Condition(key, fields.get("revision"), value)
 
 
 def _check_fields(step: Any, where: str, *names: str) -> Fields:
     if not isinstance(step, dict) or "key" not in step:
-        raise wrong(f"{where} must be an object with a `key`")
+        raise invalid_request(f"{where} must be an object with a `key`")
     if unknown := [name for name in step if name not in ("key", *names)]:
-        raise wrong(f"there is no `{unknown[0]}` in {where}: the fields are key, {', '.join(names)}")
+        raise invalid_request(
+            f"there is no `{unknown[0]}` in {where}: the fields are key, {', '.join(names)}"
+        )
     return step
 
 
 def _check_number(value: Any, name: str, minimum: int, maximum: int) -> None:
     if type(value) is not int or not minimum <= value <= maximum:
-        raise wrong(f"{name} must be a whole number between {minimum} and {maximum}")
+        raise invalid_request(f"{name} must be a whole number between {minimum} and {maximum}")
 
 
 def _parse_value(fields: Fields, where: str) -> bytes | None:
@@ -132,13 +136,13 @@ def _parse_value(fields: Fields, where: str) -> bytes | None:
     try:
         return value_from_json(fields)
     except ValueError as error:
-        raise wrong(f"{where} {error}") from error
+        raise invalid_request(f"{where} {error}") from error
 
 
-def transacted(operation: op.Transact, answer: op.Committed | op.Unmet) -> Response:
+def transaction_response(operation: op.Transact, answer: op.Committed | op.Unmet) -> Response:
     """Convert the result of a transaction to an HTTP response."""
     entries = {
-        key: None if entry is None else {**value_in_json(entry.value), "revision": entry.revision}
+        key: None if entry is None else {**value_to_json(entry.value), "revision": entry.revision}
         for key, entry in zip(operation.reads, answer.found, strict=True)
     }
     if isinstance(answer, op.Committed):

@@ -10,13 +10,13 @@ from typing import Any
 
 import httpx
 
-from impl.cluster.client import Unanswered, is_of_earlier_version, reason
-from impl.http.names import in_url
+from impl.cluster.client import Unanswered, error_message, is_unknown_path
+from impl.http.names import quote_name
 from impl.services.store.client import StoreClient
 
-SILENT_S = 25.0
+READ_TIMEOUT_S = 25.0
 """Seconds of silence after which a connection is abandoned. A node sends a progress line every ten seconds."""
-AGAIN_S = 0.05
+RETRY_S = 0.05
 
 
 class Refused(Exception):
@@ -46,7 +46,7 @@ class Watching:
     ) -> None:
         self.revision = after
         self._store = store
-        self._path = f"/v1/watch?{'prefix' if prefix else 'key'}={in_url(key)}"
+        self._path = f"/v1/watch?{'prefix' if prefix else 'key'}={quote_name(key)}"
         self._urls = self._all_urls()
 
     def __iter__(self) -> Iterator[dict[str, Any]]:
@@ -64,10 +64,10 @@ class Watching:
             url = self._urls[0]
             after = "" if self.revision is None else f"&after={self.revision}"
             try:
-                with self._store.stream(url + self._path + after, SILENT_S) as response:
+                with self._store.stream(url + self._path + after, READ_TIMEOUT_S) as response:
                     if response.is_success:
                         forgotten = {}
-                        for line in whole_lines(response):
+                        for line in parse_lines(response):
                             self.revision = line["revision"]
                             if line["changes"]:
                                 yield line
@@ -75,17 +75,17 @@ class Watching:
                         last_error = "the stream ended"
                     else:
                         response.read()
-                        last_error = reason(response)
+                        last_error = error_message(response)
                         self._handle_error(response, url, forgotten)
             except httpx.TransportError as error:
                 last_error = str(error)
-            self._store.follow_folder()
+            self._store.reload()
             if {*self._all_urls()} != {*self._urls}:
                 self._urls, forgotten = self._all_urls(), {}
             elif self._urls[0] == url:
                 self._urls.append(self._urls.pop(0))
-            time.sleep(AGAIN_S)
-        raise Unanswered(last_error, done=False, runs=self._store.who_runs())
+            time.sleep(RETRY_S)
+        raise Unanswered(last_error, done=False, runs=self._store.describe_reachability())
 
     def _all_urls(self) -> list[str]:
         """Return the URLs of the nodes that the client may use."""
@@ -101,11 +101,11 @@ class Watching:
             forgotten[url] = response.json()["revision"]
             if len(forgotten) == len(self._urls):
                 raise Forgotten(self.revision or 0, min(forgotten.values()))
-        elif response.status_code < 500 and not is_of_earlier_version(response):
-            raise Refused(reason(response))
+        elif response.status_code < 500 and not is_unknown_path(response):
+            raise Refused(error_message(response))
 
 
-def whole_lines(response: httpx.Response) -> Iterator[dict[str, Any]]:
+def parse_lines(response: httpx.Response) -> Iterator[dict[str, Any]]:
     """Yield the parsed JSON lines of a response, dropping a truncated last line."""
     remainder = b""
     with suppress(httpx.RemoteProtocolError):  # the node stopped mid-response

@@ -20,21 +20,21 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import JSONResponse, Response, StreamingResponse
 
-from impl.http.application import Exactly, Resource
-from impl.http.requests import given, whole
+from impl.http.application import ExactRoute, Resource
+from impl.http.requests import parse_bounded_int, query_parameters
 from impl.services.store import operations as op
-from impl.services.store.changes import Change, Missing
-from impl.services.store.json_values import value_in_json
+from impl.services.store.changes import Change, HistoryCompacted
+from impl.services.store.json_values import value_to_json
 from impl.services.store.machine import MAX_COUNT
 from impl.services.store.server import StoreNode
 from impl.services.store.watching import Keys, Watcher
 
-SILENT_S = 10.0
+PROGRESS_S = 10.0
 """Idle seconds after which a watcher gets a progress notification."""
-PART = 1 << 16
+CHUNK_CHARS = 1 << 16
 """Approximate number of characters to send per chunk."""
-LINES = "application/x-ndjson"
-GONE = "the changes after revision {} are no longer retained: list the keys, then watch from the revision of that list"
+MEDIA_TYPE = "application/x-ndjson"
+COMPACTED = "the changes after revision {} are no longer retained: list the keys, then watch from the revision of that list"
 
 
 class Watch:
@@ -42,7 +42,7 @@ class Watch:
 
     def __init__(self, store: StoreNode) -> None:
         self._store = store
-        self.routes = [Exactly("/v1/watch", Resource(get=self.watch))]
+        self.routes = [ExactRoute("/v1/watch", Resource(get=self.watch))]
 
     async def watch(self, request: Request) -> Response:
         """
@@ -63,7 +63,7 @@ class Watch:
           503:
           504:
         """
-        keys, after = _parse_query(given(request, "key", "prefix", "after"))
+        keys, after = _parse_query(query_parameters(request, "key", "prefix", "after"))
         changes, watchers = self._store.service.changes, self._store.service.watchers
         if after is None or after > changes.revision:
             current = await self._store.ask(op.List(), 0, 0)  # a follower redirects the client
@@ -74,10 +74,10 @@ class Watch:
                 )
             after = current.revision if after is None else after
         if after < changes.since:
-            return JSONResponse({"error": GONE.format(after), "revision": changes.since}, 410)
+            return JSONResponse({"error": COMPACTED.format(after), "revision": changes.since}, 410)
         if watchers.ended:
             raise HTTPException(503, "this node is stopping: watch on another node")
-        return StreamingResponse(self._stream(Watcher(keys, after)), media_type=LINES)
+        return StreamingResponse(self._stream(Watcher(keys, after)), media_type=MEDIA_TYPE)
 
     async def _stream(self, watcher: Watcher) -> AsyncIterator[str]:
         """Yield the response lines for a watcher until it disconnects or this node can no longer serve it."""
@@ -97,7 +97,7 @@ class Watch:
                     await asyncio.sleep(0)
                     continue
                 try:
-                    async with asyncio.timeout(SILENT_S):
+                    async with asyncio.timeout(PROGRESS_S):
                         await watcher.news.wait()
                 except TimeoutError:
                     if not await self._store.is_current(beats):
@@ -106,7 +106,7 @@ class Watch:
                     if is_idle:
                         yield _format_line(watcher.revision, ())
                     is_idle = True
-        except Missing:  # the client reconnects and gets a 410
+        except HistoryCompacted:  # the client reconnects and gets a 410
             return
         finally:
             watchers.remove(watcher)
@@ -116,7 +116,7 @@ def _parse_query(parameters: dict[str, str]) -> tuple[Keys, int | None]:
     """Parse the query into the keys to watch and the starting revision."""
     if ("key" in parameters) is ("prefix" in parameters):
         raise HTTPException(422, "specify either `key` or `prefix`")
-    after = whole(parameters["after"], "after", 0, MAX_COUNT) if "after" in parameters else None
+    after = parse_bounded_int(parameters["after"], "after", 0, MAX_COUNT) if "after" in parameters else None
     if "prefix" in parameters:
         return Keys(parameters["prefix"], prefix=True), after
     return Keys(parameters["key"]), after
@@ -128,7 +128,7 @@ def _format_chunks(changes: Sequence[Change]) -> Iterator[str]:
     for revision, group in groupby(changes, attrgetter("revision")):
         lines.append(_format_line(revision, group))
         length += len(lines[-1])
-        if length > PART:
+        if length > CHUNK_CHARS:
             yield "".join(lines)
             lines, length = [], 0
     if lines:
@@ -143,5 +143,5 @@ def _format_line(revision: int, changes: Iterable[Change]) -> str:
 
 def _encode_change(change: Change) -> dict[str, Any]:
     if change.value is not None:
-        return value_in_json(change.value)
+        return value_to_json(change.value)
     return {"expired": True} if change.expired else {"deleted": True}

@@ -14,13 +14,13 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from checker.lang import frozen
-from impl.services.store.changes import Change, Changes, Missing
+from impl.services.store.changes import Change, Changes, HistoryCompacted
 
 MAX_WAITING = 1000
 """Maximum number of changes queued for a watcher before it falls back to the change history."""
 MAX_BYTES = 1 << 18
 """Maximum bytes queued for a watcher, which bounds the memory that a slow watcher holds."""
-AT_ONCE = 1000
+SCAN_LIMIT = 1000
 """Maximum number of changes to scan in one iteration of the event loop."""
 
 
@@ -46,7 +46,7 @@ class Watcher:
         self._bytes = 0
         self.news = asyncio.Event()
 
-    def tell(self, change: Change) -> None:
+    def enqueue(self, change: Change) -> None:
         """Queue a change and wake the watcher. If the queue overflows, drop it and mark the watcher as behind."""
         self.news.set()
         if self.behind or change.revision <= self.revision:
@@ -54,10 +54,10 @@ class Watcher:
         self.waiting.append(change)
         self._bytes += len(change)
         if len(self.waiting) > MAX_WAITING or self._bytes > MAX_BYTES:
-            self.empty()
+            self.drain()
             self.behind = True
 
-    def empty(self) -> list[Change]:
+    def drain(self) -> list[Change]:
         """Remove and return the queued changes."""
         changes, self.waiting, self._bytes = self.waiting, [], 0
         return changes
@@ -97,20 +97,20 @@ class Watchers:
         self.ended = True
         self._wake()
 
-    def look(self) -> None:
+    def notify(self) -> None:
         """Deliver newly applied changes to the watchers of their keys."""
         last, self._notified = self._notified, self._changes.revision
         if not self._count or last == self._notified:
             return
         try:
             new = self._changes.after(last)
-        except Missing:  # the node installed a snapshot
+        except HistoryCompacted:  # the node installed a snapshot
             self._wake()
             return
         lengths = sorted({len(text) for text in self._by_key[True]})
         for change in new:
             for watcher in self._find_watchers(change.key, lengths):
-                watcher.tell(change)
+                watcher.enqueue(change)
 
     def _find_watchers(self, key: str, lengths: list[int]) -> Iterator[Watcher]:
         yield from self._by_key[False].get(key, ())
@@ -132,10 +132,10 @@ class Watchers:
             HistoryCompacted: if some of them are no longer retained.
         """
         if not watcher.behind:
-            changes = watcher.empty()
+            changes = watcher.drain()
             watcher.revision = max(watcher.revision, self._changes.revision)
             return changes
-        page = self._changes.some_after(watcher.revision, AT_ONCE, MAX_BYTES)
+        page = self._changes.page_after(watcher.revision, SCAN_LIMIT, MAX_BYTES)
         watcher.behind = bool(page)
         watcher.revision = page[-1].revision if page else max(watcher.revision, self._changes.revision)
         return [change for change in page if change.key in watcher.keys]

@@ -108,7 +108,7 @@ class Proving:
 def without_lemmas(spec: str, cache: Path) -> str:
     """A copy of a spec of the library without its lemmas, as the command takes it; they are not overridden
     but gone, so that no word of them helps the search."""
-    from checker.library.finding import find
+    from checker.library.discovery import find
 
     model = find(spec)
     source = Path(sys.modules[model.__module__].__file__ or "").read_text()

@@ -14,9 +14,9 @@ from typing import Any, Literal
 
 from attrs import define, field
 
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.library.constants import instantiate
-from checker.library.finding import find
+from checker.library.discovery import find
 from tests.benchmarks.expected import Counts
 from tests.benchmarks.measure import Process, Run, Unavailable, WrongResult, measured
 

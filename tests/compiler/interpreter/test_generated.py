@@ -12,13 +12,13 @@ import pytest
 from hypothesis import HealthCheck, assume, given, settings
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.interpreter.system import InterpretedSystem
-from checker.compiler.ir.passes.bodies import outside_functions
 from checker.compiler.ir.passes.pipeline import PASSES
-from checker.compiler.ir.verify import verify
-from checker.compiler.ir.walk import NODES, everything
-from checker.lang.declarations import declare
+from checker.compiler.ir.passes.rewriting import root_expressions
+from checker.compiler.ir.traversal import NODES, iter_subexpressions
+from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
+from tests.compiler.interpreter.system import InterpretedSystem
+from tests.compiler.ir.verifier import verify
 from tests.programs.chance import Chance
 from tests.programs.models import load, model_source, model_sources
 from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
@@ -71,8 +71,8 @@ def test_generated_programs_have_every_class_of_node(tmp_path: Path) -> None:
             program = compile_model(declare(load(model_source(Chance.seeded(seed)), tmp_path)))
         except SpecError:
             continue
-        bodies = [*outside_functions(program), *(function.body for function in program.functions)]
-        found |= {type(node) for body in bodies for node in everything(body)}
+        bodies = [*root_expressions(program), *(function.body for function in program.functions)]
+        found |= {type(node) for body in bodies for node in iter_subexpressions(body)}
     assert {cls.__name__ for cls in NODES if cls not in found} == set()
 
 

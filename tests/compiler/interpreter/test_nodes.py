@@ -7,11 +7,11 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker.compiler.interpreter.machine import ROWS, Machine
+from checker.compiler.interpreter.evaluator import HANDLERS, Evaluator
 from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import BOOL, INT, Expr, For, Local, Where, With
-from checker.compiler.ir.walk import NODES
+from checker.compiler.ir.traversal import NODES
 from checker.lang import Bag, Map
 from checker.lang.errors import Location
 from checker.lang.types import BagType, IntType, MapType, NoneType, SeqType, SetType, TupleType, UnionType
@@ -186,7 +186,7 @@ CASES: list[tuple[Expr, Any]] = [
 
 def test_every_class_of_node_has_a_meaning() -> None:
     """A new node cannot be forgotten, neither in the interpreter nor here."""
-    assert set(ROWS) == set(NODES)
+    assert set(HANDLERS) == set(NODES)
     assert {type(node) for node, _ in CASES} == set(NODES) - {nodes.Call}
 
 
@@ -194,7 +194,7 @@ def test_every_class_of_node_has_a_meaning() -> None:
 def test_a_node_means_what_is_written_here(case: tuple[Expr, Any]) -> None:
     """Its value in an environment, or that it is stuck."""
     node, expected = case
-    machine = Machine(PROGRAM)
+    machine = Evaluator(PROGRAM)
     if expected is STUCK:
         with pytest.raises(Stuck):
             machine.value(node, ENVIRONMENT)
@@ -205,8 +205,8 @@ def test_a_node_means_what_is_written_here(case: tuple[Expr, Any]) -> None:
 
 def test_a_function_is_applied_to_the_values_of_its_arguments() -> None:
     """Its parameters, and nothing of the caller, are known in it."""
-    machine = Machine(PROGRAM)
-    state = machine.code(PROGRAM.initial[0].body)({})
+    machine = Evaluator(PROGRAM)
+    state = machine.compile(PROGRAM.initial[0].body)({})
     call = nodes.Call("may_commit", (Local("s", type=PROGRAM.state),), type=BOOL)
     assert machine.value(call, {"s": state}) is False
     assert machine.value(call, {"s": evolve(state, heard=frozenset({RM(1), RM(2)}))}) is True
@@ -216,7 +216,7 @@ def test_being_stuck_says_where() -> None:
     """The place in the source comes with the reason."""
     place = Location("spec.py", 7, 3)
     with pytest.raises(Stuck) as caught:
-        Machine(PROGRAM).value(nodes.Index(THE_SEQ, number(9), type=INT, at=place), ENVIRONMENT)
+        Evaluator(PROGRAM).value(nodes.Index(THE_SEQ, number(9), type=INT, at=place), ENVIRONMENT)
     assert (caught.value.at, str(caught.value)) == (
         place,
         "spec.py:7:3: IndexError: tuple index out of range",

@@ -8,17 +8,17 @@ import pytest
 from attrs import evolve
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.interpreter.system import InterpretedSystem
 from checker.compiler.ir.nodes import BOOL, INT, Literal
-from checker.compiler.ir.passes.later import wait_for_domains
-from checker.compiler.ir.passes.pipeline import optimised
-from checker.compiler.ir.printer import printed
+from checker.compiler.ir.passes.choice_order import reorder_choices
+from checker.compiler.ir.passes.pipeline import optimise
+from checker.compiler.ir.printer import format_program
 from checker.compiler.ir.program import Program
-from checker.compiler.ir.verify import verify
 from checker.explore.reference.system import ReferenceSystem
 from checker.lang.errors import InternalError
 from checker.lang.temporal import taken
 from checker.temporal.alphabet import Letters
+from tests.compiler.interpreter.system import InterpretedSystem
+from tests.compiler.ir.verifier import verify
 from tests.native.graphs import Choose, letters_of
 from tests.native.lettered import Counters, Lamps, around, members
 
@@ -34,7 +34,7 @@ def test_the_interpreter_gives_the_letters_of_cpython(model: Any, choose: Choose
     """Of every state and step near the start, before and after all passes."""
     letters, program = program_of(model, choose)
     system = ReferenceSystem(letters.declaration)
-    for stage in (program, optimised(program), wait_for_domains(optimised(program))):
+    for stage in (program, optimise(program), reorder_choices(optimise(program))):
         verify(stage)
         twin = InterpretedSystem(stage)
         states = dict.fromkeys(system.initial())
@@ -54,7 +54,7 @@ def test_the_interpreter_gives_the_letters_of_cpython(model: Any, choose: Choose
 def test_letters_are_printed() -> None:
     """With the members that they name, and the conditions apart."""
     _, program = program_of(Counters(), around)
-    text = printed(program)
+    text = format_program(program)
     assert "atom atom_0(s: State)" in text
     assert "mark 3 of add(s: State, node: Node, by: 0..2)\n  by == 1" in text
     assert "mark 4 of add(s: State, node: Node, by: 0..2, after: State)\n  by == 1\n  where " in text

@@ -13,16 +13,16 @@ from typing import Any
 import pytest
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.interpreter.system import InterpretedSystem
 from checker.compiler.ir.passes.pipeline import PASSES
-from checker.compiler.ir.printer import printed
+from checker.compiler.ir.printer import format_program
 from checker.compiler.ir.program import Program
-from checker.compiler.ir.verify import verify
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks, Search
-from checker.lang.declarations import Declaration, declare
-from checker.library.finding import find, library
+from checker.frontend.declarations import Declaration, declare
+from checker.library.discovery import find, library
+from tests.compiler.interpreter.system import InterpretedSystem
+from tests.compiler.ir.verifier import verify
 from tests.conftest import Golden
 from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
 from tests.tiers import tier_of
@@ -122,4 +122,4 @@ PRINTED = ["consensus", "voting", "paxos", "two-phase-commit", "two-phase-commit
 @pytest.mark.parametrize("spec", PRINTED)
 def test_the_ir_of_the_specs(spec: str, golden: Golden) -> None:
     """What the front end makes of a spec, as a text."""
-    golden(f"ir/{spec}.txt", printed(compile_model(declared(spec, {}))))
+    golden(f"ir/{spec}.txt", format_program(compile_model(declared(spec, {}))))

@@ -7,7 +7,7 @@ from itertools import product
 import pytest
 from attrs import evolve
 
-from checker.compiler.interpreter.machine import Machine
+from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.ir.nodes import (
     BOOL,
     And,
@@ -22,12 +22,12 @@ from checker.compiler.ir.nodes import (
     Quantifier,
     Stuck,
 )
-from checker.compiler.ir.passes.changed_keys import try_changed_keys
+from checker.compiler.ir.passes.changed_keys import filter_changed_keys
 from checker.compiler.ir.program import Function, Program, Variable
-from checker.compiler.ir.verify import verify
 from checker.lang import Map
 from checker.lang.types import SetType
 from tests.compiler.ir.samples import FIELDS, PROGRAM, READY, RM, RM_, RMS, Phase
+from tests.compiler.ir.verifier import verify
 
 PHASES = FIELDS["phase"]
 BEFORE, AFTER = Local("before", type=PHASES), Local("after", type=PHASES)
@@ -43,12 +43,13 @@ def asking(question: Expr) -> Program:
 def test_the_answers_stay() -> None:
     """For all pairs of maps: equal ones, and those that differ at one key or at both."""
     program = asking(Quantifier("any", (EACH,), LEADS, type=BOOL))
-    narrowed = try_changed_keys(program)
+    narrowed = filter_changed_keys(program)
     verify(narrowed)
     assert narrowed != program
     maps = [Map(dict(zip((RM(1), RM(2)), phases, strict=True))) for phases in product(Phase, repeat=2)]
     answers = [
-        [Machine(one).function("asks")(*pair) for pair in product(maps, maps)] for one in (program, narrowed)
+        [Evaluator(one).function("asks")(*pair) for pair in product(maps, maps)]
+        for one in (program, narrowed)
     ]
     assert answers[0] == answers[1]
     assert sum(answers[0]) == 7
@@ -59,8 +60,8 @@ def test_no_variable_of_the_spec_is_hidden() -> None:
     guarded = Quantifier("any", (EACH,), And((guard, LEADS), type=BOOL), type=BOOL)
     program = asking(Let(guard.name, Literal(False, type=BOOL), guarded, type=BOOL))
     ready = Map.fill((RM(1), RM(2)), Phase.PREPARED)
-    assert try_changed_keys(program) != program
-    assert Machine(try_changed_keys(program)).function("asks")(ready, ready) is False
+    assert filter_changed_keys(program) != program
+    assert Evaluator(filter_changed_keys(program)).function("asks")(ready, ready) is False
 
 
 @pytest.mark.parametrize(
@@ -73,4 +74,4 @@ def test_no_variable_of_the_spec_is_hidden() -> None:
     ids=["all keys", "an error at another key", "a map of the quantifier"],
 )
 def test_other_quantifiers_stay(question: Expr) -> None:
-    assert try_changed_keys(asking(question)) == asking(question)
+    assert filter_changed_keys(asking(question)) == asking(question)

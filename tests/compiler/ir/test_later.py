@@ -6,14 +6,14 @@ from attrs import evolve
 
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import BOOL, Equal, Expr, If, Local, Or
+from checker.compiler.ir.passes.choice_order import reorder_choices
 from checker.compiler.ir.passes.guards import hoist_guards
-from checker.compiler.ir.passes.later import wait_for_domains
-from checker.compiler.ir.printer import printed_definition
+from checker.compiler.ir.printer import format_definition
 from checker.compiler.ir.program import Choice
-from checker.compiler.ir.verify import verify
 from checker.lang.types import NoneType, SetType
 from tests.compiler.ir import samples
 from tests.compiler.ir.samples import NOTHING, PREPARES, PROGRAM, RESULT, RMS, S, of, some
+from tests.compiler.ir.verifier import verify
 
 HEARD = of("heard")
 
@@ -29,11 +29,11 @@ def reordered(test: Expr, *choices: Choice) -> tuple[str, list[str]]:
     body = If(test, NOTHING, some(S), type=RESULT)
     before = hoist_guards(evolve(PROGRAM, actions=(evolve(PREPARES, choices=choices, body=body),)))
     verify(before)
-    after = wait_for_domains(before)
+    after = reorder_choices(before)
     verify(after)
     action = after.actions[0]
     names = "".join(choice.name for choice in action.choices)
-    return names, [line.strip() for line in printed_definition(action).splitlines()[1:]]
+    return names, [line.strip() for line in format_definition(action).splitlines()[1:]]
 
 
 def test_a_choice_waits_that_is_only_asked_about_with_the_others() -> None:

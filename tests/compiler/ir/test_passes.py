@@ -24,19 +24,19 @@ from checker.compiler.ir.nodes import (
     Where,
     With,
 )
+from checker.compiler.ir.passes.analysis import Analysis
+from checker.compiler.ir.passes.bounds import type_contains
 from checker.compiler.ir.passes.conditions import split_conditions
-from checker.compiler.ir.passes.facts import Facts
-from checker.compiler.ir.passes.fold import fold_constants
+from checker.compiler.ir.passes.constant_folding import fold_constants
+from checker.compiler.ir.passes.dead_functions import drop_unused
 from checker.compiler.ir.passes.guards import hoist_guards
-from checker.compiler.ir.passes.pipeline import PASSES, optimised
-from checker.compiler.ir.passes.unused import drop_unused
-from checker.compiler.ir.passes.within import contains
-from checker.compiler.ir.printer import printed_definition, printed_expression
+from checker.compiler.ir.passes.pipeline import PASSES, optimise
+from checker.compiler.ir.printer import format_definition, format_expression
 from checker.compiler.ir.program import Choice, Function, Predicate, Program, Variable
-from checker.compiler.ir.verify import verify
 from checker.lang.types import IntType, MapType, NoneType, SeqType, SetType, TupleType, UnionType
 from tests.compiler.ir import samples
 from tests.compiler.ir.samples import NOTHING, PHASE, PREPARES, PROGRAM, RESULT, RMS, STATE, S, of, some
+from tests.compiler.ir.verifier import verify
 
 TRUE, FALSE = (Literal(value, type=BOOL) for value in (True, False))
 STUCK = nodes.Stuck("boom", type=BOOL)
@@ -73,7 +73,7 @@ def through(one: Any, body: Expr) -> str:
     verify(before)
     after = one(before)
     verify(after)
-    return " ".join(printed_expression(after.properties[0].body).split())
+    return " ".join(format_expression(after.properties[0].body).split())
 
 
 def test_every_pass_keeps_the_rules() -> None:
@@ -82,7 +82,7 @@ def test_every_pass_keeps_the_rules() -> None:
     for one in PASSES:
         program = one(program)
         verify(program)
-    assert program == optimised(PROGRAM)
+    assert program == optimise(PROGRAM)
 
 
 # -- fold_constants -------------------------------------------------------------------------------
@@ -192,7 +192,7 @@ def hoisted(test: Expr, domain: Expr | None = None, kind: Any = RMS) -> str:
     verify(before)
     after = hoist_guards(before)
     verify(after)
-    return printed_definition(after.actions[0]).partition("\n")[2]
+    return format_definition(after.actions[0]).partition("\n")[2]
 
 
 UNDECIDED = nodes.Is(of("decision"), NoneType(), type=BOOL)
@@ -262,8 +262,8 @@ def at(key: Expr) -> Expr:
     return nodes.Get(TABLE, key, type=INT)
 
 
-def facts(program: Program = PROGRAM) -> Facts:
-    return Facts(program)
+def facts(program: Program = PROGRAM) -> Analysis:
+    return Analysis(program)
 
 
 def test_an_integer_key_is_harmless_only_within_the_type_of_the_keys() -> None:
@@ -381,4 +381,4 @@ CONTAINED: list[tuple[Any, Any, bool]] = [
 def test_a_type_contains_another_only_with_its_bounds(case: tuple[Any, Any, bool]) -> None:
     """Unlike `fits`, which looks at shapes alone."""
     target, source, expected = case
-    assert contains(target, source) is expected
+    assert type_contains(target, source) is expected

@@ -42,12 +42,12 @@ from checker.compiler.ir.nodes import (
     With,
 )
 from checker.compiler.ir.program import Choice, Function, Predicate, Transition, Variable
-from checker.compiler.ir.verify import RULES, verify
-from checker.compiler.ir.walk import NODES
+from checker.compiler.ir.traversal import NODES
 from checker.lang.errors import InternalError
 from checker.lang.types import IntType, NoneType, SeqType, SetType, TupleType, UnionType
 from tests.compiler.ir import samples
 from tests.compiler.ir.samples import NUMBER, PROGRAM, RMS, RMS_CONSTANT, S, of
+from tests.compiler.ir.verifier import RULES, verify
 
 TRUE = Literal(True, type=BOOL)
 PAIR = TupleType((INT, INT))

@@ -10,6 +10,7 @@ import pytest
 
 from checker import check, simulate
 from checker.compiler.compile_model import compile_model
+from checker.frontend.declarations import declare
 from checker.lang import (
     Between,
     Cluster,
@@ -31,7 +32,6 @@ from checker.lang import (
     sometimes,
     subset_of,
 )
-from checker.lang.declarations import declare
 from checker.lang.errors import SpecError
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 

@@ -6,8 +6,8 @@ from typing import Annotated
 
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.vacuity import untested_properties
+from checker.frontend.declarations import declare
 from checker.lang import Between, Model, action, always, evolve, frozen, initial
-from checker.lang.declarations import declare
 
 NAMES = ("a", "b")
 

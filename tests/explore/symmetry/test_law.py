@@ -8,7 +8,7 @@ from itertools import combinations
 import pytest
 
 import checker
-from checker.explore.symmetry import law, reduction
+from checker.explore.symmetry import reduction, validation
 from checker.lang import Map, frozen
 from checker.lang.errors import SpecError
 from checker.report.errors import render_error
@@ -155,7 +155,7 @@ def test_a_sort_of_one_has_nothing_to_exchange() -> None:
 
 def test_of_a_long_state_only_what_differs_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
     """What is the same in both states is left out."""
-    monkeypatch.setattr(law, "MAX_STATE_LENGTH", 5)
+    monkeypatch.setattr(validation, "MAX_STATE_LENGTH", 5)
     with pytest.raises(SpecError) as raised:
         check(Waiting(flaw=Flaw.PROPERTY), keep_going=True)
     assert raised.value.problem.notes == (
@@ -176,10 +176,13 @@ def test_a_field_deep_inside_is_named_with_both_values() -> None:
     idle = Record(0, None)
     world = Map({peer: Map({0: idle, 1: idle}) for peer in (Peer(1), Peer(2))})
     voted = world.set(Peer(2), Map({0: idle, 1: Record(1, Peer(1))}))
-    assert law.differences(World(world), World(voted)) == "at[p2][1].term 0 → 1, at[p2][1].voted None → p1"
+    assert (
+        validation.differences(World(world), World(voted))
+        == "at[p2][1].term 0 → 1, at[p2][1].voted None → p1"
+    )
     many = (
         World(Map({number: number for number in range(9)})),
         World(Map(dict.fromkeys(range(9), 10))),
     )
-    assert law.differences(*many).endswith("at[5] 5 → 10, and 3 more")
-    assert len(law.differences(World("a"), World("b" * 1000))) < 100
+    assert validation.differences(*many).endswith("at[5] 5 → 10, and 3 more")
+    assert len(validation.differences(World("a"), World("b" * 1000))) < 100

@@ -13,8 +13,8 @@ import attrs
 import pytest
 
 from checker.api import check
-from checker.explore.symmetry.naming import Naming
-from checker.lang.declarations import declare
+from checker.explore.symmetry.named_members import MemberUseFinder
+from checker.frontend.declarations import declare
 from checker.lang.model import Model
 from checker.result.result import Result
 from specs.transactions.two_phase_commit import TwoPhaseCommit
@@ -431,7 +431,7 @@ def test_hidden_code_rules_out_symmetry(model: Callable[..., Model[Any]], way: s
 def named_in_property(model: Model[Any]) -> dict[type[Any], str]:
     """Return how the property `asked` names members, for each sort."""
     declaration = declare(model)
-    naming = Naming.of(declaration)
+    naming = MemberUseFinder.of(declaration)
     naming.look(next(prop.function for prop in declaration.properties if prop.name == "asked"), "`asked`")
     return {sort: named.how for sort, named in naming.found.items()}
 

@@ -16,8 +16,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from checker.explore.symmetry import colouring, permuting
-from checker.explore.symmetry.colouring import looker
-from checker.explore.symmetry.group import Group, composed, inverse
+from checker.explore.symmetry.colouring import make_signer
+from checker.explore.symmetry.group import Group, compose, inverse
 from checker.explore.symmetry.orbits import Orbits
 from checker.explore.symmetry.traits import is_joint, occurrences
 from checker.lang import Bag, Map, Sort
@@ -181,7 +181,7 @@ def test_what_is_seen_moves_along(case: tuple[RecordType, Any, Any], images: dic
     kind, one, _ = case
     places = {member: place for place, member in enumerate(GROUP.members)}
     goal = [places[images[member]] for member in GROUP.members]
-    look = looker(kind, GROUP.sorts, places)
+    look = make_signer(kind, GROUP.sorts, places)
     form, marks = look(one, GROUP.starts)
     assert look(renamed(one, images), GROUP.starts) == (form, {goal[p]: m for p, m in marks.items()})
 
@@ -233,7 +233,7 @@ def test_identities_are_counted_as_far_as_it_matters() -> None:
 def test_every_type_has_its_rows() -> None:
     """What can hold identities can be looked at and exchanged; the rest are leaves."""
     leaves = {BoolType, IntType, EnumType, NoneType}
-    assert set(permuting.ROWS) == set(colouring.ROWS) == set(ROWS) - leaves
+    assert set(permuting.HANDLERS) == set(colouring.HANDLERS) == set(ROWS) - leaves
 
 
 # -- graphs --
@@ -362,7 +362,7 @@ def test_a_group_knows_its_permutations() -> None:
     assert len(list(GROUP.generators())) == 3 + 2
     turn = (1, 2, 3, 0, 4, 6, 5)
     assert inverse(turn) == (3, 0, 1, 2, 4, 6, 5)
-    assert composed(turn, inverse(turn)) == GROUP.identity
+    assert compose(turn, inverse(turn)) == GROUP.identity
     random = Random(0)
     drawn = {GROUP.random(random) for _ in range(3000)}
     assert len(drawn) == 143
@@ -378,6 +378,6 @@ def test_generators_and_transpositions_reach_the_whole_group() -> None:
 def _closure(some: Callable[[], Iterator[tuple[int, ...]]]) -> set[tuple[int, ...]]:
     known, fresh = {GROUP.identity}, {GROUP.identity}
     while fresh:
-        fresh = {composed(one, other) for one in some() for other in fresh} - known
+        fresh = {compose(one, other) for one in some() for other in fresh} - known
         known |= fresh
     return known

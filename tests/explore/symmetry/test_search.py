@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 import checker
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Predicate
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.model import Model
 from checker.result.result import Result
 from checker.result.trace import Trace

@@ -15,9 +15,9 @@ from typing import Any
 
 from checker.compiler.ir.nodes import BOOL, Call, Equal, Expr, Literal, Local
 from checker.compiler.ir.program import Function, Program, Variable
-from checker.compiler.ir.walk import everything
+from checker.compiler.ir.traversal import iter_subexpressions
 from checker.native.emit.control import emit_function
-from checker.native.emit.table import ROWS
+from checker.native.emit.handlers import HANDLERS
 from checker.native.emit.unit import Unit
 from checker.native.layout.layouts import Layouts
 
@@ -42,7 +42,7 @@ WARNINGS = ["-Wall", "-Wextra", "-Werror", "-Wno-unused-function", "-Wno-maybe-u
 
 def free(node: Expr, environment: dict[str, Any]) -> list[Local]:
     """The names of the environment that an expression mentions, each once."""
-    found = {n.name: n for n in everything(node) if isinstance(n, Local) and n.name in environment}
+    found = {n.name: n for n in iter_subexpressions(node) if isinstance(n, Local) and n.name in environment}
     return list(found.values())
 
 
@@ -75,7 +75,7 @@ def unit_of(program: Program, checks: Sequence[str]) -> str:
     unit = Unfolded(program, layouts)
     calls = []
     for number, name in enumerate(checks):
-        made = emit_function(unit, ROWS, name)
+        made = emit_function(unit, HANDLERS, name)
         calls.append(f"    case {number}: return {made.name}({'&worker' if made.escapes else ''});\n")
     return (
         f"{STUB}\n{unit.text()}\n"

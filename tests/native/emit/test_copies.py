@@ -8,10 +8,10 @@ from typing import Annotated
 import pytest
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.ir.passes.pipeline import optimised
+from checker.compiler.ir.passes.pipeline import optimise
+from checker.frontend.declarations import declare
 from checker.lang import Bag, Between, Capacity, Model, Size, Sort, action, evolve, frozen, initial, subset_of
-from checker.lang.declarations import declare
-from checker.native.generate import generated
+from checker.native.generate import generate_code
 from tests.native.emit.test_graphs import differences
 
 Count = Annotated[int, Between(0, 3)]
@@ -110,6 +110,6 @@ def test_successors_are_those_of_cpython(tmp_path: Path) -> None:
 
 def test_what_only_adds_copies_nothing_and_what_is_the_same_is_kept() -> None:
     """The test above means something: both happen, and only where they may."""
-    text = generated(optimised(compile_model(declare(Writing())))).text
+    text = generate_code(optimise(compile_model(declare(Writing())))).text
     assert text.count("put_Bag_Note(worker, &s_2.notes") == 1
     assert text.count("_known = true;") == 1

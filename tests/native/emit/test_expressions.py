@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker.compiler.interpreter.machine import Machine
+from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir.nodes import Expr
-from checker.compiler.ir.printer import printed_definition
+from checker.compiler.ir.printer import format_definition
 from checker.compiler.ir.program import Program
 from tests.native.emit.expressions import KINDS, POINT, Grammar
 from tests.native.emit.harness import ESCAPED, compiled, functions, unit_of
@@ -22,7 +22,7 @@ EMPTY = Program("Expressions", (), POINT, (), (), (), (), (), ())
 
 def values(cases: list[Expr], environment: dict[str, Any]) -> list[Any]:
     """What the interpreter makes of each."""
-    machine = Machine(EMPTY)
+    machine = Evaluator(EMPTY)
     found = []
     for case in cases:
         try:
@@ -43,7 +43,7 @@ def differences(seed: int, many: int, depth: int, folder: Path) -> tuple[list[st
     library = compiled(text, folder, "-Wno-tautological-compare", "-Wno-unused-but-set-variable")
     answers = [library.check(number) for number in range(many)]
     wrong = [
-        f"{printed_definition(made[2 * n])}\ngives {answers[n]}; expected {expected[n]!r}"
+        f"{format_definition(made[2 * n])}\ngives {answers[n]}; expected {expected[n]!r}"
         for n in range(many)
         if (answers[n] != 1 and answers[n] != ESCAPED) or (expected[n] is STUCK and answers[n] != ESCAPED)
     ]

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
-from checker.compiler.interpreter.machine import Machine
+from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.ir import nodes as n
 from checker.compiler.ir.nodes import BOOL, INT, Expr, Local
 from checker.compiler.ir.program import Program
@@ -69,7 +69,7 @@ def test_the_accumulators_of_a_loop_change_together(at: int, tmp_path: Path) -> 
     start = (n.Literal(1, type=INT), n.Literal(10, type=INT))
     case = n.Fold(("a", "b"), start, "x", GIVEN, None, BODIES[at], type=PAIR)
     known = {"given": (1, 3, 0, 5, 1, 2)}
-    expected = Machine(EMPTY).value(case, known)
+    expected = Evaluator(EMPTY).value(case, known)
     made = functions([(case, expected)], known)
     library = compiled(unit_of(evolve(EMPTY, functions=tuple(made)), ["check_0"]), tmp_path)
     assert library.check(0) == 1

@@ -8,10 +8,10 @@ from __future__ import annotations
 import pytest
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.ir.passes.pipeline import optimised
-from checker.lang.declarations import declare
-from checker.library.finding import find
-from checker.native.generate import generated
+from checker.compiler.ir.passes.pipeline import optimise
+from checker.frontend.declarations import declare
+from checker.library.discovery import find
+from checker.native.generate import generate_code
 from tests.conftest import Golden
 
 pytestmark = pytest.mark.slow
@@ -22,7 +22,7 @@ LONGEST_LINE = 110
 @pytest.mark.parametrize("spec", ["two-phase-commit", "paxos"])
 def test_the_functions_of_a_spec_read_like_c(spec: str, golden: Golden) -> None:
     """Under the names of the spec, with where they come from."""
-    text = generated(optimised(compile_model(declare(find(spec)())))).text
+    text = generate_code(optimise(compile_model(declare(find(spec)())))).text
     start, end = text.index("/* initial"), text.index('#include "search.c"')
     golden(f"c/{spec}.c", text[start:end])
 
@@ -30,7 +30,7 @@ def test_the_functions_of_a_spec_read_like_c(spec: str, golden: Golden) -> None:
 @pytest.mark.parametrize("spec", ["two-phase-commit", "voting", "paxos", "raft"])
 def test_lines_are_short_enough_to_read(spec: str) -> None:
     """Lines that could be broken are."""
-    text = generated(optimised(compile_model(declare(find(spec)())))).text
+    text = generate_code(optimise(compile_model(declare(find(spec)())))).text
     start, end = text.index("/* initial"), text.index("state_pack")
     long = [line for line in text[start:end].splitlines() if len(line) > LONGEST_LINE]
     assert long == []

@@ -15,9 +15,9 @@ from typing import Any
 import pytest
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.ir.passes.pipeline import optimised
-from checker.lang.declarations import Declaration
-from checker.native.generate import Generated, generated
+from checker.compiler.ir.passes.pipeline import optimise
+from checker.frontend.declarations import Declaration
+from checker.native.generate import Generated, generate_code
 from checker.native.host import bound_text
 from checker.native.library import Kind, Library
 from tests.compiler.interpreter.test_twins import INSTANCES, declared, marked
@@ -98,7 +98,7 @@ def by_library(library: Library, made: Generated, pair: tuple[Any, Any]) -> dict
     names = {"always": made.always, "step": made.steps, "sometimes": made.sometimes}
     for kind, number in KINDS.items():
         for place, name in enumerate(names[kind]):
-            answer = library.ask(number, place, words, after if kind == "step" else None)
+            answer = library.evaluate(number, place, words, after if kind == "step" else None)
             found[name] = LEFT_TO_THE_HOST if answer is None else answer
     return found
 
@@ -111,7 +111,7 @@ def differences(
     In others it may, or CPython may raise alone: which member of a set decides a quantifier before
     another raises depends on the order in which they come.
     """
-    made = generated(optimised(compile_model(declaration)))
+    made = generate_code(optimise(compile_model(declaration)))
     library = loaded(made, folder, *flags)
     reached = reachable(declaration, number)
     states = [*reached, *sampled(declaration, number if anywhere else 0)]

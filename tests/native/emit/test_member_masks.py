@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker.compiler.interpreter.machine import Machine
+from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.ir import nodes as n
 from checker.compiler.ir.nodes import BOOL, INT, Expr, For, Local, Where
 from checker.compiler.ir.program import Program
@@ -112,7 +112,7 @@ def test_masks_let_through_what_the_conditions_do(tmp_path: Path) -> None:
     known = [environment(random) for _ in range(4)]
     cases = [node(random, number) for number in range(400)]
     for number, names in enumerate(known):
-        expected = [Machine(EMPTY).value(case, names) for case in cases]
+        expected = [Evaluator(EMPTY).value(case, names) for case in cases]
         made = functions(list(zip(cases, expected, strict=True)), names)
         folder = tmp_path / str(number)
         folder.mkdir()

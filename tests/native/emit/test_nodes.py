@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
-from checker.compiler.ir.walk import NODES
-from checker.native.emit.table import ROWS
+from checker.compiler.ir.traversal import NODES
+from checker.native.emit.handlers import HANDLERS
 from tests.compiler.interpreter.test_nodes import CASES, ENVIRONMENT, STUCK
 from tests.compiler.ir.samples import PROGRAM
 from tests.native.emit.harness import ESCAPED, compiled, functions, unit_of
@@ -27,7 +27,7 @@ def answers(tmp_path_factory: pytest.TempPathFactory) -> list[int]:
 
 def test_every_class_of_node_has_a_row() -> None:
     """A new node cannot be forgotten."""
-    rows = {*ROWS.values, *ROWS.builds, *ROWS.tails}
+    rows = {*HANDLERS.values, *HANDLERS.builds, *HANDLERS.tails}
     assert rows == set(NODES)
 
 

@@ -9,7 +9,7 @@ from typing import Any, Literal
 import pytest
 from attrs import evolve
 
-from checker.compiler.interpreter.machine import Machine
+from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.ir import nodes as n
 from checker.compiler.ir.nodes import BOOL, INT, Expr, For, Local, Where
 from checker.compiler.ir.program import Program
@@ -118,7 +118,7 @@ def test_operations_on_sets_give_what_the_interpreter_gives(tmp_path: Path) -> N
     random = Random(0)
     cases = [tree(random, random.choice(KINDS), 3) for _ in range(300)]
     for number, names in enumerate([environment(random) for _ in range(3)]):
-        expected = [Machine(EMPTY).value(case, names) for case in cases]
+        expected = [Evaluator(EMPTY).value(case, names) for case in cases]
         both = functions(list(zip(cases, expected, strict=True)), names)
         folder = tmp_path / str(number)
         folder.mkdir()

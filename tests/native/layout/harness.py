@@ -29,9 +29,9 @@ from checker.lang.types import (
 )
 from checker.native.layout.codec import Codec
 from checker.native.layout.layouts import Layouts
-from checker.native.layout.packer import code, decoded
-from checker.native.layout.shapes import WORD, size, storage_bits
-from checker.native.layout.state import words_of
+from checker.native.layout.packer import emit_decode, emit_encode
+from checker.native.layout.shapes import WORD, count_values, storage_bits
+from checker.native.layout.state import count_words
 
 PRELUDE = """
 #include <stdbool.h>
@@ -77,7 +77,7 @@ def roomiest(layouts: Layouts, kind: FiniteType) -> FiniteType:
             return MapType(key, roomiest(layouts, value))
         case BagType(item=item):
             roomy, room = roomiest(layouts, item), layouts.capacity(kind)
-            possible = size(roomy)
+            possible = count_values(roomy)
             return BagType(roomy, 24 if possible is not None and possible <= room else room, None)
         case _:
             return kind
@@ -149,7 +149,7 @@ class Library:
             lines.append(f"    {layouts.name(kind)} v{place};")
             lines.append(f"    {unpacked(layouts, self.carrier(kind), f'v{place}', f'(in + {at})')}")
             arguments.append(layouts.argument(kind, f"v{place}"))
-            at += words_of(layouts.widths.of(self.carrier(kind)))
+            at += count_words(layouts.widths.of(self.carrier(kind)))
         if operation.name == "next":
             lines.append(walk(layouts, operation.kinds[0]))
             made = "made"
@@ -199,7 +199,7 @@ def walk(layouts: Layouts, kind: FiniteType) -> str:
 def unpacked(layouts: Layouts, kind: FiniteType, place: str, words: str) -> str:
     """The statement that unpacks words into a variable."""
     if layouts.is_scalar(kind):
-        return f"{place} = {decoded(layouts, kind, f'{words}[0]')};"
+        return f"{place} = {emit_decode(layouts, kind, f'{words}[0]')};"
     if layouts.widths.of(kind) <= WORD:
         return f"{layouts.call('decode', kind, f'&{place}', f'{words}[0]')};"
     return f"{layouts.call('unpack', kind, f'&{place}', words, '0')};"
@@ -209,8 +209,8 @@ def packed(layouts: Layouts, kind: FiniteType, place: str) -> str:
     """The statements that pack a variable into `out`."""
     width = layouts.widths.of(kind)
     if width <= WORD:
-        return f"out[0] = {code(layouts, kind, place) if width else '0'};"
-    zero = f"for (int i = 0; i < {words_of(width)}; i++) out[i] = 0;"
+        return f"out[0] = {emit_encode(layouts, kind, place) if width else '0'};"
+    zero = f"for (int i = 0; i < {count_words(width)}; i++) out[i] = 0;"
     return f"{zero}\n    {layouts.call('pack', kind, f'&{place}', 'out', '0')};"
 
 

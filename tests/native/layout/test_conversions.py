@@ -11,7 +11,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from checker.compiler.ir.typing import fits
+from checker.compiler.ir.typing import is_subtype
 from checker.lang.errors import InternalError
 from checker.lang.types import (
     BagType,
@@ -99,7 +99,7 @@ def conversions(tmp_path_factory: pytest.TempPathFactory) -> tuple[Library, list
 
 def test_the_pairs_are_coercions_of_the_ir() -> None:
     """Nothing is tested that the IR would never ask for."""
-    assert [pair for pair in PAIRS if not fits(*pair)] == []
+    assert [pair for pair in PAIRS if not is_subtype(*pair)] == []
 
 
 @pytest.mark.slow

@@ -11,12 +11,12 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from checker.lang.type_parts import all_parts
+from checker.frontend.type_parts import all_parts
 from checker.lang.types import BagType, FiniteType, IntType, MapType, SeqType, SetType, UnionType
 from checker.lang.values import Bag
-from checker.native.layout.canonical import canonical_key, canonical_options, place_of_option
+from checker.native.layout.canonical import canonical_key, canonical_options, option_index
 from checker.native.layout.layouts import OPERATIONS, Layouts
-from checker.native.layout.shapes import size, storage_bits, universe
+from checker.native.layout.shapes import count_values, storage_bits, universe
 from checker.testing.strategies import strategy
 from tests.native.layout.harness import BOOL, INT, Escape, Library, Operation, carried
 from tests.native.layout.kinds import CHOSEN, LARGE, MESSAGE, random_kinds
@@ -51,7 +51,7 @@ def cases(layouts: Layouts, kind: FiniteType) -> Iterator[Case]:
     key = canonical_key(kind)
     yield Operation("equal", (kind,), (kind, kind), BOOL), lambda a, b: a == b
     yield Operation("order", (kind,), (kind, kind), INT), lambda a, b: (key(a) > key(b)) - (key(a) < key(b))
-    if size(kind) is not None:
+    if count_values(kind) is not None:
         values = list(universe(kind))
         yield Operation("rank", (kind,), (kind,), INT), lambda v: values.index(v) if v in values else -1
         if values:
@@ -178,7 +178,7 @@ def of_unions(layouts: Layouts, kind: UnionType) -> Iterator[Case]:
     for place, option in enumerate(canonical_options(kind)):
 
         def is_option(value: Any, place: int = place) -> bool:
-            return place_of_option(kind, value) == place
+            return option_index(kind, value) == place
 
         def as_option(value: Any, test: Model = is_option) -> Any:
             if not test(value):

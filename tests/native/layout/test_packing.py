@@ -11,10 +11,10 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from checker.explore.bounds import general_path
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
+from checker.frontend.type_parts import all_parts
 from checker.lang.errors import SpecError
 from checker.lang.model import Model
-from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     BagType,
     FiniteType,
@@ -27,10 +27,10 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.lang.values import Bag, Map
-from checker.native.layout.bounds import sites
+from checker.native.layout.bounds import list_bound_sites
 from checker.native.layout.codec import Codec
 from checker.native.layout.layouts import Layouts
-from checker.native.layout.state import packed_state
+from checker.native.layout.state import build_packed_state
 from checker.testing.strategies import strategy
 from specs.consensus.paxos import Paxos, Voting
 from specs.consensus.raft import Raft
@@ -71,11 +71,11 @@ class Packing:
         words = self.codecs[self.near[kind]].encode(value)
         assert words is not None
         number = self.library[f"bound_{self.kinds.index(kind)}"]((ctypes.c_uint64 * len(words))(*words))
-        return str(sites(self.layouts, kind)[number - 1]) if number else None
+        return str(list_bound_sites(self.layouts, kind)[number - 1]) if number else None
 
     def _functions(self, number: int, kind: RecordType) -> str:
         layouts, wide = self.layouts, self.near[kind]
-        bound = layouts.call("bound", kind, "&value") if sites(layouts, kind) else "0"
+        bound = layouts.call("bound", kind, "&value") if list_bound_sites(layouts, kind) else "0"
         name = layouts.name(kind)
         return (
             f"void again_{number}(const uint64_t *in, uint64_t *out)\n"
@@ -226,7 +226,7 @@ def test_the_states_of_the_specs(model: Model[Any], bits: int, tmp_path: Path) -
     kind = declare(model).state
     layouts = Layouts(types=[kind])
     layouts.names.claim(("type", layouts.shape(kind)), "State")
-    state = packed_state(layouts, kind)
+    state = build_packed_state(layouts, kind)
     exported = (
         "int again(const uint64_t *in, uint64_t *out)\n"
         "{\n    State s;\n    state_unpack(in, &s);\n    return state_pack(&s, out);\n}\n"
@@ -253,7 +253,7 @@ def test_bounds_with_one_text_have_one_number(tmp_path: Path) -> None:
     kind = record("State", TupleType((IntType(0, 2), IntType(0, 2))), IntType(0, 5))
     layouts = Layouts(types=[kind])
     layouts.names.claim(("type", layouts.shape(kind)), "State")
-    state = packed_state(layouts, kind)
+    state = build_packed_state(layouts, kind)
     assert state.bounds == ("field_0[]: 0..2", "field_1: 0..5")
     exported = (
         "int bound(int a, int b, int c)\n"

@@ -8,10 +8,10 @@ import pytest
 
 from checker import check
 from checker.compiler.compile_model import compile_model
-from checker.compiler.ir.passes.later import wait_for_domains
-from checker.compiler.ir.passes.pipeline import optimised
+from checker.compiler.ir.passes.choice_order import reorder_choices
+from checker.compiler.ir.passes.pipeline import optimise
+from checker.frontend.declarations import declare
 from checker.lang import Between, MaxLen, Model, action, always, evolve, frozen, initial
-from checker.lang.declarations import declare
 from checker.lang.types import MapType, SeqType
 from checker.native.layout.layouts import Layouts
 from specs.consensus.raft import Raft
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.slow
 @pytest.mark.parametrize(("fifo", "has_room"), [(False, False), (True, True)])
 def test_links_take_no_room_where_messages_have_no_order(fifo: bool, has_room: bool) -> None:
     """There is one for each two nodes, and every step copies them."""
-    program = wait_for_domains(optimised(compile_model(declare(Raft(fifo=fifo)))))
+    program = reorder_choices(optimise(compile_model(declare(Raft(fifo=fifo)))))
     links = dict(program.state.fields)["links"]
     assert isinstance(links, MapType)
     assert isinstance(links.value, SeqType)

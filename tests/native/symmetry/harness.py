@@ -17,8 +17,8 @@ from checker.lang.types import FiniteType, RecordType, SortType
 from checker.native.cache import RUNTIME
 from checker.native.layout.codec import Codec
 from checker.native.layout.layouts import Layouts
-from checker.native.layout.state import packed_state
-from checker.native.symmetry.unit import symmetry_part
+from checker.native.layout.state import build_packed_state
+from checker.native.symmetry.unit import emit_symmetry
 
 PRELUDE = """
 #include <stdbool.h>
@@ -62,8 +62,8 @@ def text_of(state: RecordType, sorts: Sequence[SortType]) -> str:
     """The C that finds representatives of the values of a record type."""
     layouts = Layouts(types=[state])
     name = layouts.name(state)
-    packed = packed_state(layouts, state)
-    part = symmetry_part(layouts, state, sorts)
+    packed = build_packed_state(layouts, state)
+    part = emit_symmetry(layouts, state, sorts)
     assert part is not None
     defines = {"STATE_WORDS": str(packed.words), "SYMMETRY": "1", **part.defines}
     head = "".join(f"#define {key} {value}\n" for key, value in defines.items())

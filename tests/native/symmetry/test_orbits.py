@@ -214,14 +214,16 @@ def test_columns_in_different_orders_are_none() -> None:
     """The same bits of two identities, but not in the same order, cannot be exchanged as columns."""
     one, other = Client(1), Client(2)
     identities = Identities(Layouts(types=[CLIENTS]), (CLIENTS,))
-    alike = [columns.Bits(place, 1, part) for place, part in enumerate([("a", one), ("b", one)])]
-    same = [columns.Bits(place, 1, part) for place, part in enumerate([("a", other), ("b", other)], start=2)]
-    turned = [
-        columns.Bits(place, 1, part) for place, part in enumerate([("b", other), ("a", other)], start=2)
+    alike = [columns.BitField(place, 1, part) for place, part in enumerate([("a", one), ("b", one)])]
+    same = [
+        columns.BitField(place, 1, part) for place, part in enumerate([("a", other), ("b", other)], start=2)
     ]
-    assert columns.owned(identities, [*alike, *same]) == ((0, 1), (2, 3))
-    with pytest.raises(columns.NoColumns):
-        columns.owned(identities, [*alike, *turned])
+    turned = [
+        columns.BitField(place, 1, part) for place, part in enumerate([("b", other), ("a", other)], start=2)
+    ]
+    assert columns.group_by_owner(identities, [*alike, *same]) == ((0, 1), (2, 3))
+    with pytest.raises(columns.NoColumnsError):
+        columns.group_by_owner(identities, [*alike, *turned])
 
 
 def test_wide_columns_lie_in_several_words(tmp_path: Path) -> None:

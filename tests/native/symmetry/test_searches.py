@@ -14,8 +14,8 @@ from checker import check
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.symmetry.group import group_of
 from checker.explore.symmetry.orbits import Orbits
+from checker.frontend.declarations import declare
 from checker.lang import Model, Size, Sort, action, evolve, frozen, initial
-from checker.lang.declarations import declare
 from checker.result.result import Evidence, Result
 from specs.consensus.paxos import Consensus, Paxos, PaxosHalfIsEnough, Voting, VotingTwoValuesPerBallot
 from specs.consensus.raft import Raft, RaftVotesTwice

@@ -10,11 +10,11 @@ from typing import Any
 
 from checker.compiler.compile_model import compile_model
 from checker.explore.search import DEADLOCK
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.proofs.first_order.claims import Claim, Claims
+from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.free_constants import free_constants
 from checker.proofs.first_order.logic import Formula
-from checker.proofs.first_order.outside import Outside
 from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import Circuit, Lit
@@ -51,11 +51,13 @@ class BothWays:
         )
         self.sizes = {sort: getattr(model, name) for name, sort in free.sizes.items()}
         self.constants = {name: getattr(model, name) for name in free.names}
-        self.assumed = [name for name in self.claims.here if name not in drop]
+        self.assumed = [name for name in self.claims.pre_state if name not in drop]
 
     def places(self) -> list[Place]:
         """Every conjunct with every action, and what is asked of a state alone."""
-        names = [name for name in (*self.claims.predicates, WELL_DEFINED) if name not in self.claims.outside]
+        names = [
+            name for name in (*self.claims.predicates, WELL_DEFINED) if name not in self.claims.unsupported
+        ]
         actions = (INITIAL, *self.claims.actions)
         return [(name, action) for name in names for action in actions] + [(DEADLOCK, EVERY_STATE)]
 
@@ -75,8 +77,8 @@ class BothWays:
         return found
 
     def _unrolled(self, theory: Theory, claim: Unrolled) -> bool:
-        assumed = [] if claim.action == INITIAL else [theory.here(name) for name in self.assumed]
-        return possible(theory.circuit, [*assumed, *claim.context, claim.wrong])
+        assumed = [] if claim.action == INITIAL else [theory.hypothesis(name) for name in self.assumed]
+        return possible(theory.circuit, [*assumed, *claim.context, claim.violation])
 
     # -- written out --
 
@@ -95,7 +97,7 @@ class BothWays:
         return list(self.claims.preserved(name, action))
 
     def _written_out(self, claim: Claim) -> bool:
-        formulas: list[Formula] = [claim.wrong]
+        formulas: list[Formula] = [claim.violation]
         if claim.action != INITIAL:
             formulas += [*self.claims.boundary(), *map(self.claims.hypothesis, self.assumed)]
         instance = Instance(self.any_size.signature, self.sizes, self.constants)
@@ -107,12 +109,12 @@ class BothWays:
         return possible(instance.circuit, [*lits, axioms, *instance.facts])
 
 
-def outside(model: Any) -> Outside | None:
+def outside(model: Any) -> Unsupported | None:
     """Why an action of a model has no formulas, if one has none."""
     both = BothWays(model)
     try:
         for action in both.claims.actions:
             both.claims.steps(action)
-    except Outside as found:
+    except Unsupported as found:
         return found
     return None

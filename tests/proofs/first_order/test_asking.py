@@ -8,14 +8,14 @@ from typing import Any, cast
 import pytest
 from attrs import define, field, frozen
 
-from checker.proofs.first_order import asking
-from checker.proofs.first_order.asking import AT_ONCE, NO_PROOF, prove_each
+from checker.proofs.first_order import query_scheduler
 from checker.proofs.first_order.conditions import Condition
-from checker.proofs.first_order.efforts import Effort, Proved
+from checker.proofs.first_order.efforts import ClaimProof, Effort
+from checker.proofs.first_order.query_scheduler import MAX_IN_FLIGHT, NO_PROOF, prove_each
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.session import Session
 from checker.proofs.solvers.solver import Status
-from checker.proofs.solvers.z3_first_order import Refutation
+from checker.proofs.solvers.z3_first_order import FirstOrderAnswer
 
 EFFORTS = tuple(Effort("relations", 1, seed) for seed in range(8))
 
@@ -56,12 +56,12 @@ class Question:
     script: Script
     key: tuple[str, int]
 
-    def answer(self) -> Refutation:
+    def answer(self) -> FirstOrderAnswer:
         if self.key[0] == self.script.interrupted:
             raise KeyboardInterrupt
         self.script.open.remove(self.key)
         status = self.script.answers.get(self.key, "unknown")
-        return Refutation(status, 1.0, "no steps are left" if status == "unknown" else "")
+        return FirstOrderAnswer(status, 1.0, "no steps are left" if status == "unknown" else "")
 
     def close(self) -> None:
         self.script.open.discard(self.key)
@@ -69,14 +69,14 @@ class Question:
 
 def answers(
     monkeypatch: pytest.MonkeyPatch, script: Script, claims: Sequence[str], session: Session | None = None
-) -> Generator[Proved | str, None, None]:
+) -> Generator[ClaimProof | str, None, None]:
     """The answers to some claims; each letter of a claim is one of its conditions."""
-    monkeypatch.setattr(asking, "Refuting", script)
+    monkeypatch.setattr(query_scheduler, "FirstOrderQuery", script)
     conditions = [[cast(Condition, Named(letter)) for letter in claim] for claim in claims]
     return prove_each(session or Session(), Signature(), conditions, EFFORTS)
 
 
-def said(answer: Proved | str) -> tuple[str, int] | str:
+def said(answer: ClaimProof | str) -> tuple[str, int] | str:
     """The condition that proves a claim, with the number of attempts; or why none does."""
     return answer if isinstance(answer, str) else (cast(Named, answer.condition).name, answer.tried)
 
@@ -86,7 +86,7 @@ def test_each_claim_gets_its_own_answer_in_turn(monkeypatch: pytest.MonkeyPatch)
     script = Script({("a", 5): "unsat", ("b", 0): "unsat", ("c", 0): "sat", ("e", 1): "unsat"})
     found = [said(one) for one in answers(monkeypatch, script, "abcde")]
     assert found == [("a", 6), ("b", 1), NO_PROOF, "no steps are left", ("e", 2)]
-    assert (script.most_open, script.open) == (AT_ONCE, set())
+    assert (script.most_open, script.open) == (MAX_IN_FLIGHT, set())
 
 
 def test_the_first_attempt_that_refutes_is_the_proof(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -113,7 +113,7 @@ def test_nothing_goes_on_after_the_caller_has_heard_enough(monkeypatch: pytest.M
     found = answers(monkeypatch, script, "abcdefgh")
     assert (said(next(found)), bool(script.open)) == (("a", 1), True)
     found.close()
-    assert (len(script.asked), script.open) == (AT_ONCE, set())
+    assert (len(script.asked), script.open) == (MAX_IN_FLIGHT, set())
 
 
 def test_nothing_goes_on_after_ctrl_c(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -26,8 +26,8 @@ from checker.lang import (
     one_of,
 )
 from checker.proofs.first_order.efforts import QUICK
-from checker.proofs.first_order.induction import Inductor
-from checker.proofs.first_order.outside import Outside
+from checker.proofs.first_order.errors import Unsupported
+from checker.proofs.first_order.induction import InductionProver
 from checker.proofs.session import Session
 from checker.result.proof import WELL_DEFINED
 from tests.proofs.first_order.both_ways import BothWays
@@ -40,8 +40,8 @@ class Node(Sort):
 def proved(model: Any) -> set[str]:
     """What the prover for any size proves with little effort."""
     claims = BothWays(model).claims
-    names = [*claims.here, WELL_DEFINED, DEADLOCK]
-    return set(Inductor(claims, Session(), (QUICK,)).largest(names, ()).invariant)
+    names = [*claims.pre_state, WELL_DEFINED, DEADLOCK]
+    return set(InductionProver(claims, Session(), (QUICK,)).find_inductive_subset(names, ()).invariant)
 
 
 # -- quorums whose size is a constant ---------------------------------------------------------------
@@ -105,8 +105,8 @@ def test_quorums_that_need_not_meet_are_not_taken_to() -> None:
 
 def test_a_quorum_that_there_may_not_be_has_no_formula() -> None:
     """Solvers take it that each sort has a member."""
-    found = BothWays(VoteOfTooMany()).claims.outside["one_side_wins"]
-    assert isinstance(found, Outside)
+    found = BothWays(VoteOfTooMany()).claims.unsupported["one_side_wins"]
+    assert isinstance(found, Unsupported)
     assert "which may exceed the size of the sort" in found.what
 
 

@@ -14,18 +14,18 @@ import pytest
 from attrs import evolve
 
 from checker.compiler.compile_model import compile_model
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.types import FiniteType, MapType, RecordType, SetType, SortType, UnionType
 from checker.lang.values import number_of
-from checker.proofs.first_order.collections import listed
-from checker.proofs.first_order.comparing import chosen, equal
+from checker.proofs.first_order.collections import set_of
+from checker.proofs.first_order.comparisons import equal, select
+from checker.proofs.first_order.errors import Unsupported
+from checker.proofs.first_order.evaluator import Evaluator
 from checker.proofs.first_order.free_constants import free_constants
 from checker.proofs.first_order.logic import Variable, fresh
-from checker.proofs.first_order.machine import Evaluator
-from checker.proofs.first_order.outside import Outside
-from checker.proofs.first_order.scalars import lifted
+from checker.proofs.first_order.scalars import lift
 from checker.proofs.first_order.shapes import sort_of
-from checker.proofs.first_order.transition_formulas import FormulaModel, Question
+from checker.proofs.first_order.transition_formulas import EncodedPredicate, FormulaModel
 from checker.proofs.first_order.values import Record, Table, Value, member, tag_of
 from checker.proofs.solvers.z3_solver import Z3Solver
 from tests.programs.chance import Chance
@@ -53,11 +53,11 @@ def pinned(m: Evaluator, kind: FiniteType, value: Any, members: dict[Variable, i
                 cls, tuple((name, pinned(m, of, getattr(value, name), members)) for name, of in fields)
             )
         case SetType(item=item):
-            return listed(m, [pinned(m, item, one, members) for one in value])
+            return set_of(m, [pinned(m, item, one, members) for one in value])
         case MapType(key=key, value=of):
             pairs = [(pinned(m, key, one, members), pinned(m, of, value[one], members)) for one in value]
-            return Table(key, lambda at: chosen(m, [(equal(m, one, at), held) for one, held in pairs]))
-    return lifted(m, kind, value)
+            return Table(key, lambda at: select(m, [(equal(m, one, at), held) for one, held in pairs]))
+    return lift(m, kind, value)
 
 
 class Twins:
@@ -68,11 +68,11 @@ class Twins:
         declaration = declare(self.model)
         self.free = free_constants(declaration)
         self.formulas = FormulaModel(compile_model(declaration), self.free)
-        self.questions: dict[str, tuple[str, Question]] = {}
+        self.questions: dict[str, tuple[str, EncodedPredicate]] = {}
         for text, predicate in zip(expressions, self.formulas.program.properties, strict=True):
             try:
-                self.questions[text] = predicate.name, self.formulas.ask(predicate, self.formulas.state)
-            except Outside:
+                self.questions[text] = predicate.name, self.formulas.encode(predicate, self.formulas.state)
+            except Unsupported:
                 continue
 
     def differences(self, **constants: int) -> set[str]:

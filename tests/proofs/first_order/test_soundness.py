@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 
+from checker.frontend.declarations import declare
 from checker.lang import Model, Size, Sort, action, always, evolve, frozen, initial, lemma
-from checker.lang.declarations import declare
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.efforts import QUICK
-from checker.proofs.first_order.induction import Induction, Inductor
+from checker.proofs.first_order.induction import InductionProver, InductionResult
 from checker.proofs.session import Session
 from checker.result.proof import WELL_DEFINED
 from tests.proofs.first_order.both_ways import BothWays
@@ -75,10 +75,10 @@ def proved(model: Any, without: frozenset[str] = frozenset()) -> list[str]:
     return induction(BothWays(model).claims, without).invariant
 
 
-def induction(claims: Claims, without: frozenset[str]) -> Induction:
+def induction(claims: Claims, without: frozenset[str]) -> InductionResult:
     steps = [name for name, one in claims.predicates.items() if one.kind == "step"]
-    names = [*(name for name in (*claims.here, *steps) if name not in without), WELL_DEFINED]
-    return Inductor(claims, Session(), (QUICK,)).largest(names, ())
+    names = [*(name for name in (*claims.pre_state, *steps) if name not in without), WELL_DEFINED]
+    return InductionProver(claims, Session(), (QUICK,)).find_inductive_subset(names, ())
 
 
 @pytest.mark.slow
@@ -104,8 +104,8 @@ def test_two_phase_commit_is_not_proved_without_a_lemma(lemma: str) -> None:
     """Each is needed for three resource managers, and so for any number."""
     model = find("two-phase-commit")()
     claims = BothWays(model).claims
-    assert set(claims.here) <= set(proved(model))
-    assert set(induction(claims, frozenset({lemma})).invariant) < {*claims.here, WELL_DEFINED} - {lemma}
+    assert set(claims.pre_state) <= set(proved(model))
+    assert set(induction(claims, frozenset({lemma})).invariant) < {*claims.pre_state, WELL_DEFINED} - {lemma}
 
 
 class Guest(Sort):

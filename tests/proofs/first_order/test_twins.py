@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from checker.library.finding import find
+from checker.library.discovery import find
 from tests.proofs.first_order.both_ways import BothWays
 
 CASES: list[tuple[str, dict[str, Any]]] = [

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from checker.api import prove
-from checker.proofs.solvers.deadlines import STACKS, Stopwatch, Watched
+from checker.proofs.solvers.deadlines import STACK_SIZES, SolverThread, Stopwatch
 from checker.proofs.solvers.recheck import recheck
 from tests.proofs.small import RingWithLemma
 
@@ -76,12 +76,12 @@ def test_a_solver_takes_a_smaller_stack_where_there_is_no_room(monkeypatch: pyte
 
     def limited(thread: threading.Thread) -> None:
         tried.append(threading.stack_size())
-        if tried[-1] > STACKS[-1]:
+        if tried[-1] > STACK_SIZES[-1]:
             raise RuntimeError("can't start new thread")
         start(thread)
 
     monkeypatch.setattr(threading.Thread, "start", limited)
     before = threading.stack_size()
-    assert Watched(lambda: 7, lambda: None).result(Stopwatch(None, None)) == (7, "")
-    assert tried == list(STACKS)
+    assert SolverThread(lambda: 7, lambda: None).result(Stopwatch(None, None)) == (7, "")
+    assert tried == list(STACK_SIZES)
     assert threading.stack_size() == before

@@ -13,7 +13,7 @@ from checker.lang.errors import CallError
 from checker.proofs.solvers import recheck as rechecking
 from checker.proofs.solvers.recheck import recheck, require_solver
 from checker.proofs.solvers.runner import SOLVERS
-from checker.proofs.solvers.smtlib import smtlib
+from checker.proofs.solvers.smtlib import format_smtlib
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
 
@@ -44,7 +44,7 @@ def test_the_text_is_readable_and_in_order() -> None:
     a, b = circuit.variable("phase[a]@0"), circuit.variable("b")
     both = circuit.both(a, -b)
     last = circuit.ite(a, b, both)
-    text = smtlib(
+    text = format_smtlib(
         circuit,
         [-both, last],
         comments=["no disagreement\nis kept"],
@@ -58,7 +58,7 @@ def test_no_two_names_become_one() -> None:
     """Neither those of variables, nor those given to literals, nor those of gates."""
     circuit = Circuit()
     variables = [circuit.variable(name) for name in WEIRD]
-    text = smtlib(circuit, [circuit.any(variables)], names={variables[0]: "x", -variables[1]: "and"})
+    text = format_smtlib(circuit, [circuit.any(variables)], names={variables[0]: "x", -variables[1]: "and"})
     declared = [
         line.split("|")[1] for line in text.splitlines() if line.startswith(("(decl", "(define-fun |"))
     ]
@@ -74,9 +74,11 @@ def test_both_solvers_read_weird_names(solver: rechecking.SolverName, tmp_path: 
     file = tmp_path / "weird.smt2"
     every = circuit.all(variables)
     query = [every, -variables[-1]]
-    file.write_text(smtlib(circuit, query, comments=["∀ \0 |"], names={every: "|every|", TRUE: "true"}))
+    file.write_text(
+        format_smtlib(circuit, query, comments=["∀ \0 |"], names={every: "|every|", TRUE: "true"})
+    )
     assert (recheck(file, solver).status, recheck(file, solver).reason) == ("unsat", "")
-    file.write_text(smtlib(circuit, query[:1], expected="sat"))
+    file.write_text(format_smtlib(circuit, query[:1], expected="sat"))
     assert recheck(file, solver, seed=7).status == "sat"
 
 
@@ -96,7 +98,7 @@ def test_the_text_means_what_the_circuit_means(
         a, b, c = (lits[place % len(lits)] * (-1 if place % 2 else 1) for place in places)
         lits.append([circuit.both, circuit.same][kind](a, b) if kind < 2 else circuit.ite(a, b, c))
     asserted = [lits[-1 - pick % len(lits)] * (-1 if pick % 2 else 1) for pick in picks]
-    text = smtlib(circuit, asserted, names={lits[-1]: "last", -lits[0]: "not first"})
+    text = format_smtlib(circuit, asserted, names={lits[-1]: "last", -lits[0]: "not first"})
     with Z3Solver(circuit) as solver:
         for lit in asserted:
             solver.require(lit)
@@ -118,7 +120,7 @@ def test_time_memory_and_nonsense_are_unknown_with_the_reason(
     hard = [circuit.any(row) for row in sits]
     hard += [-circuit.both(r[j], s[j]) for i, r in enumerate(sits) for s in sits[:i] for j in range(13)]
     file = tmp_path / "hard.smt2"
-    file.write_text(smtlib(circuit, hard))
+    file.write_text(format_smtlib(circuit, hard))
     slow = recheck(file, solver, timeout_s=1)
     assert (slow.status, slow.reason) == ("unknown", "timeout after 1 s")
     stopped = recheck(file, solver, stopped=lambda: True)
@@ -133,7 +135,7 @@ def test_time_memory_and_nonsense_are_unknown_with_the_reason(
 
 def test_constants_alone_are_a_query_too() -> None:
     """An assertion that folded to a constant is still a text with an answer."""
-    texts = [smtlib(Circuit(), [TRUE]), smtlib(Circuit(), [FALSE])]
+    texts = [format_smtlib(Circuit(), [TRUE]), format_smtlib(Circuit(), [FALSE])]
     assert [[answer(text, 0) for _, answer in SOLVERS.values()] for text in texts] == [
         ["sat"] * 2,
         ["unsat"] * 2,

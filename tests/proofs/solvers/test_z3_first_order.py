@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from checker.lang.errors import InternalError
-from checker.proofs.solvers.z3_first_order import Refuting
+from checker.proofs.solvers.z3_first_order import FirstOrderQuery
 
 ROOT = Path(__file__).resolve().parents[3]
 STEPS = 100_000
@@ -43,7 +43,10 @@ def printed(program: str) -> str:
 
 def test_open_questions_have_answers_of_their_own() -> None:
     """In whichever order they are taken."""
-    refuted, possible = Refuting(TRUTHS, ["a", "b"], steps=STEPS), Refuting(TRUTHS, ["b"], steps=STEPS)
+    refuted, possible = (
+        FirstOrderQuery(TRUTHS, ["a", "b"], steps=STEPS),
+        FirstOrderQuery(TRUTHS, ["b"], steps=STEPS),
+    )
     assert possible.answer().status == "sat"
     answer = refuted.answer()
     assert (answer.status, answer.core) == ("unsat", {"a"})
@@ -51,7 +54,7 @@ def test_open_questions_have_answers_of_their_own() -> None:
 
 def test_closing_ends_the_work_on_that_question_alone() -> None:
     before = set(threading.enumerate())
-    endless, other = Refuting(PIGEONS, steps=NO_LIMIT), Refuting(TRUTHS, ["a"], steps=STEPS)
+    endless, other = FirstOrderQuery(PIGEONS, steps=NO_LIMIT), FirstOrderQuery(TRUTHS, ["a"], steps=STEPS)
     endless.close()
     endless.close()
     assert other.answer().status == "unsat"
@@ -62,13 +65,13 @@ def test_closing_ends_the_work_on_that_question_alone() -> None:
 
 
 def test_steps_and_a_request_to_stop_end_a_question() -> None:
-    assert Refuting(PIGEONS, steps=STEPS).answer().status == "unknown"
-    answer = Refuting(PIGEONS, steps=NO_LIMIT, stopped=lambda: True).answer()
+    assert FirstOrderQuery(PIGEONS, steps=STEPS).answer().status == "unknown"
+    answer = FirstOrderQuery(PIGEONS, steps=NO_LIMIT, stopped=lambda: True).answer()
     assert (answer.status, answer.reason) == ("unknown", "interrupted")
 
 
 def test_a_text_with_a_mistake_refutes_nothing() -> None:
-    answer = Refuting("(assert false) (assert undeclared)", steps=STEPS).answer()
+    answer = FirstOrderQuery("(assert false) (assert undeclared)", steps=STEPS).answer()
     assert (answer.status, answer.reason.startswith("Z3 gave up")) == ("unknown", True)
 
 

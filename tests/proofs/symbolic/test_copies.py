@@ -8,10 +8,10 @@ from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import BOOL, INT, Expr, For, Local, Qualifier, Where
 from checker.lang.types import BagType, FiniteType, IntType, SeqType
 from checker.proofs.symbolic.circuit import Circuit, TooLarge
+from checker.proofs.symbolic.evaluator import Evaluator
 from checker.proofs.symbolic.fresh import fresh
-from checker.proofs.symbolic.machine import Evaluator
-from checker.proofs.symbolic.ranging import at_once
-from checker.proofs.symbolic.transition_formulas import ROWS
+from checker.proofs.symbolic.iteration import collapse_copy_loops
+from checker.proofs.symbolic.transition_formulas import HANDLERS
 from tests.compiler.interpreter.test_nodes import number
 from tests.compiler.ir.samples import PROGRAM
 from tests.proofs.symbolic.test_nodes import agree
@@ -77,7 +77,7 @@ BAGS: dict[str, FiniteType] = {
 
 def numbers_in(node: nodes.Comprehension) -> list[str]:
     """The names of what is counted."""
-    return at_once(node)[1]
+    return collapse_copy_loops(node)[1]
 
 
 @pytest.mark.parametrize("bag", BAGS)
@@ -103,4 +103,4 @@ def test_too_many_copies_that_differ_are_refused(case: str) -> None:
     circuit = Circuit(200_000)
     one, _ = fresh(circuit, BAGS["many"], "one")
     with pytest.raises(TooLarge, match="a bound of a range has more than 64 possible values"):
-        Evaluator(PROGRAM, circuit, ROWS).value(NAMED[case], {"one": one})
+        Evaluator(PROGRAM, circuit, HANDLERS).value(NAMED[case], {"one": one})

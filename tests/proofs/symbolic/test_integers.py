@@ -13,7 +13,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from checker.lang.errors import InternalError
-from checker.proofs.symbolic import binary, casewise, integers
+from checker.proofs.symbolic import bit_vectors, casewise, integers
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit, TooLarge, holds
 from checker.proofs.symbolic.values import Bits, Cases, Number
 
@@ -306,7 +306,7 @@ def test_a_total_has_room_for_what_is_absent(always: int, sometimes: tuple[int, 
     c = Circuit()
     p, x = c.variable("p"), c.variable("x")
     part = Bits((TRUE, x, *([FALSE] if sometimes[0] > 0 else [TRUE])))
-    result = integers.total(c, [(TRUE, Bits(binary.spelled(always, 8))), (p, part)])
+    result = integers.total(c, [(TRUE, Bits(bit_vectors.encode_constant(always, 8))), (p, part)])
     actual = [
         value_of(c, {p: here, x: high}, result)
         for here, high in ((False, False), (True, False), (True, True))
@@ -415,7 +415,7 @@ def test_bits_are_as_many_as_the_results_need(left: str, right: str, name: str) 
     c, a, b = small_pair(left, right)
     result = integers.to_bits(c, symbolic(c, a, b))
     values = [meant(x, y) for x, y, _ in choices(a, b)]
-    assert len(result.bits) == binary.width(min(values), max(values))
+    assert len(result.bits) == bit_vectors.width(min(values), max(values))
 
 
 @pytest.mark.parametrize(
@@ -446,7 +446,7 @@ def test_quotients_and_remainders_have_the_bits_that_they_need(dividends: Any, d
     for symbolic, meant in ((integers.floor_divide, operator.floordiv), (integers.modulo, operator.mod)):
         values = [meant(x, y) for x, y in both]
         result = integers.to_bits(c, symbolic(c, a, b)[0])
-        assert len(result.bits) == binary.width(min(values), max(values))
+        assert len(result.bits) == bit_vectors.width(min(values), max(values))
 
 
 @pytest.mark.parametrize(
@@ -476,7 +476,7 @@ def test_more_than_4096_pairs_have_bits() -> None:
 def test_what_is_known_makes_no_gates() -> None:
     """Operations on constants are constants, by bits as well."""
     c = Circuit()
-    a, b = integers.constant(13), Bits(binary.spelled(-4, 6))
+    a, b = integers.constant(13), Bits(bit_vectors.encode_constant(-4, 6))
     found = [
         *(
             symbolic(c, one, other)
@@ -497,7 +497,7 @@ def test_cases_that_never_hold_are_dropped() -> None:
     """What is left over when one case remains is known."""
     c = Circuit()
     p, a = c.variable("p"), by_cases(c, [0, 5], "a")
-    assert casewise.of({1: FALSE, 2: p, 3: -p}) == Cases({2: p, 3: -p})
+    assert casewise.from_cases({1: FALSE, 2: p, 3: -p}) == Cases({2: p, 3: -p})
     assert integers.multiply(c, a, integers.constant(0)) == integers.constant(0)
     assert integers.floor_divide(c, integers.constant(11), a) == (integers.constant(2), a.cases[0])
     assert integers.select(c, [(FALSE, a), (p, integers.constant(7))]) == integers.constant(7)

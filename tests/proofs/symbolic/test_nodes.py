@@ -13,11 +13,11 @@ from typing import Any, get_args
 import attrs
 import pytest
 
-from checker.compiler.interpreter.machine import Machine as Interpreter
+from checker.compiler.interpreter.evaluator import Evaluator as Interpreter
 from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import BOOL, INT, Expr, For, Local, Where
-from checker.compiler.ir.walk import NODES
+from checker.compiler.ir.traversal import NODES
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -30,11 +30,11 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.proofs.symbolic.circuit import Circuit, TooLarge
+from checker.proofs.symbolic.evaluator import Evaluator
 from checker.proofs.symbolic.fresh import fresh
 from checker.proofs.symbolic.lifting import decode, lits_of
-from checker.proofs.symbolic.machine import Evaluator
-from checker.proofs.symbolic.transition_formulas import ROWS
-from checker.proofs.symbolic.values import NOWHERE, Value
+from checker.proofs.symbolic.transition_formulas import HANDLERS
+from checker.proofs.symbolic.values import UNDEFINED, Value
 from tests.compiler.interpreter.test_nodes import (
     CASES,
     DIGIT,
@@ -222,8 +222,8 @@ def agree(node: Expr, kinds: dict[str, FiniteType], number: int) -> None:
     circuit, random = Circuit(200_000), Random(7)
     made = {name: fresh(circuit, kind, name) for name, kind in kinds.items()}
     values: dict[str, Value] = {name: value for name, (value, _) in made.items()}
-    m = Evaluator(PROGRAM, circuit, ROWS)
-    found, stuck = m.alone(node, dict(values))
+    m = Evaluator(PROGRAM, circuit, HANDLERS)
+    found, stuck = m.evaluate_isolated(node, dict(values))
     environments = [{name: small(kind, random) for name, kind in kinds.items()} for _ in range(number)]
     known = [
         {v: truth for name, kind in kinds.items()
@@ -237,8 +237,8 @@ def agree(node: Expr, kinds: dict[str, FiniteType], number: int) -> None:
     stuck_word = sim.word(stuck)
     for place, environment in enumerate(environments):
         is_stuck = bool(stuck_word >> place & 1)
-        got = STUCK if is_stuck or found == NOWHERE else decode(sim.at(place), node.type, found)
-        assert found != NOWHERE or is_stuck
+        got = STUCK if is_stuck or found == UNDEFINED else decode(sim.at(place), node.type, found)
+        assert found != UNDEFINED or is_stuck
         assert (environment, got) == (environment, interpreted(node, environment))
 
 
@@ -279,5 +279,5 @@ def test_a_node_means_the_same_for_what_cannot_be_listed(place: int) -> None:
 
 def test_every_class_of_node_has_a_row_and_a_case() -> None:
     """A new node cannot be forgotten."""
-    assert set(ROWS) == set(NODES) == set(get_args(Expr))
+    assert set(HANDLERS) == set(NODES) == set(get_args(Expr))
     assert {type(part) for node in MANY for part in parts(node)} >= set(NODES)

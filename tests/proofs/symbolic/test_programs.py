@@ -19,10 +19,10 @@ from checker.compiler.compile_model import compile_model
 from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir.passes.pipeline import PASSES
 from checker.compiler.ir.program import Program
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
 from checker.proofs.solvers.z3_solver import Z3Solver
-from checker.proofs.symbolic import bags, casewise, fresh, integers, normalising, sets
+from checker.proofs.symbolic import bags, casewise, fresh, integers, normal_form, sets
 from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.symbolic.lifting import lift
 from checker.proofs.symbolic.transition_formulas import Step
@@ -75,7 +75,7 @@ def limits(universe: int, expanded: int, cases: int) -> Iterator[None]:
     """With other limits between the ways to say the same: values listed or symbolic, cases or bits."""
     wanted: list[tuple[Any, str, int]] = [
         (fresh, "MAX_UNIVERSE", universe),
-        (normalising, "MAX_UNIVERSE", universe),
+        (normal_form, "MAX_UNIVERSE", universe),
         (sets, "MAX_EXPANSION", expanded),
         (bags, "MAX_EXPANSION", expanded),
         (casewise, "MAX_CASES", cases),
@@ -123,7 +123,7 @@ def solved(twins: Twins, solver: Z3Solver, step: Step, pin: Known) -> set[Any]:
             return found
         state = model.state(answer.assignment, step.outcome)
         assert state not in found
-        assert model.true(answer.assignment, step.within) == (twins.system.fault(state, None) is None)
+        assert model.is_true(answer.assignment, step.within) == (twins.system.fault(state, None) is None)
         found.add(state)
         blocked.append(-model.same(step.outcome, lift(model.program.state, state)))
         assert circuit.size < 400_000
@@ -136,7 +136,7 @@ def test_a_solver_finds_every_successor_and_no_other(seed: int, tmp_path: Path) 
     if made is None:
         return
     twins = Twins.of(made[0])
-    unknown = twins.model.unknown("s")
+    unknown = twins.model.fresh_state("s")
     with Z3Solver(twins.model.circuit) as solver:
         solver.require(unknown.valid)
         for place, action in enumerate(twins.program.actions):

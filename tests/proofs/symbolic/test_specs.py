@@ -12,9 +12,9 @@ from typing import Any
 import pytest
 
 from checker.compiler.compile_model import compile_model
-from checker.compiler.interpreter.system import InterpretedSystem
-from checker.lang.declarations import declare
-from checker.library.finding import find, library
+from checker.frontend.declarations import declare
+from checker.library.discovery import find, library
+from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.interpreter.test_twins import BROKEN
 from tests.proofs.symbolic.twins import Twins, same_in_all
 from tests.tiers import tiered

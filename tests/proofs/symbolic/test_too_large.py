@@ -11,7 +11,7 @@ from attrs import evolve
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import INT, Expr, For, Local
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -25,10 +25,10 @@ from checker.lang.types import (
 )
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, Circuit, TooLarge
+from checker.proofs.symbolic.evaluator import Evaluator
 from checker.proofs.symbolic.fresh import fresh
 from checker.proofs.symbolic.lifting import lift, members
-from checker.proofs.symbolic.machine import Evaluator
-from checker.proofs.symbolic.transition_formulas import ROWS, SymbolicModel
+from checker.proofs.symbolic.transition_formulas import HANDLERS, SymbolicModel
 from checker.proofs.symbolic.values import Value
 from tests.compiler.ir.samples import PROGRAM, of
 from tests.native.specs import Endless, TooWide, Writing
@@ -130,7 +130,7 @@ REFUSED: dict[str, tuple[Expr, str]] = {
 def evaluated(node: Expr, limit: int = 200_000) -> Value:
     circuit = Circuit(limit)
     values = {text: fresh(circuit, kind, text)[0] for text, kind in NAMES.items()}
-    return Evaluator(PROGRAM, circuit, ROWS).value(node, dict(values))
+    return Evaluator(PROGRAM, circuit, HANDLERS).value(node, dict(values))
 
 
 @pytest.mark.parametrize("case", REFUSED)
@@ -168,17 +168,17 @@ def model_of(cls: Callable[[], Any]) -> SymbolicModel:
 def test_a_state_with_a_set_of_anything_is_refused() -> None:
     """Its field is named."""
     with pytest.raises(TooLarge, match=r"s\.sent may have any of 16,000 members, and has no capacity"):
-        model_of(TooWide).unknown("s")
+        model_of(TooWide).fresh_state("s")
 
 
 def test_an_action_with_too_many_choices_is_not_asked_about_all_of_them() -> None:
     """One choice is a formula all the same."""
     model = model_of(Writing)
-    state = model.unknown("s")
+    state = model.fresh_state("s")
     (action,) = model.program.actions
     assert model.step(action, state.value).taken != -1
     model = model_of(Endless)
-    state = model.unknown("s")
+    state = model.fresh_state("s")
     (action,) = model.program.actions
     assert model.enabled(action, state.value) not in (1, -1)
 
@@ -189,7 +189,7 @@ def test_a_choice_whose_guard_raises_enables_nothing() -> None:
     assert action.name == "rm_prepares"
     raising = evolve(action, guards=((1, nodes.Stuck("always", type=nodes.BOOL)),))
     model = SymbolicModel(evolve(PROGRAM, actions=(raising,)))
-    state = model.unknown("s")
+    state = model.fresh_state("s")
     assert (model.enabled(raising, state.value), model.step(raising, state.value).taken) == (FALSE, FALSE)
     assert model.enabled(action, state.value) != FALSE
 
@@ -206,7 +206,7 @@ def test_a_guard_that_raises_at_times_enables_where_it_does_not() -> None:
     )
     raising = evolve(action, guards=((0, guard),))
     model = SymbolicModel(evolve(PROGRAM, actions=(raising,)))
-    state = model.unknown("s")
+    state = model.fresh_state("s")
     none = model.machine.truth(decided, {"s": state.value})
     with Z3Solver(model.circuit) as solver:
         solver.require(state.valid)
@@ -218,7 +218,7 @@ def test_a_machine_can_be_used_after_something_was_too_large() -> None:
     """What was refused inside of a quantifier leaves nothing behind."""
     circuit = Circuit()
     test, valid = fresh(circuit, SetType(HUE), "hues")
-    m = Evaluator(PROGRAM, circuit, ROWS)
+    m = Evaluator(PROGRAM, circuit, HANDLERS)
     each = For("x", Local("hues", type=SetType(HUE)))
     bad = nodes.Quantifier(
         "all",
@@ -235,5 +235,5 @@ def test_a_machine_can_be_used_after_something_was_too_large() -> None:
     with pytest.raises(TooLarge) as caught:
         m.value(bad, {"hues": test})
     assert m.path == 1
-    assert m.value(good, {"hues": test}) == m.alone(good, {"hues": test})[0]
+    assert m.value(good, {"hues": test}) == m.evaluate_isolated(good, {"hues": test})[0]
     assert (str(caught.value), valid) == ("a range has up to 1,000,000,000 numbers", 1)

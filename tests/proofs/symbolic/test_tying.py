@@ -6,12 +6,12 @@ import pytest
 
 from checker.lang.types import FiniteType
 from checker.proofs.solvers.z3_solver import Z3Solver
-from checker.proofs.symbolic.choosing import select
+from checker.proofs.symbolic.binding import HANDLERS, bind
 from checker.proofs.symbolic.circuit import Circuit
 from checker.proofs.symbolic.fresh import fresh
 from checker.proofs.symbolic.lifting import decode, lift, lits_of
-from checker.proofs.symbolic.normalising import tidied
-from checker.proofs.symbolic.tying import ROWS, tied
+from checker.proofs.symbolic.normal_form import normalise
+from checker.proofs.symbolic.selection import select
 from checker.proofs.symbolic.values import Value
 from tests.proofs.symbolic.pinned import Simulation
 from tests.proofs.symbolic.test_values import KINDS, WIDER, every_kind, unknown, values_of
@@ -26,8 +26,8 @@ def test_what_is_tied_is_equal(kind: FiniteType) -> None:
     given, one = unknown(c, kind, "x", [a for a, _ in pairs])
     new, other = unknown(c, kind, "y", [b for _, b in pairs])
     sim = Simulation(c, [a | b for a, b in zip(one, other, strict=True)])
-    for what in (given, tidied(c, kind, given)):
-        word = sim.word(tied(c, kind, new, what))
+    for what in (given, normalise(c, kind, given)):
+        word = sim.word(bind(c, kind, new, what))
         assert [pair for place, pair in enumerate(pairs) if word >> place & 1 and pair[0] != pair[1]] == []
 
 
@@ -35,7 +35,7 @@ def found(c: Circuit, kind: FiniteType, given: Value, pins: list[dict[int, bool]
     """The only values that a new value may have where it is tied to a given one."""
     names = list(c.names)
     new, valid = fresh(c, kind, "new")
-    lit = tied(c, kind, new, given)
+    lit = bind(c, kind, new, given)
     answers = []
     with Z3Solver(c) as solver:
         solver.require(valid)
@@ -54,10 +54,10 @@ def test_a_new_value_can_be_what_it_is_tied_to(kind: FiniteType) -> None:
     values = values_of(kind, 8)
     c = Circuit()
     given, pins = unknown(c, kind, "x", values)
-    assert found(c, kind, tidied(c, kind, given), pins) == values
-    assert found(c, kind, tidied(c, kind, lift(kind, values[0])), [{}]) == [values[0]]
+    assert found(c, kind, normalise(c, kind, given), pins) == values
+    assert found(c, kind, normalise(c, kind, lift(kind, values[0])), [{}]) == [values[0]]
     test, known = c.variable("test"), values[-1]
-    chosen = tidied(c, kind, select(c, [(test, given), (-test, lift(kind, known))]))
+    chosen = normalise(c, kind, select(c, [(test, given), (-test, lift(kind, known))]))
     assert found(c, kind, chosen, [pin | {test: True} for pin in pins]) == values
     assert found(c, kind, chosen, [pin | {test: False} for pin in pins]) == [known] * len(values)
 
@@ -68,9 +68,9 @@ def test_a_new_value_can_be_one_of_a_wider_type(kind: FiniteType, wider: FiniteT
     values = values_of(kind, 8)
     c = Circuit()
     given, pins = unknown(c, wider, "x", values)
-    assert found(c, kind, tidied(c, kind, given), pins) == values
+    assert found(c, kind, normalise(c, kind, given), pins) == values
 
 
 def test_every_row_is_tried() -> None:
     """A new one cannot be forgotten."""
-    assert set(ROWS) <= {type(fresh(Circuit(), kind, "x")[0]) for kind in KINDS}
+    assert set(HANDLERS) <= {type(fresh(Circuit(), kind, "x")[0]) for kind in KINDS}

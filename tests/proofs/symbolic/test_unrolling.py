@@ -12,16 +12,16 @@ import pytest
 
 from checker.compiler.compile_model import compile_model
 from checker.compiler.interpreter.stuck import Stuck
-from checker.compiler.interpreter.system import InterpretedSystem
 from checker.compiler.ir.program import Program
-from checker.lang.declarations import declare
+from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
-from checker.library.finding import find
+from checker.library.discovery import find
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.symbolic.lifting import lift
 from checker.proofs.symbolic.transition_formulas import SymbolicModel
 from checker.proofs.unrolling import Unrolling
+from tests.compiler.interpreter.system import InterpretedSystem
 from tests.native.specs import Detour, Fenced, Passing, Returning
 from tests.programs.chance import Chance
 from tests.programs.models import load, model_source
@@ -173,7 +173,7 @@ def test_symbolic_members_are_tied_to_those_of_the_next_state(tmp_path: Path) ->
 def refusal(program: Program) -> str:
     """Why a program has no formulas."""
     try:
-        SymbolicModel(program).unknown("s")
+        SymbolicModel(program).fresh_state("s")
     except TooLarge as large:
         return str(large)
     return ""

@@ -26,16 +26,16 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.proofs.solvers.z3_solver import Z3Solver
-from checker.proofs.symbolic.choosing import SELECTIONS, select
 from checker.proofs.symbolic.circuit import TRUE, Circuit
-from checker.proofs.symbolic.comparing import BOUNDS, EQUALITIES, equal, within
-from checker.proofs.symbolic.converting import converted
-from checker.proofs.symbolic.expanding import expand
+from checker.proofs.symbolic.coercion import coerce
+from checker.proofs.symbolic.comparisons import BOUNDS, EQUALITIES, equal, within
+from checker.proofs.symbolic.expansion import expand
 from checker.proofs.symbolic.fresh import fresh
 from checker.proofs.symbolic.integers import constant
 from checker.proofs.symbolic.lifting import decode, lift, lits_of
-from checker.proofs.symbolic.normalising import tidied
-from checker.proofs.symbolic.values import BagOf, Nowhere, Product, SetOf, Truth, Value
+from checker.proofs.symbolic.normal_form import normalise
+from checker.proofs.symbolic.selection import SELECTIONS, select
+from checker.proofs.symbolic.values import BagOf, Product, SetOf, Truth, Undefined, Value
 from tests.programs.values import random_value
 from tests.proofs.symbolic.pinned import Simulation, pinned
 
@@ -151,7 +151,7 @@ def test_every_class_of_type_and_of_value_is_tried() -> None:
     """A new one cannot be forgotten, neither here nor in the tables."""
     assert {type(kind) for kind in KINDS} == set(get_args(FiniteType))
     some = {type(fresh(Circuit(), kind, "x")[0]) for kind in KINDS}
-    classes = set(get_args(Value)) - {Nowhere}
+    classes = set(get_args(Value)) - {Undefined}
     assert some == classes == set(EQUALITIES) == set(SELECTIONS) == set(BOUNDS) | {Truth}
 
 
@@ -163,11 +163,11 @@ def test_a_value_becomes_itself_again(kind: FiniteType) -> None:
     c = Circuit()
     value, pins = unknown(c, kind, "x", values)
     assert decoded(c, pins, kind, value) == values
-    assert decoded(c, pins, kind, tidied(c, kind, value)) == values
-    assert converted(c, value, kind, kind) == value
+    assert decoded(c, pins, kind, normalise(c, kind, value)) == values
+    assert coerce(c, value, kind, kind) == value
     for known in values:
         assert decode({1: True}, kind, lift(kind, known)) == known
-        assert decode({1: True}, kind, tidied(c, kind, lift(kind, known))) == known
+        assert decode({1: True}, kind, normalise(c, kind, lift(kind, known))) == known
 
 
 @every_kind
@@ -209,7 +209,7 @@ def test_of_several_values_the_one_is_selected_whose_condition_holds(kind: Finit
     ):
         pins = [a | b | choice for a, b in zip(one, other, strict=True)]
         assert decoded(c, pins, kind, chosen) == expected
-        assert decoded(c, pins, kind, tidied(c, kind, chosen)) == expected
+        assert decoded(c, pins, kind, normalise(c, kind, chosen)) == expected
 
 
 @every_kind
@@ -267,7 +267,7 @@ def test_bounds_are_kept_exactly_if_the_type_finds_no_fault(kind: FiniteType, wi
     assert True in kept
     assert False in kept
     inside = [place for place, keeps in enumerate(kept) if keeps]
-    tidy = decoded(c, [pins[place] for place in inside], kind, tidied(c, kind, value))
+    tidy = decoded(c, [pins[place] for place in inside], kind, normalise(c, kind, value))
     assert tidy == [some[place] for place in inside]
 
 
@@ -354,6 +354,6 @@ def test_a_value_is_the_same_at_another_type(value: Any, given: FiniteType, want
     c = Circuit()
     unsure, pins = unknown(c, given, "x", [value])
     for each in (unsure, lift(given, value)):
-        seen = converted(c, each, given, wanted)
+        seen = coerce(c, each, given, wanted)
         assert decoded(c, pins, wanted, seen) == [value]
         assert Simulation(c, pins).word(equal(c, wanted, seen, lift(wanted, value))) == 1

@@ -9,13 +9,13 @@ from typing import Any
 from attrs import field, frozen
 
 from checker.compiler.interpreter.stuck import Stuck
-from checker.compiler.interpreter.system import InterpretedSystem
 from checker.compiler.ir.program import Program
-from checker.explore.ways_out import ruled_out
+from checker.explore.deadlocks import is_excluded_fault
 from checker.proofs.symbolic.circuit import Lit
 from checker.proofs.symbolic.lifting import decode, lift, lits_of
 from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
 from checker.proofs.symbolic.values import Value
+from tests.compiler.interpreter.system import InterpretedSystem
 from tests.proofs.symbolic.pinned import Known, Simulation, Ways, pinned
 
 STUCK = "stuck"
@@ -64,7 +64,7 @@ class Twins:
 
     def _counts(self, place: int, state: Any, successor: Any) -> bool:
         faults = frozenset({place} if self.program.actions[place].fault else ())
-        return not ruled_out(self.system, faults, state, (place, (), successor))
+        return not is_excluded_fault(self.system, faults, state, (place, (), successor))
 
     def answer(self, name: str, *states: Any) -> bool | str:
         """What a predicate says."""
@@ -124,7 +124,7 @@ def built(twins: Twins, make: Any) -> tuple[Step, list[int]]:
 
 def same_steps(twins: Twins, states: Sequence[Any]) -> None:
     """Every action gives the same successors, or is stuck in the same states."""
-    unknown = twins.model.unknown("s")
+    unknown = twins.model.fresh_state("s")
     pins = twins.pins(states, unknown.value)
     sim = Simulation(twins.model.circuit, pins)
     assert sim.word(unknown.valid) == sim.mask
@@ -140,7 +140,7 @@ def same_steps(twins: Twins, states: Sequence[Any]) -> None:
 
 def same_enabled(twins: Twins, states: Sequence[Any]) -> None:
     """An action is enabled where some choice has a successor and does not raise."""
-    unknown = twins.model.unknown("e")
+    unknown = twins.model.fresh_state("e")
     sim = Simulation(twins.model.circuit, twins.pins(states, unknown.value))
     for place, action in enumerate(twins.program.actions):
         word = sim.word(twins.model.enabled(action, unknown.value))
@@ -167,18 +167,18 @@ def same_initial(twins: Twins) -> None:
 def same_predicates(twins: Twins, states: Sequence[Any]) -> None:
     """Every predicate holds in the same states, or raises in them; those of steps are asked of pairs."""
     model, program = twins.model, twins.program
-    one, other = model.unknown("p"), model.unknown("q")
+    one, other = model.fresh_state("p"), model.fresh_state("q")
     after = [*states[1:], *states[:1]]
     pairs = zip(twins.pins(states, one.value), twins.pins(after, other.value), strict=True)
     sim = Simulation(model.circuit, [left | right for left, right in pairs])
     for part in (*program.properties, *program.final, *program.boundary):
-        asked = model.ask(part, *[one.value, other.value][: len(part.states)])
+        asked = model.encode(part, *[one.value, other.value][: len(part.states)])
         given = [pair[: len(part.states)] for pair in zip(states, after, strict=True)]
         found = [_said(sim, place, asked.holds, asked.stuck) for place in range(len(states))]
         assert list(zip(given, found, strict=True)) == [
             (pair, twins.answer(part.name, *pair)) for pair in given
         ]
-    inside = sim.word(model.inside(one.value))
+    inside = sim.word(model.within_boundary(one.value))
     for place, state in enumerate(states):
         answers = [twins.answer(part.name, state) for part in program.boundary]
         assert bool(inside >> place & 1) == all(answer is True for answer in answers)
@@ -193,7 +193,7 @@ def _said(sim: Simulation, place: int, holds: Lit, stuck: Lit) -> bool | str:
 def same_equality(twins: Twins, states: Sequence[Any]) -> None:
     """Two states are the same exactly if Python says so: unknown ones, and an unknown and a known one."""
     model = twins.model
-    one, other = model.unknown("l"), model.unknown("r")
+    one, other = model.fresh_state("l"), model.fresh_state("r")
     pairs = [(left, right) for left in states for right in states]
     left = twins.pins([pair[0] for pair in pairs], one.value)
     right = twins.pins([pair[1] for pair in pairs], other.value)

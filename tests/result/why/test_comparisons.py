@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from checker.report.text import outline
-from checker.result.why.explain import reasons
+from checker.result.why.explain import format_reason
 from checker.result.why.walker import walk
 
 
@@ -21,7 +21,7 @@ def explain(function: Any, *arguments: Any) -> list[str]:
     outcome = walk(function, arguments)
     assert outcome is not None
     assert outcome.reason is not None
-    return reasons(outcome.reason)
+    return format_reason(outcome.reason)
 
 
 def test_the_brief_reason_has_both_values() -> None:

@@ -14,7 +14,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from checker.lang import Map, Sort, frozen
-from checker.result.why.explain import reasons
+from checker.result.why.explain import format_reason
 from checker.result.why.walker import walk
 
 
@@ -183,7 +183,7 @@ def test_the_reasons_of_each_form(name: str) -> None:
     assert walked is not None
     assert walked.value is getattr(Model(), name)(S) is False
     assert walked.reason is not None
-    assert "\n".join(reasons(walked.reason)) == textwrap.dedent(WHY[name]).strip()
+    assert "\n".join(format_reason(walked.reason)) == textwrap.dedent(WHY[name]).strip()
 
 
 def test_an_overriding_predicate_is_followed_to_the_one_it_calls() -> None:
@@ -191,7 +191,7 @@ def test_an_overriding_predicate_is_followed_to_the_one_it_calls() -> None:
     walked = walk(Derived.conjunction, (Derived(), S))
     assert walked is not None
     assert walked.reason is not None
-    lines = reasons(walked.reason)
+    lines = format_reason(walked.reason)
     assert lines[0] == "false: super().conjunction(s)"
     assert "    false: 2 in s.votes   (2 in {1, 3})" in lines
 

@@ -16,7 +16,7 @@ from checker.report.assumptions import render
 from checker.result.assumptions import Audit
 from checker.result.cells import Cell
 from checker.result.result import Evidence, Verdict
-from checker.surveys.assumptions import spread_audit
+from checker.surveys.assumptions import parallel_audit
 from checker.surveys.assumptions.audit import audit
 from checker.surveys.assumptions.relax import assumptions_of
 from checker.surveys.budgeted import Limits
@@ -197,9 +197,9 @@ def test_processes_side_by_side_fill_the_same_table(monkeypatch: pytest.MonkeyPa
     def side_by_side(function: Any, inputs: Any, *_: Any) -> Any:
         return [function(one, lambda: False) for one in inputs][:-1]
 
-    monkeypatch.setattr(spread_audit, "side_by_side", side_by_side)
+    monkeypatch.setattr(parallel_audit, "side_by_side", side_by_side)
     limits = Limits(engine="python", max_states=100)
-    others = spread_audit.spread("two-phase-commit", ("rms=2",), limits, lambda: False)
+    others = parallel_audit.make_parallel_checker("two-phase-commit", ("rms=2",), limits, lambda: False)
     model = TwoPhaseCommit(rms=2)
     alone, spread = audit(model, limits=limits), audit(model, limits=limits, others=others)
     assert len(alone.rows) > 1

@@ -8,6 +8,7 @@ from typing import Annotated, Any
 import pytest
 
 from checker import check
+from checker.frontend.declarations import Declaration
 from checker.lang import (
     Between,
     Cluster,
@@ -36,7 +37,6 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from checker.lang.declarations import Declaration
 from checker.lang.errors import CallError
 from checker.result.result import Evidence, Result
 from checker.surveys.assumptions.relax import assumptions_of, waived_by, without

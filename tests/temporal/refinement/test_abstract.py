@@ -7,8 +7,8 @@ from typing import Annotated, Any
 import pytest
 
 from checker import check
+from checker.frontend.declarations import declare
 from checker.lang import Between, Model, Size, Sort, action, frozen, initial, refines
-from checker.lang.declarations import declare
 from checker.lang.errors import SpecError
 from checker.temporal.refinement.abstract import abstract_of
 from specs.consensus.paxos import Paxos

@@ -10,13 +10,11 @@ import pytest
 
 from checker import check, simulate
 from checker.compiler.compile_model import compile_model
-from checker.compiler.interpreter.system import InterpretedSystem
-from checker.compiler.ir.passes.pipeline import optimised
-from checker.compiler.ir.verify import verify
+from checker.compiler.ir.passes.pipeline import optimise
 from checker.explore.options import Engine
 from checker.explore.reference.system import ReferenceSystem
+from checker.frontend.declarations import declare
 from checker.lang import Model
-from checker.lang.declarations import declare
 from checker.lang.errors import CallError
 from checker.report.text import render
 from checker.result.result import Evidence
@@ -37,6 +35,8 @@ from specs.transactions.two_phase_commit import (
     TwoPhaseCommitDecidesEarly,
     TwoPhaseCommitUnilateralAbort,
 )
+from tests.compiler.interpreter.system import InterpretedSystem
+from tests.compiler.ir.verifier import verify
 from tests.temporal.refinement.models import (
     Table,
     TableBeginsLate,
@@ -121,7 +121,7 @@ def test_the_ir_says_the_same_of_any_two_states(model: Model[Any], steps: int | 
     plain = attrs.evolve(plain, properties=(*plain.properties, begins))
     verify(plain)
     states = some_states(model, 60)
-    for program in (plain, optimised(plain)):
+    for program in (plain, optimise(plain)):
         verify(program)
         asked, begins_too = InterpretedSystem(program).predicates([refinement.name, "begins"])
         for before in states[::3]:

@@ -9,10 +9,10 @@ import pytest
 from checker.checking.python_search import search_by_python
 from checker.checking.task import Task
 from checker.explore.budget import Budget, Meter
-from checker.explore.exploration import Finding
+from checker.explore.exploration import TemporalOutcome
 from checker.explore.options import CheckOptions
+from checker.frontend.declarations import declare
 from checker.lang import Model, action, evolve, fairness, frozen, initial, refines
-from checker.lang.declarations import declare
 from checker.lang.temporal import Formula, all_of, strongly_fair, taken, weakly_fair
 from checker.temporal.check import liveness_of
 from checker.temporal.refinement.abstract import abstract_of
@@ -99,7 +99,7 @@ class Unfair(TwoPhaseCommit):
         return all_of(weakly_fair(self.rm_learns_commit), weakly_fair(self.rm_learns_abort))
 
 
-def finding(model: Model[Any]) -> Finding:
+def finding(model: Model[Any]) -> TemporalOutcome:
     """What the graph of the model says of the fairness of its refinement."""
     declaration = declare(model)
     refinement = declaration.refinements[0]
@@ -136,7 +136,7 @@ def test_strong_fairness_is_more_than_weak() -> None:
     found = finding(SwitchWeak())
     assert found.loop is not None
     loop = found.behaviour[found.loop :]
-    assert {move.state.there for move in loop} == {False, True}
+    assert {move.state.operations for move in loop} == {False, True}
     assert not any(move.state.lit for move in loop)
 
 

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from checker import check
+from checker.frontend.declarations import declare
 from checker.lang import Model, refines
-from checker.lang.declarations import declare
 from checker.lang.errors import SpecError
 from checker.temporal.refinement.abstract import abstract_of
 from checker.temporal.refinement.mapping import Mapping

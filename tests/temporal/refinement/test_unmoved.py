@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import Annotated
 
 from checker.explore.reference.system import ReferenceSystem
+from checker.frontend.declarations import declare
 from checker.lang import Between, Model, action, evolve, frozen, initial, refines
-from checker.lang.declarations import declare
 from checker.temporal.refinement.abstract import abstracts_of
 from checker.temporal.refinement.mapping import mappings_of
-from checker.temporal.refinement.stuttering_only import unmoved
+from checker.temporal.refinement.stuttering_only import find_stuttering_refinements
 
 
 @frozen
@@ -50,6 +50,6 @@ def test_a_refinement_that_no_step_tests_is_named() -> None:
     declaration = declare(CountsToo())
     steps = [one.predicate for one in mappings_of(declaration, abstracts_of(declaration))]
     states = [Count(0), Count(1), Count(2)]
-    assert unmoved(ReferenceSystem(declaration), steps, states) == (
+    assert find_stuttering_refinements(ReferenceSystem(declaration), steps, states) == (
         "every step maps to a stuttering step of Counts, so nothing tests `as_nothing`.",
     )

@@ -27,37 +27,41 @@ from checker.compiler.ir.nodes import (
     Quantifier,
     Where,
 )
+from checker.compiler.ir.passes.analysis import Analysis
 from checker.compiler.ir.passes.conditions import conjuncts
-from checker.compiler.ir.passes.facts import Facts
 from checker.compiler.ir.program import Program
-from checker.compiler.ir.scopes import free
-from checker.compiler.ir.walk import binders, everything, transformed
+from checker.compiler.ir.scopes import free_variables
+from checker.compiler.ir.traversal import binders, iter_subexpressions, rewrite_bottom_up
 from checker.lang.types import MapType
 
 
-def try_changed_keys(program: Program) -> Program:
+def filter_changed_keys(program: Program) -> Program:
     """Add a changed-key filter to each existential quantifier in a function that tests for a map update."""
-    facts = Facts(program)
+    facts = Analysis(program)
 
     def change(node: Expr) -> Expr:
         if not (isinstance(node, Quantifier) and node.kind == "any"):
             return node
-        narrowed = next(_narrowed(node), None)
+        narrowed = next(_filtered_quantifiers(node), None)
         return node if narrowed is None or facts.may_be_stuck(node, frozenset()) else narrowed
 
     functions = tuple(
-        evolve(function, body=transformed(function.body, change)) for function in program.functions
+        evolve(function, body=rewrite_bottom_up(function.body, change)) for function in program.functions
     )
     return evolve(program, functions=functions)
 
 
-def _narrowed(node: Quantifier) -> Iterator[Expr]:
+def _filtered_quantifiers(node: Quantifier) -> Iterator[Expr]:
     """Yield the quantifier with a changed-key filter, once for each map comparison in its body that allows one."""
     loops = {q.name: index for index, q in enumerate(node.qualifiers) if isinstance(q, For)}
     for test in conjuncts(node.body):
         match test:
             case Equal(left=Put(map=before, key=Local(name=name) as key), right=after) if name in loops:
-                if not (_is_fixed(before, node) and _is_fixed(after, node) and before.type == after.type):
+                if not (
+                    _is_loop_invariant(before, node)
+                    and _is_loop_invariant(after, node)
+                    and before.type == after.type
+                ):
                     continue
                 assert isinstance(before.type, MapType)
                 old, new = (Get(operand, key, type=before.type.value) for operand in (before, after))
@@ -70,12 +74,12 @@ def _narrowed(node: Quantifier) -> Iterator[Expr]:
 
 
 def _unused_name(node: Expr) -> str:
-    taken = free(node).union(*map(binders, everything(node)))
+    taken = free_variables(node).union(*map(binders, iter_subexpressions(node)))
     return next(name for number in count(1) if (name := f"same_map_{number}") not in taken)
 
 
-def _is_fixed(node: Expr, quantifier: Quantifier) -> bool:
+def _is_loop_invariant(node: Expr, quantifier: Quantifier) -> bool:
     """True if an expression is a variable bound outside the quantifier, or a field path of such a variable."""
     while isinstance(node, Field):
         node = node.record
-    return isinstance(node, Local) and not free(node) & {*binders(quantifier)}
+    return isinstance(node, Local) and not free_variables(node) & {*binders(quantifier)}

@@ -33,36 +33,36 @@ from checker.compiler.ir.nodes import (
     Where,
     With,
 )
-from checker.compiler.ir.passes.bodies import Knowing, is_literal, negated, truth, with_bodies
-from checker.compiler.ir.passes.facts import Facts
+from checker.compiler.ir.passes.analysis import Analysis
+from checker.compiler.ir.passes.rewriting import FactSet, bool_literal, is_literal, negate, rewrite_program
 from checker.compiler.ir.program import Program
-from checker.compiler.ir.scopes import free
-from checker.compiler.ir.walk import operands, rebuilt
+from checker.compiler.ir.scopes import free_variables
+from checker.compiler.ir.traversal import map_operands, operands
 
 
 def split_conditions(program: Program) -> Program:
     """Split every condition under qualifiers into conjuncts, and move each as early as is safe."""
-    analysis = Facts(program)
+    analysis = Analysis(program)
 
-    def change(node: Expr, facts: Knowing) -> Expr:
-        operand_facts = {id(operand): inner for operand, inner in analysis.inside(node, facts)}
-        rewritten = rebuilt(
+    def change(node: Expr, facts: FactSet) -> Expr:
+        operand_facts = {id(operand): inner for operand, inner in analysis.operands_with_facts(node, facts)}
+        rewritten = map_operands(
             node, lambda operand: change(operand, operand_facts.get(id(operand), frozenset()))
         )
         match rewritten:
             case Quantifier():
-                conditions, body = _of_body(rewritten)
+                conditions, body = _split_body(rewritten)
                 qualifiers = (*rewritten.qualifiers, *map(Where, conditions))
-                return evolve(rewritten, qualifiers=_arranged(qualifiers, analysis, facts), body=body)
+                return evolve(rewritten, qualifiers=_push_down(qualifiers, analysis, facts), body=body)
             case Comprehension() | MapComprehension() | Aggregate() if rewritten.qualifiers:
-                return evolve(rewritten, qualifiers=_arranged(rewritten.qualifiers, analysis, facts))
+                return evolve(rewritten, qualifiers=_push_down(rewritten.qualifiers, analysis, facts))
             case _:
                 return rewritten
 
-    return with_bodies(program, change)
+    return rewrite_program(program, change)
 
 
-def _of_body(node: Quantifier) -> tuple[tuple[Expr, ...], Expr]:
+def _split_body(node: Quantifier) -> tuple[tuple[Expr, ...], Expr]:
     """Split a quantifier's body into leading conditions that can become filters, and the remaining body."""
     body = node.body
     if node.kind == "any":
@@ -70,10 +70,10 @@ def _of_body(node: Quantifier) -> tuple[tuple[Expr, ...], Expr]:
         return terms[:-1], terms[-1]
     match body:
         case Or(operands=terms):
-            return tuple(part for o in terms[:-1] for part in conjuncts(negated(o))), terms[-1]
+            return tuple(part for o in terms[:-1] for part in conjuncts(negate(o))), terms[-1]
         case Not(operand=And() as inner):
             terms = conjuncts(inner)
-            return terms[:-1], negated(terms[-1])
+            return terms[:-1], negate(terms[-1])
         case If(test=test, then=then, other=other) if is_literal(other, True):
             return conjuncts(test), then
         case _:
@@ -86,13 +86,13 @@ def conjuncts(node: Expr) -> tuple[Expr, ...]:
         case And(operands=terms):
             return tuple(part for operand in terms for part in conjuncts(operand))
         case Not(operand=Or(operands=terms)):
-            return tuple(part for operand in terms for part in conjuncts(negated(operand)))
+            return tuple(part for operand in terms for part in conjuncts(negate(operand)))
         case Not(operand=Not(operand=inner)):
             return conjuncts(inner)
         case If(test=test, then=then, other=other) if is_literal(other, False):
             return (*conjuncts(test), *conjuncts(then))
         case If(test=test, then=then, other=other) if is_literal(then, False):
-            return (*conjuncts(negated(test)), *conjuncts(other))
+            return (*conjuncts(negate(test)), *conjuncts(other))
         case _:
             return (node,)
 
@@ -101,10 +101,12 @@ def all_of(conditions: tuple[Expr, ...], origin: Expr) -> Expr:
     """Build the conjunction of some conditions, with the source location of `origin`."""
     if len(conditions) == 1:
         return conditions[0]
-    return And(conditions, type=BOOL, at=origin.at) if conditions else truth(True, origin)
+    return And(conditions, type=BOOL, at=origin.at) if conditions else bool_literal(True, origin)
 
 
-def _arranged(qualifiers: tuple[Qualifier, ...], analysis: Facts, facts: Knowing) -> tuple[Qualifier, ...]:
+def _push_down(
+    qualifiers: tuple[Qualifier, ...], analysis: Analysis, facts: FactSet
+) -> tuple[Qualifier, ...]:
     """Split each `Where` qualifier into conjuncts, and move each one as early as is safe."""
     result: list[Qualifier] = []
     for qualifier in qualifiers:
@@ -112,21 +114,21 @@ def _arranged(qualifiers: tuple[Qualifier, ...], analysis: Facts, facts: Knowing
             result.append(qualifier)
             continue
         for condition in conjuncts(qualifier.test):
-            result.insert(_place(condition, result, analysis, facts), Where(condition))
+            result.insert(_insertion_index(condition, result, analysis, facts), Where(condition))
     return tuple(result)
 
 
-def _place(condition: Expr, before: list[Qualifier], analysis: Facts, facts: Knowing) -> int:
+def _insertion_index(condition: Expr, before: list[Qualifier], analysis: Analysis, facts: FactSet) -> int:
     """Return the index at which to insert a condition among the preceding qualifiers.
 
     The condition stays after the binders of its variables, and only overtakes other conditions to get ahead
     of a binder.
     """
-    names = free(condition)
+    names = free_variables(condition)
     best = position = len(before)
     while position > 0:
         qualifier = before[position - 1]
-        inner = analysis.knowing(tuple(before[: position - 1]), facts)
+        inner = analysis.after_qualifiers(tuple(before[: position - 1]), facts)
         if not isinstance(qualifier, Where) and qualifier.name in names:
             break
         overtaken = next(operands(qualifier))

@@ -15,27 +15,27 @@ from __future__ import annotations
 from attrs import evolve
 
 from checker.compiler.ir.nodes import BOOL, Expr, If, Or
-from checker.compiler.ir.passes.bodies import Knowing, is_nothing, known_before, negated
+from checker.compiler.ir.passes.analysis import Analysis
+from checker.compiler.ir.passes.bounds import has_bounds, type_contains
 from checker.compiler.ir.passes.conditions import all_of, conjuncts
-from checker.compiler.ir.passes.facts import Facts
-from checker.compiler.ir.passes.within import contains, has_bounds
+from checker.compiler.ir.passes.rewriting import FactSet, facts_before_choices, is_none_literal, negate
 from checker.compiler.ir.program import Choice, Program, Transition
-from checker.compiler.ir.scopes import free, item_of
+from checker.compiler.ir.scopes import free_variables, item_type_of
 from checker.lang.types import SetType
 
 
 def hoist_guards(program: Program) -> Program:
     """Turn the enabling conditions of each transition into guards, placed as early as is safe."""
-    analysis = Facts(program)
+    analysis = Analysis(program)
     return evolve(
         program,
-        initial=tuple(_hoisted(transition, analysis) for transition in program.initial),
-        actions=tuple(_hoisted(transition, analysis) for transition in program.actions),
+        initial=tuple(_hoist(transition, analysis) for transition in program.initial),
+        actions=tuple(_hoist(transition, analysis) for transition in program.actions),
     )
 
 
-def _hoisted(transition: Transition, analysis: Facts) -> Transition:
-    facts = known_before(transition)
+def _hoist(transition: Transition, analysis: Analysis) -> Transition:
+    facts = facts_before_choices(transition)
     last = len(transition.choices)
     first = last  # the earliest position after which every domain is safe
     while first > 0 and _is_safe(transition.choices[first - 1], analysis, facts[first - 1]):
@@ -49,7 +49,7 @@ def _hoisted(transition: Transition, analysis: Facts) -> Transition:
     def guard_position(condition: Expr) -> int:
         """Return the number of choices after which to test a condition, or `last` to keep it in the body."""
         nonlocal overtaken_safe
-        used = free(condition)
+        used = free_variables(condition)
         needed = max((names.index(name) + 1 for name in used if name in names), default=0)
         safe = not analysis.may_be_stuck(condition, facts[-1])
         if safe and overtaken_safe and needed < last:
@@ -59,12 +59,12 @@ def _hoisted(transition: Transition, analysis: Facts) -> Transition:
 
     def strip_guards(body: Expr) -> Expr:
         """Move hoistable conditions into `guards`, and return the remaining body."""
-        if not isinstance(body, If) or is_nothing(body.then) == is_nothing(body.other):
+        if not isinstance(body, If) or is_none_literal(body.then) == is_none_literal(body.other):
             return body
-        disabled_if_true = is_nothing(body.then)
+        disabled_if_true = is_none_literal(body.then)
         rest = body.other if disabled_if_true else body.then
         kept = []
-        conditions = conjuncts(negated(body.test) if disabled_if_true else body.test)
+        conditions = conjuncts(negate(body.test) if disabled_if_true else body.test)
         for condition in conditions:
             position = guard_position(condition)
             if position < last:
@@ -77,24 +77,26 @@ def _hoisted(transition: Transition, analysis: Facts) -> Transition:
         test = body.test if len(kept) == len(conditions) else all_of(tuple(kept), body.test)
         if not disabled_if_true:
             return evolve(body, test=test, then=inner)
-        return evolve(body, test=body.test if test is body.test else refusal(kept, test), other=inner)
+        return evolve(body, test=body.test if test is body.test else _any_false(kept, test), other=inner)
 
     body = strip_guards(transition.body)
     return evolve(transition, body=body, guards=(*transition.guards, *guards))
 
 
-def refusal(conditions: list[Expr], origin: Expr) -> Expr:
+def _any_false(conditions: list[Expr], origin: Expr) -> Expr:
     """Build an expression that is true if any of the conditions is false."""
     if len(conditions) == 1:
-        return negated(conditions[0])
-    return Or(tuple(map(negated, conditions)), type=BOOL, at=origin.at)
+        return negate(conditions[0])
+    return Or(tuple(map(negate, conditions)), type=BOOL, at=origin.at)
 
 
-def _is_safe(choice: Choice, analysis: Facts, facts: Knowing) -> bool:
+def _is_safe(choice: Choice, analysis: Analysis, facts: FactSet) -> bool:
     """True if enumerating the values of a choice cannot raise."""
     if choice.domain is None:
         return True
     type_ = choice.type.item if choice.subsets and isinstance(choice.type, SetType) else choice.type
-    item = item_of(choice.domain.type)
-    in_bounds = item is not None and contains(type_, item) and analysis.within(choice.domain, facts)
+    item = item_type_of(choice.domain.type)
+    in_bounds = (
+        item is not None and type_contains(type_, item) and analysis.is_in_bounds(choice.domain, facts)
+    )
     return not analysis.may_be_stuck(choice.domain, facts) and (in_bounds or not has_bounds(type_))

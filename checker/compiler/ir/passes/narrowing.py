@@ -11,8 +11,8 @@ from checker.compiler.ir.nodes import And, As, Coerce, Expr, Field, Get, Is, Ite
 from checker.compiler.ir.typing import options
 from checker.lang.types import FiniteType
 
-Truths = frozenset[str]
-NONE: Truths = frozenset()
+NarrowingFacts = frozenset[str]
+NO_FACTS: NarrowingFacts = frozenset()
 
 
 def path_of(node: Expr) -> str | None:
@@ -35,46 +35,46 @@ def path_of(node: Expr) -> str | None:
             return None
 
 
-def _shape(type_: FiniteType) -> str:
+def _option_key(type_: FiniteType) -> str:
     """Return a key that distinguishes an option from the other options of its union."""
     cls = getattr(type_, "cls", type(type_))
     return f"{cls.__qualname__}@{id(cls)}"
 
 
-def when_true(condition: Expr) -> Truths:
+def when_true(condition: Expr) -> NarrowingFacts:
     """Return the facts that hold if a condition is true."""
     match condition:
         case Is(value=value, option=option):
             path = path_of(value)
-            return frozenset({f"{path} is {_shape(option)}"}) if path else NONE
+            return frozenset({f"{path} is {_option_key(option)}"}) if path else NO_FACTS
         case Not(operand=operand):
             return when_false(operand)
         case And(operands=operands):
-            return NONE.union(*map(when_true, operands))
+            return NO_FACTS.union(*map(when_true, operands))
         case _:
-            return NONE
+            return NO_FACTS
 
 
-def when_false(condition: Expr) -> Truths:
+def when_false(condition: Expr) -> NarrowingFacts:
     """Return the facts that hold if a condition is false."""
     match condition:
         case Is(value=value, option=option):
             path = path_of(value)
-            return frozenset({f"{path} is not {_shape(option)}"}) if path else NONE
+            return frozenset({f"{path} is not {_option_key(option)}"}) if path else NO_FACTS
         case Not(operand=operand):
             return when_true(operand)
         case Or(operands=operands):
-            return NONE.union(*map(when_false, operands))
+            return NO_FACTS.union(*map(when_false, operands))
         case _:
-            return NONE
+            return NO_FACTS
 
 
-def surely_is(node: As, facts: frozenset[str]) -> bool:
+def is_safe_downcast(node: As, facts: frozenset[str]) -> bool:
     """True if the facts guarantee that a downcast succeeds."""
     path = path_of(node.value)
     if path is None:
         return False
-    if f"{path} is {_shape(node.type)}" in facts:
+    if f"{path} is {_option_key(node.type)}" in facts:
         return True
     others = [option for option in options(node.value.type) if option != node.type]
-    return all(f"{path} is not {_shape(option)}" in facts for option in others)
+    return all(f"{path} is not {_option_key(option)}" in facts for option in others)

@@ -1,0 +1,89 @@
+"""Replays a trace in a related model, to find where the states first differ and which step that model cannot take."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from checker.browser.indicators import build_indicators
+from checker.browser.simulator import Execution, RefusedStep, Simulator, TraceState
+from checker.browser.view import build_chart
+from checker.display.changes import ABSENT, changes
+from checker.display.show import show
+from checker.frontend.constants import with_shared_constants
+from checker.lang.errors import CallError
+from checker.lang.model import Model, constants_of, identify
+from checker.library.discovery import is_path, variant_of, with_variants
+
+MAX_DIFFERENCES = 12
+
+
+def alike(model: Model[Any], cls: type[Model[Any]]) -> Model[Any]:
+    """Instantiate another model class with the constants that it shares with `model`."""
+    try:
+        return with_shared_constants(cls, constants_of(model))
+    except Exception as error:  # the class validates its own constants, and may raise anything
+        raise CallError(
+            "explore/not-alike",
+            f"`{cls.__name__}` cannot have the constants of this run: {error}",
+            instead="Choose another model to compare with.",
+        ) from error
+
+
+def compare_trace(game: Simulator, moments: Sequence[TraceState], other: Simulator) -> dict[str, Any]:
+    """Replay the trace in the `other` model, and return the comparison as JSON."""
+    played = other.follow([moment.taken for moment in moments])
+    parted = played.refused
+    return {
+        "name": other.system.declaration.name,
+        "doc": other.system.declaration.doc,
+        "steps": len(played.states) - 1,
+        "differs": _first_difference(moments, played),
+        "parted": None if parted is None else _describe_refusal(moments, parted),
+        "lights": build_indicators(other, played.states, stuck=False) if played.states else [],
+        "chart": build_chart(other, played.states) if played.states else None,
+    }
+
+
+def _describe_refusal(moments: Sequence[TraceState], parted: RefusedStep) -> dict[str, Any]:
+    """Describe the step that the other model cannot take, using this model's label for it."""
+    event = moments[parted.step].event
+    where = "" if event.at is None else f"{show(event.at)}: "
+    return {"step": parted.step, "what": f"take the step “{where}{event.label}”", "why": parted.why}
+
+
+def _first_difference(moments: Sequence[TraceState], played: Execution) -> dict[str, Any] | None:
+    """Return the first step after which the two models' states differ, with the differences."""
+    for index, (ours, other) in enumerate(zip(moments, played.states, strict=False)):
+        if type(ours.state) is not type(other.state):
+            return None  # states of different types cannot be compared
+        if ours.state != other.state:
+            differences = changes(ours.state, other.state)
+            lines = [
+                {
+                    "where": change.path,
+                    "here": _format_value(change.before),
+                    "there": _format_value(change.after),
+                }
+                for change in differences[:MAX_DIFFERENCES]
+            ]
+            return {"step": index, "changes": lines}
+    return None
+
+
+def _format_value(value: Any) -> str:
+    return "" if value is ABSENT else show(value)
+
+
+def find_related_models(name: str, cls: type[Model[Any]]) -> dict[str, type[Model[Any]]]:
+    """Return the models that `cls` can be compared with, by name: its base model first, then the other variants."""
+    base = variant_of(cls)
+    if base is None:
+        return dict(with_variants(name)[1:])
+    if is_path(name):
+        file = name.rpartition(":")[0] if ".py:" in name else name
+        base_name = f"{file}:{base.__name__}" if base.__module__ == cls.__module__ else identify(base)
+    else:
+        base_name = identify(base)
+    variants = dict(with_variants(base_name))
+    return {base_name: base, **{other: variant for other, variant in variants.items() if variant is not cls}}

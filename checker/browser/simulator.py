@@ -1,0 +1,289 @@
+"""Executes traces for the explorer: computes their states and the steps that are enabled in each.
+
+`Simulator.follow` takes the steps in order, and stops with a reason at the first one that the model cannot
+take. A link is therefore never trusted: every step in it is checked.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Any
+
+from attrs import define, field, frozen
+
+from checker.browser.links import NamedStep
+from checker.browser.packets import extract_packet, iter_in_flight
+from checker.display.drawing import draw_event
+from checker.display.show import call, show
+from checker.explore.bounds import bound_text
+from checker.explore.exploration import Move
+from checker.explore.reference.system import ReferenceSystem
+from checker.explore.reference.witnesses import Enumerator
+from checker.explore.system import Arguments, State
+from checker.frontend.declarations import Action, declare
+from checker.lang.errors import CallError
+from checker.lang.model import Model
+from checker.lang.types import MapType, SortType
+from checker.lang.values import Sort
+from checker.lang.world import World
+from checker.result.codec import encode
+from checker.result.trace import Event
+from checker.result.why.named_steps import StepRefused, decode_arguments, find_action, take_step
+
+MAX_INITIAL_STATES = 60
+"""Maximum number of initial states offered per initial-state function."""
+
+MAX_CACHED_STATES = 4_000
+"""Maximum number of cached states, which make stepping back instant. A full cache is cleared."""
+
+
+UNKNOWN = object()
+
+
+@define(eq=False)
+class TraceState:
+    """A state of a trace, with the step that led to it. `action` is None for an initial state.
+
+    `truth` gives the value of each state property in this state, and of each step property on that step.
+    `successors` caches the following states, keyed by the JSON of their step. `decisive` caches the decisive
+    step of the trace that ends here.
+    """
+
+    state: State
+    taken: NamedStep
+    action: int | None
+    arguments: Arguments
+    event: Event
+    truth: dict[str, bool]
+    successors: dict[str, TraceState] = field(factory=dict)
+    decisive: object = UNKNOWN
+
+    @property
+    def move(self) -> Move:
+        """The step and the state, in the form that searches and explanations use."""
+        return Move(self.state, self.action, self.arguments)
+
+
+@frozen
+class RefusedStep:
+    """The step at which a trace cannot continue: its number, its description and the reason."""
+
+    step: int
+    what: str
+    why: tuple[str, ...]
+
+
+@frozen
+class Execution:
+    """The prefix of a trace that the model can take, and the refused step, if any."""
+
+    states: tuple[TraceState, ...]
+    refused: RefusedStep | None = None
+
+
+@frozen
+class Choice:
+    """A step that is enabled in a state. If `bound` is set, that bound prevents it."""
+
+    taken: NamedStep
+    event: Event
+    fault: bool
+    changes: bool
+    bound: str = ""
+
+
+@define(eq=False)
+class Simulator:
+    """Executes and caches the traces of one model."""
+
+    model: Model[Any]
+    system: ReferenceSystem = field(init=False)
+    _initial_cache: dict[str, TraceState] = field(init=False, factory=dict)
+    _cache_size: int = field(init=False, default=0)
+
+    sorts: frozenset[type[Sort]] = field(init=False)
+    """The sorts that index a map in the state."""
+
+    def __attrs_post_init__(self) -> None:
+        self.system = ReferenceSystem(declare(self.model))
+        keys = [kind.key for _, kind in self.system.declaration.state.fields if isinstance(kind, MapType)]
+        self.sorts = frozenset(key.cls for key in keys if isinstance(key, SortType))
+
+    # -- initial states --
+
+    def starts(self, most: int | None = MAX_INITIAL_STATES) -> Iterator[TraceState]:
+        """Yield the initial states, at most `most` per initial-state function."""
+        declaration = self.system.declaration
+        enumerator = Enumerator(declaration, None)
+        for source in declaration.initial:
+            for arguments in islice(enumerator.of(source)(None), most):
+                state = self.system.build_initial(source, arguments)
+                if state is not None:
+                    yield self._build_initial(source, arguments, state)
+
+    def _build_initial(self, source: Action, arguments: Arguments, state: State) -> TraceState:
+        fault = self.system.fault(state, None)
+        if fault is not None:
+            raise self.system.not_in_type(fault, state, None, -1, ())
+        names = [parameter.name for parameter in source.parameters]
+        event = Event(None, call(source.name, zip(names, arguments, strict=True)))
+        return TraceState(
+            state, encode_step(source, arguments), None, (), event, self._evaluate_properties(None, state)
+        )
+
+    def _start(self, taken: NamedStep) -> TraceState:
+        """Return the initial state that the first item of a trace names."""
+        name, data = taken
+        source = next((initial for initial in self.system.declaration.initial if initial.name == name), None)
+        if source is None:
+            raise StepRefused(f"begin with `{name}`", ["the model has no such initial state"])
+        arguments = _decode_arguments(source, data)
+        allowed = Enumerator(self.system.declaration, None).of(source)(None)
+        state = self.system.build_initial(source, arguments) if arguments in allowed else None
+        if state is None:
+            raise StepRefused("start in this state", [f"`{name}` does not give this initial state here"])
+        return self._build_initial(source, arguments, state)
+
+    # -- traces --
+
+    def follow(self, steps: Sequence[NamedStep]) -> Execution:
+        """Execute steps up to the first impossible one. Without any steps, return the first initial state."""
+        if not steps:
+            first = next(self.starts(), None)
+            if first is None:
+                self.system.validate_initial()  # raises the error that explains why there is no initial state
+            return Execution(() if first is None else (first,))
+        moments: list[TraceState] = []
+        if self._cache_size > MAX_CACHED_STATES:
+            self._initial_cache, self._cache_size = {}, 0
+        cache = self._initial_cache
+        for number, taken in enumerate(steps):
+            text = json.dumps(taken, sort_keys=True)
+            moment = cache.get(text)
+            if moment is None:
+                try:
+                    moment = self.take(moments[-1], taken) if moments else self._start(taken)
+                except StepRefused as error:
+                    return Execution(tuple(moments), RefusedStep(number, error.what, error.why))
+                cache[text] = moment
+                self._cache_size += 1
+            moments.append(moment)
+            cache = moment.successors
+        return Execution(tuple(moments))
+
+    def take(self, before: TraceState, taken: NamedStep) -> TraceState:
+        """Take one step; raise StepRefused if the model cannot take it."""
+        name, data = taken
+        index = find_action(self.system.declaration, name)
+        arguments = _decode_arguments(self.system.declaration.actions[index], data)
+        described = f"take {self.system.describe(index, arguments)}"
+        if self.is_out_of_bounds(before.state):
+            raise StepRefused(described, ["the previous state is outside the bounds of its types"])
+        if not self.system.inside(before.state):
+            raise StepRefused(described, ["the previous state is outside the declared boundary"])
+        try:
+            state = take_step(self.system, index, arguments, before.state)
+        except StepRefused:
+            for packet in filter(None, map(extract_packet, arguments)):
+                if isinstance(before.state, World) and packet not in dict(iter_in_flight(before.state)):
+                    raise StepRefused(described, [f"no such message is in flight: {show(packet)}"]) from None
+            raise
+        if bound := self._forbidding_bound(before.state, index, arguments, state):
+            raise StepRefused(described, [f"it would exceed a bound of the model: {bound}"])
+        return self._build_state(before.state, index, arguments, state)
+
+    def is_out_of_bounds(self, state: State) -> bool:
+        """True for the last state of a counterexample that leaves the bounds of a type."""
+        return self.system.fault(state, None) is not None
+
+    def _forbidding_bound(self, before: State, index: int, arguments: Arguments, state: State) -> str:
+        """Describe the bound that prevents a step, or return an empty string. A step that violates a property
+        may exceed the bounds.
+        """
+        fault = self.system.fault(state, before)
+        if fault is None:
+            return ""
+        if fault.bound is None:
+            raise self.system.not_in_type(fault, state, before, index, arguments)
+        old, new = self._evaluate_properties(None, before), self._evaluate_properties(before, state)
+        return (
+            "" if any(old.get(name, True) and not holds for name, holds in new.items()) else bound_text(fault)
+        )
+
+    def _build_state(self, before: State, index: int, arguments: Arguments, state: State) -> TraceState:
+        taken = encode_step(self.system.declaration.actions[index], arguments)
+        event = self._event(index, arguments, state)
+        return TraceState(state, taken, index, arguments, event, self._evaluate_properties(before, state))
+
+    def _evaluate_properties(self, before: State | None, state: State) -> dict[str, bool]:
+        """Evaluate the properties in a state and on the step to it. Step properties are skipped for a
+        stuttering step.
+        """
+        properties = self.system.declaration.properties
+        moved = before is not None and before != state
+        if self.is_out_of_bounds(state):
+            properties = tuple(prop for prop in properties if prop.kind != "sometimes")
+        names = [prop.name for prop in properties if prop.kind != "step" or moved]
+        steps = {prop.name for prop in properties if prop.kind == "step"}
+        return {
+            predicate.name: predicate.holds(before, state)
+            if predicate.name in steps
+            else predicate.holds(state)
+            for predicate in self.system.predicates(names)
+        }
+
+    # -- enabled steps --
+
+    def choices(self, before: State, excluded: frozenset[str] = frozenset()) -> Iterator[Choice]:
+        """Yield every step from a state, including those that a bound prevents, except for the actions in
+        `excluded`.
+        """
+        if self.is_out_of_bounds(before) or not self.system.inside(before):
+            return
+        for index, action in enumerate(self.system.declaration.actions):
+            if action.name in excluded:
+                continue
+            for arguments, state in self.system.transitions(index, before):
+                yield Choice(
+                    encode_step(action, arguments),
+                    self._event(index, arguments, state),
+                    action.fault,
+                    state != before,
+                    self._forbidding_bound(before, index, arguments, state),
+                )
+
+    def _event(self, index: int, arguments: Arguments, state: State) -> Event:
+        """Return a step's lane and label. If the model gives none, the lane is the first argument that
+        indexes a map in the state.
+        """
+        name = self.system.action_names[index]
+        named = dict(zip(self.system.parameter_names[index], arguments, strict=True))
+        try:
+            event = draw_event(self.model, name, named, state)
+        except Exception:  # if the model's drawing hook fails, use the default label
+            event = None
+        if event is not None:
+            return Event(*event)
+        position = next(
+            (position for position, value in enumerate(arguments) if type(value) in self.sorts), None
+        )
+        if position is None:
+            return Event(None, self.system.describe(index, arguments))
+        others = [show(value) for value in (*arguments[:position], *arguments[position + 1 :])]
+        return Event(arguments[position], " ".join([name, *others]))
+
+
+def encode_step(action: Action, arguments: Arguments) -> NamedStep:
+    """Encode a step as it appears in a link."""
+    pairs = zip(action.parameters, arguments, strict=True)
+    return action.name, {parameter.name: encode(value, parameter.type) for parameter, value in pairs}
+
+
+def _decode_arguments(action: Action, data: Any) -> Arguments:
+    """Decode the arguments of a step; raise StepRefused if they do not fit its parameters."""
+    try:
+        return decode_arguments(action, data)
+    except CallError as error:
+        raise StepRefused(f"take `{action.name}`", [error.problem.what]) from error

@@ -1,0 +1,104 @@
+"""Combine many mutants into one model (a mutant schema), so that they share one compiled library.
+
+Each mutated expression branches on the constant `running_mutant`, where 0 selects the original. Generated
+code reads that constant at run time.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import defaultdict
+from collections.abc import Mapping
+from copy import deepcopy
+from typing import Annotated, Any
+
+from attrs import evolve
+
+from checker.changes.mutants import Mutant, field_of, mutated, with_volatile_fields
+from checker.changes.operators import NOT_PERSISTED, Position, Rewrite
+from checker.compiler.compile_model import compile_model
+from checker.compiler.ir.program import RUNNING_MUTANT
+from checker.frontend.declarations import declare
+from checker.frontend.methods import Method
+from checker.lang.bounds import Between
+from checker.lang.errors import QuorateError
+
+NARROWS = ("isinstance(", "is None", "is not None", "None in", "in (None")
+"""Fragments of conditions that narrow a type. The compiler cannot narrow through a branch on the running mutant."""
+
+
+def build_schema(cls: type[Any], mutants: Mapping[int, Mutant]) -> type[Any]:
+    """Build a model that behaves as the mutant selected by its constant `running_mutant`."""
+    groups: dict[tuple[Method, Position], dict[int, Mutant]] = defaultdict(dict)
+    for number, mutant in mutants.items():
+        if mutant.place is not None:
+            groups[mutant.method, mutant.place][number] = mutant
+    together = [
+        evolve(next(iter(group.values())), rewrite=_choice(_first_parameter(method), group))
+        for (method, _), group in groups.items()
+    ]
+    limits = Annotated[int, Between(0, max(mutants, default=0))]
+    schema = mutated(cls, together, {RUNNING_MUTANT: (limits, 0)})
+    lost = {
+        field_of(mutant): f"self.{RUNNING_MUTANT} == {number}"
+        for number, mutant in mutants.items()
+        if mutant.operator == NOT_PERSISTED
+    }
+    return with_volatile_fields(schema, lost) if lost else schema
+
+
+def _first_parameter(method: Method) -> str:
+    node = method.node
+    assert node is not None
+    return (*node.args.posonlyargs, *node.args.args)[0].arg
+
+
+def _choice(self_name: str, group: Mapping[int, Mutant]) -> Rewrite:
+    """Return a rewrite that makes an expression branch on the running mutant."""
+
+    def rewrite(node: ast.expr) -> ast.expr:
+        expression = node
+        for number, mutant in group.items():
+            assert mutant.rewrite is not None
+            running = ast.Attribute(ast.Name(self_name, ast.Load()), RUNNING_MUTANT, ast.Load())
+            test = ast.Compare(running, [ast.Eq()], [ast.Constant(number)])
+            expression = ast.IfExp(test, mutant.rewrite(deepcopy(node)), expression)
+        return expression
+
+    return rewrite
+
+
+def select_joinable(
+    cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]
+) -> dict[int, Mutant]:
+    """Return the mutants that can be compiled together. Each of the others needs its own library."""
+    plain = {number: mutant for number, mutant in mutants.items() if not _narrows_type(mutant.text)}
+    return _compilable(cls, plain, constants) if _compiles(cls, {}, constants) else {}
+
+
+def _narrows_type(condition: str) -> bool:
+    """True if a condition may narrow a type. One inside `all` or `any` cannot narrow a name outside it."""
+    return not condition.startswith(("all(", "any(")) and any(word in condition for word in NARROWS)
+
+
+def _compilable(
+    cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]
+) -> dict[int, Mutant]:
+    """Drop the mutants that do not compile, finding them by bisection."""
+    if _compiles(cls, mutants, constants):
+        return dict(mutants)
+    numbers = list(mutants)
+    if len(numbers) == 1:
+        return {}
+    halves = numbers[: len(numbers) // 2], numbers[len(numbers) // 2 :]
+    subsets = [_compilable(cls, {number: mutants[number] for number in half}, constants) for half in halves]
+    together = subsets[0] | subsets[1]
+    return together if _compiles(cls, together, constants) else max(subsets, key=len)
+
+
+def _compiles(cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]) -> bool:
+    try:
+        compile_model(declare(build_schema(cls, mutants)(**constants)))
+    except QuorateError:
+        return False
+    return True

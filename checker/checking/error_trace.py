@@ -1,0 +1,60 @@
+"""Finds the trace to a state in which a function of the spec failed.
+
+The error names only the state. A second search, in CPython and without symmetry, finds a shortest trace to
+it, so the steps are real whichever engine hit the error. That search takes a few seconds at most; if it finds
+nothing, the error is unchanged.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from checker.explore.budget import Budget, Meter
+from checker.explore.reference.system import ReferenceSystem
+from checker.explore.search import Checks, Search
+from checker.explore.system import OutOfBudget, Predicate
+from checker.frontend.declarations import Declaration
+from checker.lang.errors import SpecError
+
+SEARCH_S = 3.0
+"""Time limit of the search for the trace, in seconds."""
+
+MAX_STEPS = 40
+"""Maximum number of steps shown. A longer trace loses its first steps."""
+
+
+@contextmanager
+def attach_error_trace(declaration: Declaration, meter: Meter) -> Iterator[None]:
+    """Add the trace that leads to the failing state to any SpecError raised in the block."""
+    try:
+        yield
+    except SpecError as error:
+        if error.state is not None:
+            left = meter.seconds_left()
+            way = format_trace_to(declaration, error.state, SEARCH_S if left is None else min(SEARCH_S, left))
+            if way:
+                error.add(way)
+        raise
+
+
+def format_trace_to(declaration: Declaration, state: object, seconds: float = SEARCH_S) -> str:
+    """Format the steps that lead to a state. Return an empty string if none are found in time."""
+    meter = Meter(Budget(timeout_s=seconds))
+    system = ReferenceSystem(declaration, poll=meter.poll)
+    elsewhere = Predicate("elsewhere", lambda reached: bool(reached != state))
+    try:
+        exploration = Search(system, Checks((elsewhere,), deadlock=False), meter).run()
+    except (SpecError, OutOfBudget):  # another error comes first, or time ran out
+        return ""
+    if not exploration.violations:
+        return ""
+    steps = [
+        f"{number}. {system.describe(move.action, move.arguments)}"
+        for number, move in enumerate(exploration.violations[0].behaviour)
+        if move.action is not None
+    ]
+    if not steps:
+        return "This is an initial state."
+    before = [f"(the first {len(steps) - MAX_STEPS:,} steps are omitted)"] * (len(steps) > MAX_STEPS)
+    return "\n".join(["These steps lead there:", *before, *steps[-MAX_STEPS:]])

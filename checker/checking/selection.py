@@ -1,0 +1,127 @@
+"""Selects the properties of a model to check: all of them, or those that the user names."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from attrs import evolve, frozen
+
+from checker.diagnostics import Diagnostic, NoteCode
+from checker.explore.search import DEADLOCK
+from checker.frontend.declarations import FAIRNESS, STEPS, Declaration, Property, Refinement, Temporal
+from checker.lang.errors import CallError, suggestion
+
+
+@frozen
+class Selection:
+    """The selected properties, and whether to check for deadlocks. `notes` list what was skipped."""
+
+    properties: tuple[Property, ...]
+    temporal: tuple[Temporal, ...]
+    refinements: tuple[Refinement, ...]
+    deadlock: bool
+    notes: tuple[Diagnostic, ...] = ()
+
+
+def select(
+    declaration: Declaration, names: Sequence[str] | None, deadlock: bool, *, lemmas: bool = False
+) -> Selection:
+    """Select the named properties, or all of them if `names` is None.
+
+    A lemma is included if it is named or if `lemmas` is true. Raises CallError for an unknown name.
+    """
+    added = [*declaration.lemmas] if lemmas else []
+    if names is None:
+        properties = (*declaration.properties, *added)
+        return Selection(properties, declaration.temporal, declaration.refinements, deadlock)
+    states = {prop.name: prop for prop in (*declaration.properties, *declaration.lemmas)}
+    temporal = {prop.name: prop for prop in declaration.temporal}
+    refinements = {one.name: one for one in declaration.refinements}
+    known = names_of(declaration)
+    for name in names:
+        if name.endswith(FAIRNESS) and name.removesuffix(FAIRNESS) in refinements:
+            raise _fairness_alone(name.removesuffix(FAIRNESS))
+        if name not in known:
+            raise CallError(
+                "call/unknown-property",
+                f"`{declaration.name}` has no property `{name}`",
+                instead=suggestion(name, known),
+            )
+    if DEADLOCK in names and not deadlock:
+        raise CallError(
+            "call/contradiction",
+            f"`{DEADLOCK}` is selected, but deadlock checking is turned off",
+            instead="Leave one of the two out (on the command line, --no-deadlock or the --property).",
+        )
+    return Selection(
+        tuple(prop for prop in states.values() if prop.name in names or prop in added),
+        tuple(prop for prop in temporal.values() if prop.name in names),
+        tuple(
+            one if one.name in names else one.steps
+            for one in refinements.values()
+            if one.name in names or one.steps.name in names
+        ),
+        DEADLOCK in names,
+    )
+
+
+def names_of(declaration: Declaration) -> list[str]:
+    """Return every name that `--property` accepts for a model."""
+    marked = (declaration.properties, declaration.lemmas, declaration.temporal, declaration.refinements)
+    steps = [prop.steps.name for prop in declaration.refinements]
+    return [*(prop.name for group in marked for prop in group), *steps, DEADLOCK]
+
+
+def _fairness_alone(refinement: str) -> CallError:
+    return CallError(
+        "call/unknown-property",
+        f"`{refinement}{FAIRNESS}` cannot be checked on its own",
+        why="The abstract fairness can be checked only after every step is known to refine an abstract step.",
+        instead=f"Name `{refinement}`, which covers both parts, and let `quorate check` decide it; "
+        f"`{refinement}{STEPS}` is about initial states and steps.",
+    )
+
+
+def only_safety(chosen: Selection, names: Sequence[str] | None, why: str) -> Selection:
+    """Drop the temporal properties, which this mode cannot check for the reason `why`.
+
+    Raises CallError if one of them was selected by name.
+    """
+    if not chosen.temporal:
+        return chosen
+    titles = _titles(chosen.temporal)
+    if names is not None:
+        raise CallError(
+            "call/temporal",
+            f"{titles} can only be checked by exploring every state",
+            why=f"It is a temporal property, and {why}.",
+            instead="Use `quorate check` without --compact, or name other properties.",
+        )
+    note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"liveness was not checked ({titles}): {why}.")
+    return evolve(chosen, temporal=(), notes=(note,))
+
+
+NOT_ASKED = "temporal properties were not asked for"
+"""The reason given when the caller turns temporal properties off."""
+
+
+def without_temporal(chosen: Selection, names: Sequence[str] | None) -> Selection:
+    """Drop the temporal properties because the caller turned them off.
+
+    Raises CallError if one of them was selected by name.
+    """
+    if not chosen.temporal:
+        return chosen
+    titles = _titles(chosen.temporal)
+    if names is not None:
+        raise CallError(
+            "call/contradiction",
+            f"{titles} is selected, but temporal properties are turned off",
+            instead="Leave one of the two out (on the command line, --no-temporal or the --property).",
+        )
+    note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"liveness was not checked ({titles}): {NOT_ASKED}.")
+    return evolve(chosen, temporal=(), notes=(note,))
+
+
+def _titles(properties: Sequence[Temporal]) -> str:
+    return ", ".join(f"`{prop.name}`" for prop in properties)

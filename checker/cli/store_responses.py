@@ -1,0 +1,134 @@
+"""Request handling, output and exit codes shared by `quorate kv` and the other store clients.
+
+Exit codes: 0 success; 1 the store rejected the operation, and the reply says why; 2 invalid usage; 3 no node
+responded, and the message says whether the operation may have taken effect.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from checker.cli.quoting import quote_name
+from checker.cli.streams import reports
+
+if TYPE_CHECKING:
+    import httpx
+
+    from impl.cluster.client import Unanswered
+    from impl.services.store.client import StoreClient
+
+KV_SERVICES = ("store", "causal-store", "failover")
+"""Services that store keys and values."""
+
+INVALID_STATUSES = (400, 411, 414, 415, 422, 431)
+"""HTTP statuses that mean the request is invalid regardless of the store's contents."""
+ADVICE = {
+    409: "Retry after the lease expires or its owner releases the lock.",
+    412: "Read the current value, then retry if the write still applies.",
+}
+"""Hint to print for each HTTP status."""
+STATE_ERROR_PREFIX = "not done"
+"""Prefix of errors caused by the store's current state and not by the request."""
+
+
+node_option = click.option("--node", help="Send the request only to this node, as a nearby client would.")
+
+
+def call_store(
+    folder: Path,
+    send: Callable[[StoreClient], httpx.Response],
+    node: str | None = None,
+    services: tuple[str, ...] = ("store",),
+) -> httpx.Response:
+    """Send a request to the store. Exit with code 3 if no node responds."""
+    from impl.cluster import local, settings
+    from impl.services.store.client import StoreClient
+
+    cluster = settings.read(folder)
+    require_service(cluster.service, *services)
+    if node is not None:
+        local.select_nodes(cluster, [node])
+    with exit_if_unanswered(), StoreClient(folder, node=node) as store:
+        return send(store)
+
+
+def require_service(service: str, *services: str) -> None:
+    """Raise `CallError` unless the cluster runs one of the given services."""
+    from checker.lang.errors import CallError
+
+    if service not in services:
+        raise CallError(
+            "cluster/other-service",
+            f"this cluster runs `{service}`",
+            why=f"The command is for a cluster that runs {' or '.join(f'`{name}`' for name in services)}.",
+            instead="Choose another cluster with --cluster, or create one: `quorate cluster init --service`.",
+        )
+
+
+def _describe_outcome(error: Unanswered) -> str:
+    if error.done is None:
+        return "The request may or may not have taken effect."
+    return "The request had no effect."
+
+
+@contextmanager
+def exit_if_unanswered(advice: Callable[[Unanswered], str] = _describe_outcome) -> Iterator[None]:
+    """Exit with code 3 if no node responds. A non-empty result of `advice` is printed below the error."""
+    from impl.cluster.client import Unanswered
+
+    try:
+        yield
+    except Unanswered as error:
+        click.echo("\n".join(filter(None, (str(error), advice(error)))), err=True)
+        click.get_current_context().exit(3)
+
+
+def describe_missing_key(response: httpx.Response, key: str) -> str | None:
+    """Return an error message if the request failed because the key does not exist, else None."""
+    is_missing = response.status_code == 404 or (
+        response.status_code == 412 and response.json()["revision"] == 0
+    )
+    return f"there is no `{quote_name(key)}`" if is_missing else None
+
+
+def finish(response: httpx.Response, text: str | None = None) -> None:
+    """Print the response and exit with the matching code."""
+    message = format_response(response) if text is None else text
+    click.echo(message, file=reports() if response.is_success else None, err=not response.is_success)
+    if text is None and response.status_code in ADVICE:
+        click.echo(ADVICE[response.status_code], err=True)
+    not_released = response.is_success and response.json() == {"released": False}
+    if not_released:
+        click.echo("This token does not hold the lock: the lease expired or was already released.", err=True)
+    click.get_current_context().exit(
+        2 if is_invalid_request(response) else 1 if not_released or not response.is_success else 0
+    )
+
+
+def is_invalid_request(response: httpx.Response) -> bool:
+    """True if the request is invalid regardless of the store's contents."""
+    from impl.cluster.client import error_message
+
+    too_long = response.status_code == 413 and not error_message(response).startswith(STATE_ERROR_PREFIX)
+    return too_long or response.status_code in INVALID_STATUSES
+
+
+def format_response(response: httpx.Response) -> str:
+    """Format a response as one line."""
+    from impl.cluster.client import error_message
+
+    if response.headers.get("Content-Type") != "application/json":
+        return error_message(response)  # from a proxy, or from a server that did not read the request
+    content = response.json()
+    content.pop("text", None)  # duplicates `value`
+    errors = [content.pop("error")] if "error" in content else []
+    return "  ".join([*errors, *(f"{name} {_format_value(value)}" for name, value in content.items())])
+
+
+def _format_value(value: Any) -> str:
+    return str(value).lower() if isinstance(value, bool) else str(value)

@@ -1,0 +1,86 @@
+"""Generic traversal and rewriting of IR expressions."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any, cast
+
+import attrs
+
+from checker.compiler.ir.nodes import Expr, For, Qualifier, Where, With, _Node
+
+NODES: tuple[type[Any], ...] = tuple(Expr.__args__)
+"""All expression node classes."""
+
+
+_SLOTS: dict[type[Any], tuple[str, ...]] = {
+    cls: tuple(a.name for a in attrs.fields(cls) if a.name not in ("type", "at", "option"))
+    for cls in (*NODES, For, Where, With)
+}
+"""The fields of each class that may hold operands."""
+
+
+def operands(node: Expr | Qualifier) -> Iterator[Expr]:
+    """Yield a node's direct operands in evaluation order, including those inside its qualifiers."""
+    for name in _SLOTS[type(node)]:
+        yield from _operands_in(getattr(node, name))
+
+
+def _operands_in(value: Any) -> Iterator[Expr]:
+    if isinstance(value, _Node):
+        yield cast(Expr, value)
+    elif isinstance(value, For | Where | With):
+        yield from operands(value)
+    elif isinstance(value, tuple):
+        for item in value:
+            yield from _operands_in(item)
+
+
+def iter_subexpressions(node: Expr) -> Iterator[Expr]:
+    """Yield an expression and all its subexpressions in pre-order."""
+    yield node
+    for operand in operands(node):
+        yield from iter_subexpressions(operand)
+
+
+def map_operands(node: Expr, change: Callable[[Expr], Expr]) -> Expr:
+    """Apply `change` to each direct operand. Return the same node object if no operand changed."""
+    return cast(Expr, _map_fields(node, change))
+
+
+def _map_fields(node: Any, change: Callable[[Expr], Expr]) -> Any:
+    changes = {}
+    for name in _SLOTS[type(node)]:
+        before = getattr(node, name)
+        after = _map_field(before, change)
+        if after is not before:
+            changes[name] = after
+    return attrs.evolve(node, **changes) if changes else node
+
+
+def _map_field(value: Any, change: Callable[[Expr], Expr]) -> Any:
+    if isinstance(value, _Node):
+        return change(cast(Expr, value))
+    if isinstance(value, For | Where | With):
+        return _map_fields(value, change)
+    if isinstance(value, tuple):
+        items = tuple(_map_field(item, change) for item in value)
+        return value if all(a is b for a, b in zip(items, value, strict=True)) else items
+    return value
+
+
+def rewrite_bottom_up(node: Expr, change: Callable[[Expr], Expr]) -> Expr:
+    """Apply `change` to every node of an expression, bottom-up."""
+    return change(map_operands(node, lambda operand: rewrite_bottom_up(operand, change)))
+
+
+def binders(node: Expr) -> Iterator[str]:
+    """Yield the names bound by this node itself, not by its operands."""
+    for name in ("name", "accumulators", "qualifiers"):
+        value = getattr(node, name, None)
+        if name == "qualifiers" and value is not None:
+            yield from (q.name for q in value if isinstance(q, For | With))
+        elif name == "accumulators" and value is not None:
+            yield from value
+        elif name == "name" and value is not None and type(node).__name__ in ("Let", "Fold"):
+            yield value

@@ -1,0 +1,319 @@
+"""Resolves annotations and compile-time values to IR types, for one model.
+
+An annotation with type parameters resolves once their arguments are known. Otherwise, as in a generic helper,
+it resolves to None and the type is inferred from the value. Types are interned, so equal types are usually
+identical.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from enum import Enum
+from functools import partial
+from typing import Annotated, Any, TypeVar, Union, get_args, get_origin
+
+import attrs
+
+from checker.compiler.errors import subset_error
+from checker.compiler.flavours import DICT, MUTABLE, RANGE
+from checker.compiler.ir.nodes import INT
+from checker.compiler.ir.typing import join_all
+from checker.lang import source
+from checker.lang.errors import Location, SpecError
+from checker.lang.hints import Place, substitute
+from checker.lang.resolve import Resolver
+from checker.lang.types import (
+    BagType,
+    BoolType,
+    EnumType,
+    FiniteType,
+    IntType,
+    MapType,
+    NoneType,
+    RecordType,
+    SeqType,
+    SetType,
+    TupleType,
+    UnionType,
+)
+from checker.lang.values import Bag, Map, Sort
+
+TypeArguments = Mapping[Any, Any]
+"""A mapping from type parameters to their arguments."""
+
+InferType = Callable[[Any], FiniteType]
+"""A function that infers the type of a value."""
+
+
+class TypeTable:
+    """Resolves, interns and validates types under the constants of one model."""
+
+    def __init__(self, resolver: Resolver):
+        self._resolver = resolver
+        self._interned: dict[Any, FiniteType] = {}
+        self._interned_ids: set[int] = set()  # ids of the interned types, which the table keeps alive
+        self._empty: dict[int, tuple[FiniteType, bool]] = {}  # holds the type so that its id is not reused
+        self._mixed: dict[int, tuple[FiniteType, bool]] = {}
+        self._checked: set[type[Any]] = set()
+
+    # -- annotations --
+
+    def of_hint(
+        self, hint: Any, type_arguments: TypeArguments, place: Place, *, bounded: bool = False
+    ) -> FiniteType | None:
+        """Resolve an annotation to a type. Return None if it is too general, or has unbound type parameters."""
+        if hint is Any or _has_type_parameter(hint := substitute(hint, type_arguments)) or _is_abstract(hint):
+            return None
+        if hint is range:
+            return SeqType(INT, None, RANGE)
+        if get_origin(hint) in (list, set):
+            item = self.of_hint(get_args(hint)[0], type_arguments, place)
+            cls = SeqType if get_origin(hint) is list else SetType
+            return None if item is None else cls(item, None, MUTABLE)
+        if get_origin(hint) is dict:
+            parts = [self.of_hint(part, type_arguments, place) for part in get_args(hint)]
+            resolved = tuple(part for part in parts if part is not None)
+            return SeqType(TupleType(resolved), None, DICT) if len(resolved) == len(parts) else None
+        try:
+            return self.intern(self._resolver.resolve(hint, place, bounded=bounded))
+        except SpecError as error:
+            problem = error.problem
+            if not bounded and problem.code == "type/unbounded-int":
+                return self._open_map(hint, place)
+            raise subset_error(
+                "subset/annotation", problem.what, problem.why, problem.instead, problem.at
+            ) from error
+
+    def _open_map(self, hint: Any, place: Place) -> FiniteType | None:
+        """Resolve a map annotation with unbounded keys, such as `Map[int, bool]`. Return None for a non-map."""
+        if get_origin(hint) is not Map:
+            return None
+        key, value = get_args(hint)
+        value_type = self.of_hint(value, {}, place)
+        keys = self._resolver.resolve(key, place, bounded=False)
+        return None if value_type is None else self.intern(MapType(keys, value_type))
+
+    def of_class(self, cls: Any, place: Place) -> FiniteType:
+        """Return the type of a non-generic class."""
+        return self.intern(self._resolver.resolve(cls, place, bounded=False))
+
+    # -- interning --
+
+    def intern(self, type_: FiniteType) -> FiniteType:
+        """Return the canonical object for a type."""
+        if id(type_) in self._interned_ids:
+            return type_
+        match type_:
+            case RecordType(cls=cls, fields=fields):
+                self.check_record(cls)
+                fields = tuple((name, self.intern(component)) for name, component in fields)
+                canonical: FiniteType = RecordType(cls, fields)
+                return self._intern_by_key((cls, *(id(component) for _, component in fields)), canonical)
+            case UnionType(options=parts):
+                parts = tuple(self.intern(component) for component in parts)
+                return self._intern_by_key((UnionType, *map(id, parts)), UnionType(parts))
+            case TupleType(items=parts):
+                parts = tuple(self.intern(component) for component in parts)
+                return self._intern_by_key((TupleType, *map(id, parts)), TupleType(parts))
+            case SeqType() | SetType() | BagType():
+                item = self.intern(type_.item)
+                canonical = attrs.evolve(type_, item=item)
+                bounds = tuple(
+                    getattr(type_, name, None) for name in ("limit", "capacity", "max_count", "text")
+                )
+                return self._intern_by_key((type(type_), id(item), *bounds), canonical)
+            case MapType():
+                key, value = self.intern(type_.key), self.intern(type_.value)
+                return self._intern_by_key((MapType, id(key), id(value)), MapType(key, value))
+            case EnumType(cls=cls):
+                self.check_enum(cls)
+        return self._intern_by_key(
+            (type(type_), type_, getattr(type_, "text", "")), type_
+        )  # keep each bound's source text
+
+    def _intern_by_key(self, key: tuple[Any, ...], candidate: FiniteType) -> FiniteType:
+        canonical = self._interned.setdefault(key, candidate)
+        self._interned_ids.add(id(canonical))
+        return canonical
+
+    # -- queries --
+
+    def is_empty(self, type_: FiniteType) -> bool:
+        """True if a type has no values, so that code which handles it is unreachable."""
+        match type_:
+            case UnionType(options=parts):
+                return all(self.is_empty(part) for part in parts)
+            case TupleType(items=parts):
+                return any(self.is_empty(part) for part in parts)
+            case RecordType(fields=fields):
+                entry = self._empty.get(id(type_))
+                if entry is None:
+                    entry = self._empty[id(type_)] = (
+                        type_,
+                        any(self.is_empty(field_type) for _, field_type in fields),
+                    )
+                return entry[1]
+            case _:
+                return False
+
+    def has_bool_int_union(self, type_: FiniteType) -> bool:
+        """True if a type contains a union of bool and int."""
+        entry = self._mixed.get(id(type_))
+        if entry is None:
+            entry = self._mixed[id(type_)] = (type_, self._find_bool_int_union(type_))
+        return entry[1]
+
+    def _find_bool_int_union(self, type_: FiniteType) -> bool:
+        match type_:
+            case UnionType(options=parts):
+                classes = {type(part) for part in parts}
+                return {BoolType, IntType} <= classes or any(map(self.has_bool_int_union, parts))
+            case TupleType(items=parts):
+                return any(map(self.has_bool_int_union, parts))
+            case RecordType(fields=fields):
+                return any(self.has_bool_int_union(field_type) for _, field_type in fields)
+            case SeqType(item=item) | SetType(item=item) | BagType(item=item):
+                return self.has_bool_int_union(item)
+            case MapType(key=key, value=value):
+                return self.has_bool_int_union(key) or self.has_bool_int_union(value)
+            case _:
+                return False
+
+    def check_record(self, cls: type[Any]) -> None:
+        """Reject a record class that customises construction, comparison or attribute access."""
+        if cls in self._checked:
+            return
+        self._checked.add(cls)
+        special = next((name for name in _SPECIAL_METHODS if _defines(cls, name)), None)
+        if special is not None:
+            raise subset_error(
+                "subset/record",
+                f"the record `{cls.__name__}` defines `{special}`",
+                "The compiler treats a record as plain data: two records are equal if all their fields are.",
+                "Remove it, and write an ordinary method or function instead.",
+                source.at_class(cls),
+            )
+        for attribute in attrs.fields(cls):
+            if attribute.converter is not None or attribute.validator is not None or attribute.eq_key:
+                raise subset_error(
+                    "subset/record",
+                    f"field `{attribute.name}` of `{cls.__name__}` has a converter, a validator or a key",
+                    "The compiler treats a record as plain data, and stores and compares its fields unchanged.",
+                    "Remove it: bounds in the annotation are checked in every state.",
+                    source.at_field(cls, attribute.name),
+                )
+
+    def check_enum(self, cls: type[Enum]) -> None:
+        """Reject an Enum that has a mixin type, or that overrides equality or truthiness."""
+        bases = cls.__mro__[: cls.__mro__.index(Enum)]
+        mixin: Any = getattr(cls, "_member_type_", object)
+        if mixin is not object or any(name in vars(o) for o in bases for name in ("__eq__", "__bool__")):
+            raise subset_error(
+                "subset/value",
+                f"`{cls.__name__}` is not a plain Enum",
+                "The compiler assumes that an Enum member is truthy and equal only to itself.",
+                "Derive from Enum alone, and write a function from members to numbers.",
+                source.at_class(cls),
+            )
+
+    # -- values --
+
+    def of_value(self, value: Any, at: Location | None, *, identities: bool = False) -> FiniteType:
+        """Infer the type of a compile-time value, such as a number, an Enum member or a record.
+
+        The value may contain identities of sorts only if `identities` is set.
+        """
+        infer = partial(self.of_value, at=at, identities=identities)
+        match value:
+            case bool():
+                return BoolType()
+            case None:
+                return NoneType()
+            case Enum():
+                return self.intern(EnumType(type(value)))
+            case int():
+                return INT
+            case tuple():
+                return TupleType(tuple(map(infer, value)))
+            case frozenset():
+                return SetType(join_all(tuple(map(infer, value))))
+            case Bag():
+                return BagType(join_all(tuple(map(infer, value))), None, None)
+            case Map():
+                return self._map(value, infer, at)
+            case Sort() if identities:
+                return self.of_class(type(value), Place(f"the sort `{type(value).__name__}`", lambda: at))
+            case Sort():
+                raise subset_error(
+                    "subset/identity",
+                    f"this names one member of the sort `{type(value).__name__}`",
+                    "Identities are interchangeable: a model that singles one out is not symmetric.",
+                    "Let a parameter of an action choose one, or keep it in the state.",
+                    at,
+                )
+        if attrs.has(type(value)):
+            return self._record(value, infer, at)
+        raise subset_error(
+            "subset/value",
+            f"`{_short_repr(value)}` is of the Python type `{type(value).__name__}`, which is not in the language",
+            "Values are bool, int, Enum, Sort, None, frozen records, tuples, frozenset, Map and Bag.",
+            "Use an Enum with a member for each, an integer, or a record.",
+            at,
+        )
+
+    def _map(self, value: Map[Any, Any], infer: InferType, at: Location | None) -> FiniteType:
+        keys = join_all(tuple(map(infer, value)))
+        if isinstance(keys, IntType):
+            keys = IntType(min(value), max(value))
+        type_ = MapType(keys, join_all(tuple(map(infer, value.values()))))
+        if type_.key.count() != len(value):
+            raise subset_error(
+                "subset/value",
+                "this map lacks an entry for some values of its key type",
+                "Maps are total.",
+                "Add the keys that are missing.",
+                at,
+            )
+        return type_
+
+    def _record(self, value: Any, infer: InferType, at: Location | None) -> FiniteType:
+        cls = type(value)
+        self.check_record(cls)
+        if not getattr(cls, "__parameters__", ()):
+            return self.of_class(cls, Place(f"the record `{cls.__name__}`", lambda: at))
+        fields = tuple((a.name, infer(getattr(value, a.name))) for a in attrs.fields(cls))
+        return RecordType(cls, fields)
+
+
+_SPECIAL_METHODS = ("__attrs_post_init__", "__eq__", "__hash__", "__getattribute__", "__getattr__", "__new__",
+            "__bool__", "__len__", "__init__")  # fmt: skip
+
+
+def _defines(cls: type[Any], name: str) -> bool:
+    """True if a class or one of its bases has a hand-written method of this name, not one generated by attrs."""
+    for owner in cls.__mro__:
+        method = vars(owner).get(name)
+        if method is not None:
+            code = getattr(method, "__code__", None)
+            return code is not None and not code.co_filename.startswith("<attrs generated")
+    return False
+
+
+def _has_type_parameter(hint: Any) -> bool:
+    """True if an annotation contains a type parameter."""
+    return isinstance(hint, TypeVar) or any(_has_type_parameter(part) for part in get_args(hint))
+
+
+def _is_abstract(hint: Any) -> bool:
+    """True if an annotation is an abstract interface, such as `Iterable[Node]`."""
+    origin = get_origin(hint) or hint
+    if origin in (Annotated, Union) or not isinstance(
+        origin, type
+    ):  # these are classes in some Python versions
+        return False
+    return origin.__module__ in ("collections.abc", "typing")
+
+
+def _short_repr(value: Any) -> str:
+    text = repr(value)
+    return text if len(text) < 40 else text[:37] + "..."

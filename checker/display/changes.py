@@ -1,0 +1,71 @@
+"""Computes the structural difference between two values."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import attrs
+from attrs import frozen
+
+from checker.display.show import show
+from checker.lang.values import Bag, Map, order
+
+
+@frozen
+class Change:
+    """One difference between two states: its path inside the state, and the value before and after.
+
+    Each member added to or removed from a set or bag is a separate change, in which `member` is true and
+    `before` or `after` is `ABSENT`.
+    """
+
+    path: str
+    before: Any
+    after: Any
+    member: bool = False
+
+
+class _Absent:
+    def __repr__(self) -> str:
+        return "absent"
+
+
+ABSENT: Any = _Absent()
+
+
+def changes(before: Any, after: Any, path: str = "") -> list[Change]:
+    """Return the differences between two values, descending into records, maps, sets and bags."""
+    if before == after:
+        return []
+    cls = type(before)
+    if cls is not type(after):
+        return [Change(path, before, after)]
+    if cls is Map and before.keys() == after.keys():
+        differences = []
+        for key in before:
+            differences += changes(before[key], after[key], f"{path}[{show(key)}]")
+        return differences
+    if cls is frozenset:
+        return _diff_sets(path, before - after, after - before)
+    if cls is Bag:
+        return _diff_bags(path, before, after)
+    if attrs.has(cls):
+        differences = []
+        for attribute in attrs.fields(cls):
+            name = attribute.name
+            field_path = f"{path}.{name}" if path else name
+            differences += changes(getattr(before, name), getattr(after, name), field_path)
+        return differences
+    return [Change(path, before, after)]
+
+
+def _diff_sets(path: str, removed: frozenset[Any], added: frozenset[Any]) -> list[Change]:
+    removals = [Change(path, member, ABSENT, member=True) for member in sorted(removed, key=order)]
+    return removals + [Change(path, ABSENT, member, member=True) for member in sorted(added, key=order)]
+
+
+def _diff_bags(path: str, before: Bag[Any], after: Bag[Any]) -> list[Change]:
+    removed = sorted((before - after).elements(), key=order)
+    added = sorted((after - before).elements(), key=order)
+    removals = [Change(path, member, ABSENT, member=True) for member in removed]
+    return removals + [Change(path, ABSENT, member, member=True) for member in added]

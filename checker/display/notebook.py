@@ -1,0 +1,24 @@
+"""Lets a notebook display a result as HTML, without making results depend on reports."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from html import escape
+from typing import Any
+
+_renderer: Callable[[Any], str] | None = None
+
+
+class InNotebook:
+    """A mixin for results that `checker.report.notebook` can draw."""
+
+    __slots__ = ()
+
+    def _repr_html_(self) -> str:
+        return f"<pre>{escape(repr(self))}</pre>" if _renderer is None else _renderer(self)
+
+
+def set_renderer(render: Callable[[Any], str]) -> None:
+    """Set the function that draws results. Importing `checker` does this."""
+    global _renderer
+    _renderer = render

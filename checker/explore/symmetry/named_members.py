@@ -1,0 +1,214 @@
+"""Finds the sorts whose members a model can tell apart, by walking the code that its functions reach.
+
+A function names a member if it, or a function that it may call, refers to one (`FIRST = Node(1)`, a closure,
+a default), constructs one (`Node(1)`), or reads the name of one (`repr`, `hash`). Code that cannot be
+inspected, such as a function without source, may name members of any sort; `Sort` itself represents all
+sorts.
+
+Finding nothing does not prove symmetry. `order_choices` finds code that depends on the order of a set, and
+`validation` tests samples of states during the search.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from os.path import basename
+from types import FunctionType, MethodType
+from typing import Any, get_origin
+
+from attrs import frozen
+
+from checker.explore.symmetry.order_choices import find_order_choices
+from checker.explore.system import Predicate
+from checker.frontend.bytecode import Reference, scan
+from checker.frontend.declarations import Declaration
+from checker.frontend.inference.fields import Types, add_fields
+from checker.frontend.owners import is_trusted_module, is_user_class, is_user_function
+from checker.frontend.per_class import once_per_class
+from checker.frontend.references import MISSING, resolve
+from checker.frontend.type_parts import all_parts
+from checker.frontend.walker import Origin, Walker, attributes_read, contents
+from checker.lang import source
+from checker.lang.hints import is_alias
+from checker.lang.types import RecordType, SortType
+from checker.lang.values import Sort, number_of, order
+
+REVEALING: tuple[Any, ...] = (
+    repr, str, ascii, hash, id, format, vars, dir, eval, exec, compile, globals, locals, open, input, __import__,
+    number_of, order,
+)  # fmt: skip
+"""Functions whose results depend on which member they are given, or can be anything."""
+
+REVEALING_ATTRIBUTES = {
+    "_number", "_members", "__class__", "__dict__", "__format__", "__hash__", "__new__", "__reduce__",
+    "__reduce_ex__", "__repr__", "__str__", "__subclasses__", "format",
+}  # fmt: skip
+"""Attributes that lead from a member to its name, or from a class to its members."""
+
+
+HEAP_TYPE_FLAG = 1 << 9
+"""The flag of types created by a class statement (Py_TPFLAGS_HEAPTYPE)."""
+
+
+@frozen
+class MemberUse:
+    """Describes the code that names a member of a sort. `at` is empty if the member came from a closure or an
+    argument.
+    """
+
+    who: str
+    how: str
+    at: str
+
+    def __str__(self) -> str:
+        return f"{self.who} {self.how}{self.at}"
+
+
+def find_named_sorts(
+    declaration: Declaration, predicates: Sequence[Predicate]
+) -> dict[type[Sort], MemberUse]:
+    """Return the sorts whose members are named by code that the search runs, each with the first such use.
+
+    That code is the initial states, the actions, the given predicates and, for a refinement, the abstract
+    model.
+    """
+    naming = MemberUseFinder.of(declaration)
+    _walk_model(naming, declaration, {predicate.name for predicate in predicates})
+    for predicate in predicates:
+        abstract = getattr(getattr(predicate.holds, "__self__", None), "abstract", None)
+        if isinstance(abstract, Declaration):
+            naming.add_model(abstract)
+            _walk_model(naming, abstract, set())
+            shared = {(own.name, own.value) for own in declaration.constants}
+            for constant in abstract.constants:
+                if (constant.name, constant.value) not in shared:
+                    naming.look(constant.value, f"the constant `{constant.name}` of `{abstract.name}`")
+    return naming.found
+
+
+@once_per_class
+def order_dependent_choices(declaration: Declaration) -> tuple[str, ...]:
+    """Describe each place where an action picks an item by Python's iteration order.
+
+    The search would explore that one choice and miss the others. Initial states are exempt, because the other
+    choices differ only by a permutation.
+    """
+    naming = MemberUseFinder.of(declaration)
+    for step in declaration.actions:
+        naming.look(step.function, f"`{step.name}`")
+    return tuple(naming.choices)
+
+
+def _walk_model(naming: MemberUseFinder, declaration: Declaration, names: Collection[str]) -> None:
+    """Walk all functions of a model that a search runs. Of its properties, walk only those in `names`."""
+    properties = [item for item in (*declaration.properties, *declaration.lemmas) if item.name in names]
+    mappings = [item for item in declaration.refinements if item.name in names]
+    for item in (*declaration.boundary, *declaration.final, *properties):
+        naming.look(item.function, f"`{item.name}`")
+    for mapping in mappings:
+        naming.look(mapping.function, f"`{mapping.name}`")
+    for step in (*declaration.initial, *declaration.actions):
+        for function in (step.function, *(parameter.function for parameter in step.parameters)):
+            naming.look(function, f"`{step.name}`")
+
+
+class MemberUseFinder(Walker):
+    """Collects the sorts whose members the walked functions name."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.found: dict[type[Sort], MemberUse] = {}
+        """For each such sort, the first code that names one of its members."""
+        self.choices: dict[str, None] = {}
+        """A description of each place that picks an item by iteration order."""
+        self._fields: dict[str, Types] = {}
+
+    @classmethod
+    def of(cls, declaration: Declaration) -> MemberUseFinder:
+        """Create a walker for the functions of a model."""
+        naming = cls()
+        naming.add_model(declaration)
+        return naming
+
+    def add_model(self, declaration: Declaration) -> None:
+        """Register a model, and the classes of its states, constants and parameters."""
+        roots = [declaration.state, *(constant.type for constant in declaration.constants)]
+        roots += [p.type for a in (*declaration.initial, *declaration.actions) for p in a.parameters]
+        types = tuple(dict.fromkeys(all_parts(*roots)))
+        add_fields(self._fields, types)
+        self.add_class(type(declaration.model))
+        for part in types:
+            if isinstance(part, RecordType | SortType):
+                self.add_class(part.cls)
+
+    def look(self, value: Any, root: str) -> None:
+        """Walk a function or another value; `root` describes it in messages."""
+        self.walk(value, Origin(root))
+
+    def _add(self, sort: type[Sort], how: str, origin: Origin) -> MemberUse:
+        at = f" ({basename(origin.at.file)}:{origin.at.line})" if origin.at else ""
+        named = MemberUse(origin.root, how, at)
+        self.found.setdefault(sort, named)
+        return named
+
+    def visit(self, value: Any, origin: Origin) -> None:
+        """Record members of sorts, and functions that reveal their names."""
+        owner = value.__self__ if isinstance(value, MethodType) else None
+        told_apart = getattr(owner, "__quorate_told_apart__", None)
+        if isinstance(value, Sort):
+            self._add(type(value), f"names `{type(value).__name__}({number_of(value)})`", origin)
+        elif isinstance(value, type) and issubclass(value, Sort):
+            self._add(value, f"uses `{value.__name__}`", origin)
+        elif any(value is function for function in REVEALING):
+            self._add(Sort, f"reads names with `{value.__name__}`", origin)
+        elif told_apart is not None:
+            for sort in told_apart:
+                self._add(sort, f"names members of `{sort.__name__}`", origin)
+        else:
+            super().visit(value, origin)
+
+    def visit_object(self, value: Any, origin: Origin) -> None:
+        """Give up on an object of an extension type whose contents are hidden."""
+        cls = type(value)
+        if is_user_class(cls) and not cls.__flags__ & HEAP_TYPE_FLAG and not contents(value):
+            self._add(Sort, f"uses `{cls.__name__}`, which cannot be inspected", origin)
+        super().visit_object(value, origin)
+
+    def visit_function(self, function: FunctionType, origin: Origin) -> None:
+        """Record formatting, choices by order, and missing source in a user's function."""
+        super().visit_function(function, origin)
+        if not is_user_function(function):
+            return
+        code = function.__code__
+        for line in scan(code).format_lines:
+            self._add(Sort, "formats a value as a string", origin.in_line(function, line))
+        for how, line in find_order_choices(function, self._fields):
+            self.choices[str(self._add(Sort, how, origin.in_line(function, line)))] = None
+        for name, line in attributes_read(function):
+            self._check_attribute(name, origin.in_line(function, line))
+        if source.code_node(code) is None:
+            how = f"runs `{function.__name__}`, whose source cannot be read"
+            self._add(Sort, how, origin.in_line(function, code.co_firstlineno))
+
+    def visit_reference(self, function: FunctionType, reference: Reference, origin: Origin) -> None:
+        """Record uses of a sort's class. As a type, as in `self.every(Node)`, it names no member."""
+        value, path = resolve(function, reference)
+        if value is MISSING:  # an undefined global raises an error, with or without symmetry
+            if reference.scope == "import" and not is_trusted_module(reference.name):
+                self._add(Sort, f"imports `{reference.name}` when it runs", origin)
+            return
+        for name in path:
+            self._check_attribute(name, origin)
+            self.read_attribute(name, origin)
+        if value is type and reference.is_result_called:
+            self._add(Sort, "calls the result of `type`", origin)
+        if isinstance(value, type) and (issubclass(value, Sort) or value in REVEALING):
+            if not reference.is_type_argument:
+                sort = value if issubclass(value, Sort) else Sort
+                self._add(sort, f"names `{reference.call_text or value.__name__}`", origin)
+        elif not ((get_origin(value) or is_alias(value)) and reference.is_type_argument):
+            super().visit_reference(function, reference, origin)
+
+    def _check_attribute(self, name: str, origin: Origin) -> None:
+        if name in REVEALING_ATTRIBUTES:
+            self._add(Sort, f"reads `.{name}`", origin)

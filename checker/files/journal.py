@@ -1,0 +1,47 @@
+"""The entries of the journal that a running node writes, so that its steps can be validated against the protocol.
+
+The runtime that calls `step` writes the journal; `checker.traces` reads it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from attrs import frozen
+else:
+    from checker.lang.records import frozen
+
+
+@frozen
+class Started:
+    """A journal entry for a node start, with the state of each protocol instance as read from stable storage.
+
+    `missing` holds the numbers of any lost journal lines before this one; the steps recorded in them are
+    unknown.
+    """
+
+    states: Mapping[str, Any]
+    missing: range = range(0)
+
+
+@frozen
+class Stepped:
+    """A journal entry for one step of a protocol instance.
+
+    Steps with the same `turn` are written as one batch, and their messages are sent afterwards, unless the
+    step is `early`. `after` is the next state or its digest. `forgotten` lists the instances whose records
+    this batch deletes.
+    """
+
+    turn: int
+    instance: str
+    event: Any
+    effects: tuple[Any, ...]
+    after: Any
+    forgotten: tuple[str, ...] = ()
+    early: bool = False
+
+
+JournalEntry = Started | Stepped

@@ -1,0 +1,143 @@
+"""The data classes that describe a model to the engines: its constants, actions and properties.
+
+`checker.frontend.declarations` builds them from the model's class.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from typing import Any, Literal
+
+import attrs
+from attrs import frozen
+
+from checker.frontend.parameters import Parameter
+from checker.lang.errors import Problem
+from checker.lang.model import Model
+from checker.lang.temporal import Formula, Strength
+from checker.lang.types import FiniteType, RecordType
+
+PropertyKind = Literal["always", "step", "sometimes", "lemma"]
+
+
+@frozen
+class Constant:
+    """A model constant with its type, its current value and its default."""
+
+    name: str
+    type: FiniteType
+    value: Any
+    default: Any
+
+
+@frozen
+class Action:
+    """An action, or a method that produces initial states.
+
+    `fair` is the action's fairness, which applies separately to each value of the parameters in `per`.
+    `fault` is true for an action that models a failure, such as a crash.
+    """
+
+    name: str
+    function: Callable[..., Any]
+    parameters: tuple[Parameter, ...]
+    doc: str
+    fair: Strength | None = None
+    per: tuple[str, ...] = ()
+    fault: bool = False
+
+
+@frozen
+class Property:
+    """A predicate to check: an invariant ("always"), a step property, a reachability goal ("sometimes") or a lemma."""
+
+    name: str
+    kind: PropertyKind
+    function: Callable[..., Any]
+    doc: str
+
+
+@frozen
+class Temporal:
+    """A temporal property. `function` builds a formula, which must hold for all values of the parameters."""
+
+    name: str
+    function: Callable[..., Formula[Any]]
+    parameters: tuple[Parameter, ...]
+    doc: str
+
+
+@frozen
+class Fairness:
+    """A fairness assumption. `function` builds the formula that fair behaviours satisfy."""
+
+    name: str
+    function: Callable[..., Formula[Any]]
+    doc: str
+
+
+STEPS, FAIRNESS = ".steps", ".fairness"
+"""Suffixes that name the safety part and the fairness part of a refinement."""
+
+
+@frozen
+class Refinement:
+    """A refinement mapping to an abstract model.
+
+    `given` overrides constants of the abstract model with expressions over the concrete model's constants.
+    With `steps_only`, this is just the safety part (initial states and steps, without fairness), which has
+    its own name.
+    """
+
+    name: str
+    function: Callable[..., Any]
+    abstract: type[Model[Any]]
+    doc: str
+    given: tuple[tuple[str, str], ...] = ()
+    steps_only: bool = False
+
+    @property
+    def whole(self) -> str:
+        """The name of the full refinement, without the `.steps` suffix."""
+        return self.name.removesuffix(STEPS) if self.steps_only else self.name
+
+    @property
+    def steps(self) -> Refinement:
+        """The safety part of this refinement: initial states and steps."""
+        return attrs.evolve(self, name=f"{self.whole}{STEPS}", steps_only=True)
+
+
+@frozen
+class Declaration:
+    """Everything that a model declares.
+
+    `properties` are predicates over states and steps, `temporal` are properties of fair behaviours, and
+    `lemmas` are auxiliary invariants for proving `properties`. If `first` is set, a search starts from that
+    state instead of the initial states.
+    """
+
+    model: Model[Any]
+    name: str
+    doc: str
+    constants: tuple[Constant, ...]
+    state: RecordType
+    initial: tuple[Action, ...]
+    actions: tuple[Action, ...]
+    properties: tuple[Property, ...]
+    lemmas: tuple[Property, ...]
+    final: tuple[Property, ...]
+    boundary: tuple[Property, ...]
+    refinements: tuple[Refinement, ...]
+    temporal: tuple[Temporal, ...] = ()
+    fairness: tuple[Fairness, ...] = ()
+    diagnostics: tuple[Problem, ...] = ()
+    first: Any = None
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """The messages of the diagnostics."""
+        return tuple(problem.what for problem in self.diagnostics)
+
+    def without_lemmas(self, *, but: Collection[Property] = ()) -> Declaration:
+        """Return a copy with only the lemmas in `but`, so that unused lemmas are not compiled."""
+        return attrs.evolve(self, lemmas=tuple(lemma for lemma in self.lemmas if lemma in but))

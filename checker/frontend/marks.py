@@ -1,0 +1,119 @@
+"""Collects the methods of a model that are marked by @action, @always and similar decorators.
+
+Inherited methods are included, in order of first definition. An override keeps the role of the method it
+replaces, and `name = None` removes a method. A wrapper around a marked method either works or is rejected; it
+is never silently ignored.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable
+from typing import Any, get_args, get_origin
+
+from checker.lang import source
+from checker.lang.closures import capture
+from checker.lang.errors import SpecError
+from checker.lang.hints import function_hints
+from checker.lang.introspection import signature
+from checker.lang.model import ROLE, Kind, Role
+from checker.lang.temporal import Always, Formula, Now
+from checker.lang.wrappers import method_of, strip_wrappers
+
+Marked = dict[str, tuple[Callable[..., Any], Role]]
+"""Maps the name of each marked method to its function and its role."""
+
+KINDS = get_args(Kind)
+
+
+def marked_methods(cls: type[Any]) -> Marked:
+    """Return the marked methods of a class. Raises SpecError for one that cannot be called on the model."""
+    roles: dict[str, Role] = {}
+    for owner in reversed(cls.__mro__):
+        for name, value in vars(owner).items():
+            role = role_of(value)
+            if role is not None:
+                roles[name] = role
+            if isinstance(value, Formula):
+                raise _misplaced_formula_error(cls, name, value)
+    methods: Marked = {}
+    for name, role in roles.items():
+        value = inspect.getattr_static(cls, name)
+        if value is not None:
+            method = _validate_method(cls, name, value, role)
+            capture(method)  # raises if the method closes over the variable of a finished loop
+            methods[name] = method, role
+    return methods
+
+
+def role_of(value: Any) -> Role | None:
+    """Return the role of a marked method, looking through wrappers; None if it is unmarked."""
+    role = getattr(value, ROLE, None) or getattr(strip_wrappers(value), ROLE, None)
+    return role if isinstance(role, Role) else None
+
+
+def owner_of(cls: type[Any], name: str) -> type[Any]:
+    """Return the class in the MRO that defines the attribute `name`."""
+    return next(owner for owner in cls.__mro__ if name in vars(owner))
+
+
+def _validate_method(cls: type[Any], name: str, value: Any, role: Role) -> Callable[..., Any]:
+    if not callable(value) and strip_wrappers(value) is value:
+        raise SpecError(
+            "model/not-a-method",
+            f"`{name}` is marked @{role.kind} in a class that `{cls.__name__}` derives from, "
+            f"and here it is {value!r}",
+            why="A variant can override a marked method or remove it.",
+            instead=f"Write {name} = None to remove the method, or def {name}(self, ...) to override it.",
+            at=source.at_class(cls),
+        )
+    function = method_of(value)
+    if function is not value:  # drop the cache: it changes no result, and engines look up the plain function
+        setattr(function, ROLE, role)
+        setattr(owner_of(cls, name), name, function)
+    parameters = list(signature(function).parameters.values())
+    if not parameters or not _can_be_self(cls, function, parameters[0]):
+        formatted = (
+            f"{parameter.name}: {str(parameter.annotation).strip(chr(39))}" for parameter in parameters
+        )
+        header = ", ".join(["self", *formatted])
+        raise SpecError(
+            "model/no-self",
+            f"`{name}` is marked @{role.kind}, and does not take self",
+            why="A marked method is called with the model first, so that it can read the constants.",
+            instead=f"Write def {name}({header}).",
+            at=source.at_function(function),
+        )
+    if inspect.isgeneratorfunction(function) or inspect.iscoroutinefunction(function):
+        raise SpecError(
+            "model/not-plain",
+            f"`{name}` is marked @{role.kind}, and {'is async' if inspect.iscoroutinefunction(function) else 'yields'}",
+            why="A marked method must return a single value synchronously.",
+            instead="Use return. For several choices, add a parameter that ranges over them: every value that it"
+            "takes is explored.",
+            at=source.at_function(function) or source.at_class(cls),
+        )
+    return function
+
+
+def _can_be_self(cls: type[Any], function: Callable[..., Any], first: inspect.Parameter) -> bool:
+    """True if a method's first parameter can be the model: it is called `self`, is untyped, or has a matching type."""
+    if first.name == "self" or first.annotation is inspect.Parameter.empty:
+        return True
+    hint = function_hints(function)[first.name]
+    origin = get_origin(hint) or hint
+    return not isinstance(origin, type) or origin is Any or issubclass(cls, origin)
+
+
+def _misplaced_formula_error(cls: type[Any], name: str, value: Formula[Any]) -> SpecError:
+    instead = f"Write @temporal, def {name}(self) -> Formula[...], and return the formula."
+    operand = value.operand if isinstance(value, Always) else None
+    if isinstance(operand, Now) and len(signature(operand.predicate).parameters) > 1:
+        instead = f"Write @always, def {name}(self, s: State) -> bool, with the name of your state."
+    return SpecError(
+        "temporal/in-class-body",
+        f"`{name}` of `{cls.__name__}` is a temporal formula, and nothing checks it",
+        why="A temporal property is a method, so that its formula can name the model and its parameters.",
+        instead=instead,
+        at=source.at_class(cls),
+    )

@@ -1,0 +1,57 @@
+"""Finds the constants of a model that are assumptions, which are those marked `Relaxed`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, TypeVar, cast
+
+import attrs
+from attrs import frozen
+
+from checker.lang.bounds import Relaxed
+from checker.lang.hints import field_hints
+from checker.lang.introspection import own_annotations
+from checker.lang.model import Model
+
+M = TypeVar("M")
+
+
+@frozen
+class RelaxedConstant:
+    """An assumption: the options of its `Relaxed` marker, and whether smaller values are more hostile (`falls`)."""
+
+    value: Any
+    words: str
+    along: str
+    falls: bool
+
+    def is_relaxed(self, value: Any) -> bool:
+        """True if `value` drops the assumption: it is at least as hostile as the marker's value."""
+        if isinstance(self.value, bool):
+            return bool(value) == self.value
+        return bool(value <= self.value) if self.falls else bool(value >= self.value)
+
+
+def marks_of_constants(cls: type[Model[Any]], kind: type[M]) -> Iterator[tuple[type[Any], str, M]]:
+    """Yield (class, constant name, marker) for each marker of the given type, base classes first."""
+    for owner in reversed(cls.__mro__):
+        if not own_annotations(owner) or not issubclass(owner, Model):
+            continue
+        for name, hint in field_hints(owner).items():
+            for mark in getattr(hint, "__metadata__", ()):
+                if isinstance(mark, kind):
+                    yield owner, name, mark
+
+
+def relaxed_constants(cls: type[Model[Any]]) -> dict[str, RelaxedConstant]:
+    """Return the assumptions by constant name. A subclass that changes a default need not repeat the marker.
+
+    Smaller numbers count as more hostile if the default in the class with the marker is above the marker's
+    value.
+    """
+    assumptions: dict[str, RelaxedConstant] = {}
+    for owner, name, mark in marks_of_constants(cls, Relaxed):
+        default = attrs.fields_dict(cast(Any, owner))[name].default
+        falls = isinstance(default, int) and default > mark.value
+        assumptions[name] = RelaxedConstant(mark.value, mark.words, mark.along, falls)
+    return assumptions

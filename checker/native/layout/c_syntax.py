@@ -1,0 +1,70 @@
+"""Formats C functions, blocks and switch statements as text, independently of types and operations."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from textwrap import indent
+
+from attrs import frozen
+
+MAX_LINE_LENGTH = 100
+
+
+@frozen
+class Definition:
+    """A named C definition. `escapes` marks a function that takes the worker first and may not return."""
+
+    name: str
+    text: str
+    escapes: bool = False
+
+
+OperationHandlers = dict[tuple[str, str], Callable[..., Definition]]
+"""Maps an operation name and the representation of its first type to the function that generates its C."""
+
+
+def build_function(
+    name: str,
+    result: str,
+    parameters: Sequence[str],
+    body: str | Iterable[str],
+    *,
+    escapes: bool = False,
+) -> Definition:
+    """Build a `static inline` C function. If it can escape, `Worker *w` is added as its first parameter."""
+    lines = body if isinstance(body, str) else "\n".join(body)
+    all_parameters = ["Worker *w", *parameters] if escapes else list(parameters)
+    head = format_signature(f"static inline {result} {name}".replace("* ", "*"), all_parameters)
+    return Definition(name, f"{head}\n{{\n{indent(lines.strip(chr(10)), '    ')}\n}}\n", escapes)
+
+
+def format_signature(start: str, parameters: Sequence[str]) -> str:
+    """Format a C function signature, with one parameter per line if it is too long for one line."""
+    line = f"{start}({', '.join(parameters) or 'void'})"
+    if len(line) <= MAX_LINE_LENGTH:
+        return line
+    return f"{start}(\n    " + ",\n    ".join(parameters) + ")"
+
+
+def format_block(head: str, body: str | Iterable[str]) -> str:
+    """Format a C statement whose body is enclosed in braces."""
+    lines = body if isinstance(body, str) else "\n".join(body)
+    return f"{head} {{\n{indent(lines, '    ')}\n}}"
+
+
+def format_switch(subject: str, arms: Iterable[tuple[str, str]]) -> str:
+    """Format a C `switch` from (label, statements) pairs, or return "" if there are none. No `break` is added."""
+    inner = "\n".join(f"case {label}:\n{indent(statement, '    ')}" for label, statement in arms)
+    return f"switch ({subject}) {{\n{inner}\n}}" if inner else ""
+
+
+def wrap_items(items: Iterable[str], width: int = 92) -> str:
+    """Join items with commas and wrap the result at `width` columns."""
+    lines, line = [], ""
+    for item in items:
+        if line and len(line) + len(item) + 2 > width:
+            lines.append(line + ",")
+            line = item
+        else:
+            line = f"{line}, {item}" if line else item
+    return "\n".join([*lines, line] if line else lines)

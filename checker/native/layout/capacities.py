@@ -1,0 +1,118 @@
+"""Chooses the capacity of the C structs for sequences, array sets and bags from the limits that a program declares.
+
+An intermediate value may exceed its type's limit, so the capacity is twice the limit, plus one item for each
+member of the largest sort, because a step often sends a message to every node. A value that outgrows the
+capacity escapes. The declared limit is checked only when a state is packed.
+
+A collection with limit 0 that the program never adds to gets capacity 0. Otherwise the unused links of a
+cluster whose messages are kept in a bag would dominate the cost of copying a state.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sized
+
+from checker.compiler.ir import nodes as ir
+from checker.compiler.ir.nodes import Expr, Literal, MakeSeq, MakeSet
+from checker.frontend.type_parts import all_parts
+from checker.lang.errors import SpecError
+from checker.lang.types import BagType, FiniteType, MapType, SeqType, SetType, SortType
+from checker.native.layout.shapes import MAX_UNIVERSE, Shapes, count_values
+
+DEFAULT_CAPACITY = {SeqType: 16, SetType: 32, BagType: 32}
+"""Default capacity of a collection whose type declares no limit."""
+
+CAPACITY_PER_SORT_MEMBER = {SeqType: 4, SetType: 8, BagType: 8}
+"""Minimum capacity per member of the largest sort, for a collection whose type declares no limit."""
+
+Collection = SeqType | SetType | BagType
+
+NON_GROWING_NODES = (
+    ir.Literal,
+    ir.Local,
+    ir.Field,
+    ir.Get,
+    ir.Index,
+    ir.Item,
+    ir.Slice,
+    ir.As,
+    ir.Let,
+    ir.If,
+    ir.Call,
+)
+"""IR nodes that yield an existing collection or a part of one, and so never grow it. Literals are sized separately."""
+
+
+class Capacities:
+    """The struct capacity of each collection shape in one program."""
+
+    def __init__(self, shapes: Shapes, mentioned: Iterable[FiniteType], nodes: Iterable[Expr] = ()) -> None:
+        self._shapes = shapes
+        self._declared: dict[FiniteType, int] = {}
+        self._literal_sizes: dict[FiniteType, int] = {}
+        self._constructed: set[FiniteType] = set()
+        self._largest_sort = 1
+        for type_ in all_parts(*mentioned):
+            if isinstance(type_, SortType):
+                self._largest_sort = max(self._largest_sort, type_.size)
+            elif isinstance(type_, Collection):
+                self._record_limit(self._declared, type_, _declared_limit(type_))
+        for node in nodes:
+            self._record_node(node)
+
+    def capacity(self, type_: Collection) -> int:
+        """Return the number of items that fit in the C struct of a collection type."""
+        shape = self._shapes.shape(type_)
+        limit = self._declared.get(shape)
+        if limit is None:
+            capacity = max(
+                DEFAULT_CAPACITY[type(type_)], CAPACITY_PER_SORT_MEMBER[type(type_)] * self._largest_sort
+            )
+        elif limit == 0 and shape not in self._constructed:
+            capacity = 0
+        else:
+            capacity = 2 * limit + self._largest_sort
+        capacity = max(capacity, self._literal_sizes.get(shape, 0))
+        if isinstance(shape, BagType):
+            universe_size = count_values(shape.item)
+            capacity = capacity if universe_size is None else min(capacity, max(universe_size, 1))
+        return capacity
+
+    def key_count(self, type_: MapType) -> int:
+        """Return the number of keys of a map type. Raises SpecError if there are too many to store in an array."""
+        count = count_values(type_.key)
+        if count is None:
+            raise SpecError(
+                "native/too-large",
+                f"`{type_}` has more than {MAX_UNIVERSE} keys",
+                why="The native engine keeps a value for every key in every state.",
+                instead="Tighten the bounds of the key, or run with --engine python.",
+            )
+        return count
+
+    def _record_limit(self, table: dict[FiniteType, int], type_: FiniteType, limit: int | None) -> None:
+        if limit is not None:
+            shape = self._shapes.shape(type_)
+            table[shape] = max(table.get(shape, 0), limit)
+
+    def _record_node(self, node: Expr) -> None:
+        """Record that a node builds a collection, and reserve capacity for the items that it lists explicitly."""
+        if not isinstance(node.type, Collection):
+            return
+        if not isinstance(node, NON_GROWING_NODES):
+            self._constructed.add(self._shapes.shape(node.type))
+        if isinstance(node, MakeSeq | MakeSet):
+            self._record_limit(self._literal_sizes, node.type, len(node.items))
+        elif isinstance(node, Literal) and isinstance(node.value, Sized):
+            self._record_limit(self._literal_sizes, node.type, len(node.value))
+
+
+def _declared_limit(type_: Collection) -> int | None:
+    """Return the maximum number of items that a collection type allows, or None if there is no small limit."""
+    if isinstance(type_, SeqType):
+        return type_.limit
+    if isinstance(type_, SetType):
+        return type_.capacity
+    if type_.capacity is not None:
+        return type_.capacity
+    return count_values(type_.item) if type_.max_count is not None else None

@@ -1,0 +1,117 @@
+"""Locks the folder of a disk search, and checks that a saved search matches the spec and version."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from attrs import evolve
+
+from checker.explore.storage import DiskOptions
+from checker.lang.errors import CallError
+from checker.native.compiled_model import NativeModel
+from checker.native.library import Options
+from checker.native.partitions import checkpoint, partition_files
+from checker.native.partitions.checkpoint import Checkpoint, Partition, empty_spills
+
+CHECK_OPTIONS = ("always", "step", "sometimes", "deadlock", "keep_going", "compact_bits", "symmetry")
+"""The runtime options that determine what a search checks and stores."""
+
+
+@contextmanager
+def claim_folder(disk: DiskOptions, model: NativeModel, spec: str, options: Options) -> Iterator[Checkpoint]:
+    """Lock a folder and yield its checkpoint, new or resumed. Clean up afterwards if nothing was saved.
+
+    Raises CallError if the search to resume is missing, damaged or different, or if a new search would
+    overwrite one.
+    """
+    folder, saved = disk.folder, _open_checkpoint(disk, model, spec, options)
+    with partition_files.lock_folder(folder):
+        if disk.resume:
+            saved = checkpoint.read(folder)  # again, under the lock
+            saved.kept |= disk.keep
+        else:
+            partition_files.require_no_search(folder)
+            partition_files.clear(folder)
+        try:
+            yield saved
+        finally:
+            if not checkpoint.exists(folder):
+                partition_files.remove(folder, made=saved.made_folder)
+
+
+def _is_outdated(saved: Checkpoint, spec: str, model: NativeModel) -> bool:
+    """True if the same search was saved in an old format, or by different generated code or another runtime.
+
+    Another spec or other constants mean another search, which a mistaken resume must not delete.
+    """
+    if saved.spec != spec:
+        return False
+    if any(saved.constants.get(name, value) != value for name, value in model.constants.items()):
+        return False
+    return saved.version == checkpoint.OUTDATED or saved.identity != model.source.identity
+
+
+def discard_outdated(disk: DiskOptions, spec: str, model: NativeModel) -> DiskOptions | None:
+    """Delete an outdated search and return the options that restart it. Return None for any other search."""
+    if not _is_outdated(checkpoint.read(disk.folder), spec, model):
+        return None
+    with partition_files.lock_folder(disk.folder):
+        saved = checkpoint.read(disk.folder)  # again, under the lock
+        if not _is_outdated(saved, spec, model):
+            return None
+        (disk.folder / checkpoint.NAME).unlink()  # first, so that a crash leaves no damaged search
+        partition_files.remove(disk.folder, made=saved.made_folder)
+    return evolve(disk, resume=False, keep=disk.keep or saved.kept, arguments=saved.arguments)
+
+
+def _open_checkpoint(disk: DiskOptions, model: NativeModel, spec: str, options: Options) -> Checkpoint:
+    """Return the checkpoint to resume from, or a new one."""
+    asked = {name: int(getattr(options, name)) for name in CHECK_OPTIONS}
+    if disk.resume:
+        return _read_matching(disk, model, spec, asked)
+    partition_files.require_no_search(disk.folder)
+    created = partition_files.prepare(disk.folder)
+    return Checkpoint(
+        identity=model.source.identity,
+        spec=spec,
+        asked=asked,
+        arguments=disk.arguments,
+        made_folder=created,
+        kept=disk.keep,
+        parts=[Partition() for _ in range(disk.parts)],
+        spills=empty_spills(disk.parts),
+        next_spills=empty_spills(disk.parts),
+        taken=[True] * disk.parts,
+        decided=True,
+        constants=model.constants,
+    )
+
+
+def _read_matching(disk: DiskOptions, model: NativeModel, spec: str, asked: dict[str, int]) -> Checkpoint:
+    folder = disk.folder
+    saved = checkpoint.read(folder)
+    if saved.spec != spec:
+        raise CallError(
+            "disk/another-spec",
+            f"{folder} has a search of {saved.spec}, not of {spec}",
+            instead=f"Resume it by `quorate check --resume {folder}`, without a SPEC.",
+        )
+    if saved.identity != model.source.identity:
+        raise CallError(
+            "disk/another-version",
+            f"{folder} has a search of another version of {spec}",
+            why="The spec, its constants, the properties that are checked or Quorate itself have changed since. The states of "
+            "one version say nothing about another.",
+            instead="Resume with the version that started the search, or start again in another folder.",
+        )
+    if saved.asked != asked:
+        changed = next(name for name in CHECK_OPTIONS if saved.asked.get(name) != asked[name])
+        raise CallError(
+            "disk/other-options",
+            f"the search in {folder} was started with different options: `{changed}` is {saved.asked.get(changed)} there, and "
+            f"{asked[changed]} here",
+            why="The states explored so far were checked with different properties or options.",
+            instead="Resume the search with the properties and options that it was started with, or start again.",
+        )
+    return saved

@@ -1,0 +1,264 @@
+"""Create arbitrary values of a type from uninterpreted symbols, for the pre-state and for set and map parameters.
+
+A set is a relation, and a map is a function of its keys; the symbols of nested values take those keys as
+arguments. The constraints of a type become axioms about its symbols. The capacity of a set is not encoded.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import cache
+from itertools import combinations
+from typing import Any
+
+from checker.lang.types import (
+    BoolType,
+    EnumType,
+    FiniteType,
+    IntType,
+    MapType,
+    NoneType,
+    RecordType,
+    SetType,
+    SortType,
+    TupleType,
+    UnionType,
+)
+from checker.proofs.first_order.comparisons import select
+from checker.proofs.first_order.errors import Unsupported
+from checker.proofs.first_order.evaluator import Evaluator
+from checker.proofs.first_order.logic import (
+    FALSE,
+    TRUE,
+    Apply,
+    Atom,
+    Formula,
+    Sort,
+    Symbol,
+    Term,
+    conj,
+    disj,
+    forall,
+    fresh,
+    holds,
+    implies,
+    neg,
+)
+from checker.proofs.first_order.shapes import (
+    Decomposition,
+    Label,
+    decompose,
+    domain_of,
+    every,
+    format_label,
+    sort_of,
+    within,
+)
+from checker.proofs.first_order.signature import INTEGER
+from checker.proofs.first_order.values import (
+    NONE,
+    CollectionValue,
+    EnumValue,
+    Items,
+    MemberGenerator,
+    Number,
+    Options,
+    Record,
+    Table,
+    Value,
+    member,
+    number,
+)
+
+Shape = tuple[Label, tuple[Sort, ...]]
+"""The label and term sorts shared by the set members that one relation encodes."""
+
+MAX_ENUMERATED = 4
+"""An integer type with at most this many values is encoded by cases, which allows adding it to other integers."""
+
+
+class FreshValueBuilder:
+    """Builds values from fresh symbols that take `keys` as arguments."""
+
+    def __init__(self, m: Evaluator, name: str, label: Label = (), keys: Sequence[Term] = ()) -> None:
+        self.m = m
+        self.name = name
+        self.label = label
+        self.keys = tuple(keys)
+
+    def build(self, type_: FiniteType) -> Value:
+        """Return an arbitrary value of a type."""
+        match type_:
+            case BoolType():
+                return self._truth("")
+            case SortType():
+                return member(self._term("", sort_of(type_)))
+            case IntType():
+                return self._number(type_)
+            case NoneType():
+                return NONE
+            case EnumType(cls=cls):
+                return EnumValue(
+                    cls, tuple(zip(cls, self._one_of([enum_member.name for enum_member in cls]), strict=True))
+                )
+            case UnionType(options=parts):
+                texts = [str(part) for part in parts]  # classes from different modules may share a name
+                names = [
+                    text if texts.count(text) == 1 else f"{text} {index}" for index, text in enumerate(texts)
+                ]
+                tags = self._one_of(names)
+                return Options(
+                    tuple(
+                        (tag, self._part(name).build(part))
+                        for tag, name, part in zip(tags, names, parts, strict=True)
+                    )
+                )
+            case RecordType(cls=cls, fields=fields):
+                return Record(cls, tuple((name, self._part(name).build(part)) for name, part in fields))
+            case TupleType(items=parts):
+                return Items(tuple(self._part(str(index)).build(part) for index, part in enumerate(parts)))
+            case SetType(item=item):
+                return self._set(item)
+            case MapType(key=key, value=value):
+                return Table(key, lambda at: self._at(at, value))
+        raise Unsupported(f"a state component of type `{type_}`")
+
+    def _part(self, name: str) -> FreshValueBuilder:
+        return FreshValueBuilder(self.m, f"{self.name}.{name}", self.label, self.keys)
+
+    # -- symbols --
+
+    def _symbol(
+        self, suffix: str, result: Sort | None, more: Sequence[Sort] = (), label: Label = ()
+    ) -> Symbol:
+        sorts = (*(key.sort for key in self.keys), *more)
+        return Symbol(f"{self.name}{suffix}", sorts, result, (*self.label, *label))
+
+    def _truth(self, suffix: str) -> Formula:
+        return holds(self._symbol(suffix, None), *self.keys)
+
+    def _term(self, suffix: str, sort: Sort) -> Term:
+        return Apply(self._symbol(suffix, sort), self.keys)
+
+    def _number(self, type_: IntType) -> Value:
+        low, high = self.m.free.bounds(type_)
+        if (
+            low is not None
+            and high is not None
+            and not low[0]
+            and not high[0]
+            and high[1] - low[1] < MAX_ENUMERATED
+        ):
+            values = range(low[1], high[1] + 1)
+            return Number(
+                tuple(
+                    (condition, None, n)
+                    for condition, n in zip(self._one_of(list(map(str, values))), values, strict=True)
+                )
+            )
+        symbol = self._symbol("", INTEGER)
+        self._add_axiom(symbol, lambda keys: within(self.m, type_, number(Apply(symbol, keys))))
+        return number(Apply(symbol, self.keys))
+
+    def _add_axiom(self, symbol: Symbol, axiom: Callable[[tuple[Term, ...]], Formula]) -> None:
+        """Add an axiom that holds for all arguments of a symbol, unless the symbol is already registered."""
+        axioms = self.m.signature.symbol_axioms
+        if symbol not in axioms:
+            axioms[symbol] = []
+            arguments = tuple(fresh(sort) for sort in symbol.arguments)
+            formula = forall(arguments, axiom(arguments))
+            if formula != TRUE:
+                axioms[symbol].append(formula)
+
+    def _one_of(self, names: Sequence[str]) -> list[Formula]:
+        """Return one formula per name, constrained so that exactly one holds."""
+        if len(names) == 1:
+            return [TRUE]
+        if len(names) == 2:
+            first = self._truth(f".is.{names[0]}")
+            return [first, neg(first)]
+        symbols = [self._symbol(f".is.{name}", None) for name in names]
+
+        def exactly_one(keys: tuple[Term, ...]) -> Formula:
+            exclusive = [disj((neg(Atom(a, keys)), neg(Atom(b, keys)))) for a, b in combinations(symbols, 2)]
+            return conj((disj(Atom(symbol, keys) for symbol in symbols), *exclusive))
+
+        for symbol in symbols:
+            self._add_axiom(symbol, exactly_one)
+        return [holds(symbol, *self.keys) for symbol in symbols]
+
+    # -- collections --
+
+    def _set(self, item: FiniteType) -> CollectionValue:
+        @cache
+        def shapes() -> dict[Shape, MemberGenerator]:
+            return {
+                _shape(case): generator
+                for generator in every(self.m, item)
+                for case in decompose(self.m, generator.value)
+            }
+
+        def has(value: Value) -> Formula:
+            """Test membership. The value may have a wider type than the members, for example it may be None."""
+            return disj(
+                conj(
+                    (
+                        case.condition,
+                        holds(self._relation(case, shapes()[_shape(case)]), *self.keys, *case.terms),
+                    )
+                )
+                for case in decompose(self.m, value)
+                if _shape(case) in shapes()
+            )
+
+        def generators() -> list[MemberGenerator]:
+            result = []
+            for generator in every(self.m, item):
+                is_member = has(generator.value)
+                if is_member != FALSE:  # the relation's axiom implies the integer bounds
+                    result.append(MemberGenerator(generator.variables, is_member, generator.value))
+            return result
+
+        return CollectionValue(has, generators)
+
+    def _relation(self, case: Decomposition, members: MemberGenerator) -> Symbol:
+        """Return the relation for set members of one shape, with an axiom that they are among the values of
+        `members`.
+        """
+        label, sorts = _shape(case)
+        symbol = self._symbol(format_label(label), None, sorts, label)
+        if symbol not in self.m.signature.symbol_axioms:
+            self.m.signature.symbol_axioms[symbol] = []
+            if members.condition != TRUE:
+                (generic,) = decompose(self.m, members.value)
+                keys = tuple(fresh(key.sort) for key in self.keys)
+                inside = holds(symbol, *keys, *generic.terms)
+                self.m.signature.add_axiom(
+                    symbol, forall((*keys, *members.variables), implies(inside, members.condition))
+                )
+        return symbol
+
+    def _at(self, key: Value, value: FiniteType) -> Value:
+        choices: list[tuple[Formula, Value]] = []
+        for case in decompose(self.m, key):
+            builder = FreshValueBuilder(
+                self.m,
+                self.name + format_label(case.label),
+                (*self.label, *case.label),
+                (*self.keys, *case.terms),
+            )
+            choices.append((case.condition, builder.build(value)))
+        return select(self.m, choices)
+
+
+def _shape(case: Decomposition) -> Shape:
+    return case.label, tuple(term.sort for term in case.terms)
+
+
+def fresh_value(m: Evaluator, type_: FiniteType, name: str) -> Any:
+    """Return an arbitrary value of a type, built from symbols named after `name`.
+
+    Values with the same name share symbols only if they have the same type, because a symbol's axioms come
+    from the type.
+    """
+    return FreshValueBuilder(m, name, (domain_of(m, type_),)).build(type_)

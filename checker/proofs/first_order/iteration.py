@@ -1,0 +1,292 @@
+"""First-order handlers for quantifiers, comprehensions, aggregates and loops."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import cast
+
+from attrs import evolve, frozen
+
+from checker.compiler.ir import nodes
+from checker.compiler.ir.nodes import Expr, For, Qualifier, Where
+from checker.lang.types import BagType, MapType, SetType
+from checker.proofs.first_order.collections import from_generators, generators_of
+from checker.proofs.first_order.comparisons import equal, select
+from checker.proofs.first_order.errors import AlwaysStuck, Unsupported
+from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler, expect
+from checker.proofs.first_order.logic import (
+    FALSE,
+    TRUE,
+    Apply,
+    Formula,
+    Symbol,
+    Variable,
+    conj,
+    disj,
+    exists,
+    forall,
+    implies,
+    neg,
+    substitute,
+)
+from checker.proofs.first_order.scalars import less_equal
+from checker.proofs.first_order.shapes import every, within
+from checker.proofs.first_order.signature import INTEGER
+from checker.proofs.first_order.values import (
+    CollectionValue,
+    Items,
+    MemberGenerator,
+    Number,
+    Size,
+    Table,
+    Value,
+    constant_value,
+    number,
+)
+
+
+@frozen
+class Binding:
+    """One symbolic binding of a list of qualifiers, for all values of `variables` that satisfy `condition`.
+
+    `identity` holds the values that distinguish one iteration from another; it is None if a sequence may
+    contain duplicates. `ordered` says for each `for` whether it ranges over a sequence of known length, in
+    which case the index identifies the iteration.
+    """
+
+    variables: tuple[Variable, ...]
+    condition: Formula
+    env: Environment
+    identity: tuple[Value, ...] | None = ()
+    ordered: tuple[bool, ...] = ()
+
+
+def bind_qualifiers(m: Evaluator, qualifiers: Sequence[Qualifier], env: Environment) -> list[Binding]:
+    """Return all symbolic bindings of the qualifiers."""
+    bindings = [Binding((), TRUE, env)]
+    for qualifier in qualifiers:
+        bindings = [
+            extended
+            for binding in bindings
+            for extended in _extend(m, qualifier, binding)
+            if extended.condition != FALSE
+        ]
+    if len({binding.ordered for binding in bindings}) > 1:  # avoid comparing an index with an item
+        return [evolve(binding, identity=None) for binding in bindings]
+    return bindings
+
+
+def _extend(m: Evaluator, qualifier: Qualifier, binding: Binding) -> list[Binding]:
+    if isinstance(qualifier, Where):
+        test = m.truth_under(binding.condition, qualifier.test, binding.env, binding.variables)
+        return [evolve(binding, condition=conj((binding.condition, test)))]
+    node = qualifier.domain if isinstance(qualifier, For) else qualifier.value
+    value = m.value_under(binding.condition, node, binding.env, binding.variables)
+    if value is None:
+        return []
+    if not isinstance(qualifier, For):
+        return [evolve(binding, env={**binding.env, qualifier.name: value})]
+    return [
+        Binding(
+            (*binding.variables, *item.variables),
+            conj((binding.condition, item.condition)),
+            {**binding.env, qualifier.name: item.value},
+            _extend_identity(binding.identity, value, index, item.value),
+            (*binding.ordered, isinstance(value, Items)),
+        )
+        for index, item in enumerate(generators_of(m, value))
+    ]
+
+
+def _extend_identity(
+    before: tuple[Value, ...] | None, domain: Value, index: int, item: Value
+) -> tuple[Value, ...] | None:
+    if before is None or (
+        isinstance(domain, CollectionValue)
+        and domain.counted is not None
+        and domain.counted.generators is not domain.generators
+    ):
+        return None
+    return (*before, number(None, index) if isinstance(domain, Items) else item)
+
+
+def _quantifier(m: Evaluator, node: nodes.Quantifier, env: Environment) -> Value:
+    formulas = []
+    for binding in bind_qualifiers(m, node.qualifiers, env):
+        body = m.truth_under(binding.condition, node.body, binding.env, binding.variables)
+        if node.kind == "any":
+            formulas.append(exists(binding.variables, conj((binding.condition, body))))
+        else:
+            formulas.append(forall(binding.variables, implies(binding.condition, body)))
+    return disj(formulas) if node.kind == "any" else conj(formulas)
+
+
+def _comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) -> Value:
+    if isinstance(node.type, BagType):
+        raise Unsupported("a bag")
+    elements = _elements(m, node, env)  # evaluated now to record stuck conditions, and again on each use
+
+    def generators() -> list[MemberGenerator]:
+        with m.reevaluating():
+            return [
+                MemberGenerator(binding.variables, binding.condition, element)
+                for binding, element in _elements(m, node, env)
+            ]
+
+    def choices() -> list[MemberGenerator]:
+        with m.reevaluating():
+            return [_iteration_generator(binding) for binding, _ in _elements(m, node, env)]
+
+    if isinstance(node.type, SetType):
+        return from_generators(m, generators)
+    # A set has no known order, and two of its generators may produce the same member.
+    unconditional = all(not binding.variables and binding.condition == TRUE for binding, _ in elements)
+    if unconditional and (len(elements) < 2 or all(all(binding.ordered) for binding, _ in elements)):
+        return Items(tuple(element for _, element in elements))
+    return from_generators(m, generators, counted=from_generators(m, choices))
+
+
+def _elements(m: Evaluator, node: nodes.Comprehension, env: Environment) -> list[tuple[Binding, Value]]:
+    elements = []
+    for binding in bind_qualifiers(m, node.qualifiers, env):
+        element = m.value_under(binding.condition, node.element, binding.env, binding.variables)
+        if element is not None:
+            elements.append((binding, element))
+    return elements
+
+
+def _iteration_generator(binding: Binding) -> MemberGenerator:
+    """Return a generator of iterations instead of elements, so that equal elements are counted separately."""
+    identity = binding.identity
+    if identity is None:
+        raise Unsupported("counting the items of a sequence that may contain duplicates")
+    return MemberGenerator(
+        binding.variables, binding.condition, identity[0] if len(identity) == 1 else Items(identity)
+    )
+
+
+def _map_comprehension(m: Evaluator, node: nodes.MapComprehension, env: Environment) -> Value:
+    """Encode a map comprehension whose loop ranges over all keys of the map's type, in any order."""
+    type_ = cast(MapType, node.type)
+    match node.qualifiers, node.key:
+        case [For(name=name, domain=domain)], nodes.Local(name=key) if key == name:
+            keys = m.value(domain, env)
+        case _:
+            raise Unsupported(
+                "a map whose keys are computed", "Write Map({key: ... for key in self.every(Node)})."
+            )
+    for generator in generators_of(m, keys):
+        m.fail(
+            exists(
+                generator.variables, conj((generator.condition, neg(within(m, type_.key, generator.value))))
+            )
+        )
+    for generator in every(m, type_.key):
+        missing = neg(
+            disj(
+                exists(w.variables, conj((w.condition, equal(m, w.value, generator.value))))
+                for w in generators_of(m, keys)
+            )
+        )
+        m.fail(exists(generator.variables, conj((generator.condition, missing))))
+        m.value_under(generator.condition, node.value, {**env, name: generator.value}, generator.variables)
+
+    def at(key: Value) -> Value:
+        try:
+            with m.reevaluating():
+                return m.value(node.value, {**env, name: key})
+        except AlwaysStuck:  # the caller may be outside any expression, where this cannot be recorded
+            raise Unsupported("a map with a value that always raises", at=node.at) from None
+
+    return Table(type_.key, at)
+
+
+# -- aggregates -----------------------------------------------------------------------------------------
+
+
+def _aggregate(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
+    if node.which in ("min", "max"):
+        return _min_or_max(m, node, env)
+    if (
+        node.body is not None
+        and constant_value(m.value(node.body, env) if isinstance(node.body, nodes.Literal) else FALSE) != 1
+    ):
+        raise Unsupported("a sum")
+    bind_qualifiers(m, node.qualifiers, env)
+
+    def choices() -> list[MemberGenerator]:
+        with m.reevaluating():
+            return [_iteration_generator(binding) for binding in bind_qualifiers(m, node.qualifiers, env)]
+
+    return Size(((1, from_generators(m, choices)),))
+
+
+PROBE = Variable("value", INTEGER)
+
+
+def _min_or_max(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
+    """Encode `min` or `max` over integers as a fresh symbol with a defining axiom."""
+    assert node.body is not None
+    is_value, non_empty = [], []
+    for binding in bind_qualifiers(m, node.qualifiers, env):
+        value = m.value_under(binding.condition, node.body, binding.env, binding.variables)
+        if not isinstance(value, Number):
+            raise Unsupported(f"the {node.which} of something other than numbers")
+        is_value.append(exists(binding.variables, conj((binding.condition, equal(m, value, number(PROBE))))))
+        non_empty.append(exists(binding.variables, binding.condition))
+    extreme = number(_extreme_of(m, node.which, disj(is_value)))
+    if node.default is None:
+        m.fail(neg(disj(non_empty)))
+        return extreme
+    default = m.value(node.default, env)
+    return select(m, [(disj(non_empty), extreme), (neg(disj(non_empty)), default)])
+
+
+def _extreme_of(m: Evaluator, which: str, is_value: Formula) -> Apply:
+    """Return a term for the least or greatest value of `PROBE` that satisfies a formula, if any value does."""
+    parameters = sorted(is_value.free - {PROBE}, key=lambda variable: (len(variable.name), variable.name))
+    renaming = {
+        variable: Variable(f"given.{index}", variable.sort) for index, variable in enumerate(parameters)
+    }
+    definition = substitute(is_value, renaming)
+    symbol = Symbol(which, tuple(variable.sort for variable in parameters), INTEGER, (definition,))
+    if symbol not in m.signature.symbol_axioms:
+        best = Apply(symbol, tuple(renaming.values()))
+        order = (number(PROBE), number(best)) if which == "max" else (number(best), number(PROBE))
+        extreme = forall((PROBE,), implies(definition, less_equal(m, *order)))
+        axiom = implies(exists((PROBE,), definition), conj((substitute(definition, {PROBE: best}), extreme)))
+        m.signature.define(symbol, tuple(renaming.values()), axiom)
+    return Apply(symbol, tuple(parameters))
+
+
+# -- loops ------------------------------------------------------------------------------------------------
+
+
+def _fold(m: Evaluator, node: nodes.Fold, env: Environment) -> Value:
+    """Unroll a loop over a sequence of known length."""
+    accumulators: tuple[Value, ...] = tuple(m.value(value, env) for value in node.initial)
+    domain = m.value(node.domain, env)
+    if not isinstance(domain, Items):
+        raise Unsupported(
+            "a loop with assignments over a collection of unknown size",
+            "Write it with all(...), any(...) or a comprehension.",
+        )
+    running: Formula = TRUE
+    for item in domain.items:
+        scope = {**env, **dict(zip(node.accumulators, accumulators, strict=True)), node.name: item}
+        if node.until is not None:
+            running = conj((running, neg(m.truth_under(running, node.until, scope))))
+        after = m.value_under(running, node.body, scope)
+        if after is not None:
+            both = zip(expect(Items, after).items, accumulators, strict=True)
+            accumulators = tuple(select(m, [(running, new), (neg(running), old)]) for new, old in both)
+    return Items(accumulators)
+
+
+ITERATION: dict[type[Expr], Handler] = {
+    nodes.Quantifier: _quantifier,
+    nodes.Comprehension: _comprehension,
+    nodes.MapComprehension: _map_comprehension,
+    nodes.Aggregate: _aggregate,
+    nodes.Fold: _fold,
+}

@@ -1,0 +1,160 @@
+"""Run Z3 on several claims in parallel, with the same results as a sequential run.
+
+Invariant: timing never affects the outcome. Answers are consumed in the order in which the queries started,
+and only those answers decide which query starts next. So each claim is proved by its first successful
+attempt, on any number of cores. Formulas are built only in the calling thread; Z3 runs in worker threads.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Generator, Iterable, Iterator, Sequence
+
+from attrs import frozen
+
+from checker.proofs.first_order.conditions import Condition, Encoding
+from checker.proofs.first_order.efforts import ClaimProof, Effort, schedule_attempts
+from checker.proofs.first_order.signature import Signature
+from checker.proofs.first_order.smtlib import ASSUMED
+from checker.proofs.session import Session
+from checker.proofs.solvers.z3_first_order import FirstOrderQuery
+
+MAX_IN_FLIGHT = 3
+"""Maximum number of queries in flight: one more than two cores can run, because answers are consumed in order."""
+
+PARALLEL_AFTER = 2
+"""After this many failed attempts at a claim, further attempts run in parallel."""
+
+NO_PROOF = "Z3 finds no proof"
+
+Key = tuple[int, Encoding]
+"""The index of a verification condition, and its encoding."""
+
+
+def prove_each(
+    session: Session, signature: Signature, claims: Iterable[Sequence[Condition]], efforts: Sequence[Effort]
+) -> Generator[ClaimProof | str, None, None]:
+    """Yield a proof for each claim in order, or the reason why none was found.
+
+    Each claim is a list of alternative verification conditions, the most promising first. The generator reads
+    a few claims ahead; close it to stop Z3 if the remaining answers are not needed.
+    """
+    unstarted = (_Search(session, signature, conditions, efforts) for conditions in claims)
+    searches: deque[_Search] = deque()
+    running: deque[_Attempt] = deque()
+    try:
+        while True:
+            while searches and (outcome := searches[0].outcome) is not None:
+                searches.popleft()
+                yield outcome
+            search = _next_search(searches, unstarted) if len(running) < MAX_IN_FLIGHT else None
+            if search is not None:
+                running.extend(search.start_attempt())
+            elif running:
+                search = running[0].search
+                search.finish_attempt(running[0])
+                running.popleft()
+                for needless in [attempt for attempt in running if attempt.search.outcome is not None]:
+                    needless.query.close()
+                    running.remove(needless)
+            else:
+                return
+    finally:
+        for attempt in running:
+            attempt.query.close()
+
+
+def _next_search(searches: deque[_Search], unstarted: Iterator[_Search]) -> _Search | None:
+    """Pick the claim to attempt next. Earlier claims go first, because if one fails, later ones may not be needed."""
+    search = next((candidate for candidate in searches if candidate.is_ready), None)
+    if search is None and (search := next(unstarted, None)) is not None:
+        searches.append(search)
+    return search
+
+
+@frozen(eq=False)
+class _Attempt:
+    """A query in flight."""
+
+    search: _Search
+    key: Key
+    query: FirstOrderQuery
+
+
+class _Search:
+    """The attempts to prove one claim. A satisfiable query is not retried, since another seed cannot change that."""
+
+    def __init__(
+        self,
+        session: Session,
+        signature: Signature,
+        conditions: Sequence[Condition],
+        efforts: Sequence[Effort],
+    ) -> None:
+        self._session = session
+        self._signature = signature
+        self._conditions = conditions
+        self._schedule = deque(schedule_attempts(len(conditions), efforts))
+        self._texts: dict[Key, str] = {}
+        self._satisfiable: set[Key] = set()
+        self._started = self._finished = 0
+        self._seconds = 0.0
+        self._reason = NO_PROOF
+        self._proved: ClaimProof | None = None
+
+    @property
+    def outcome(self) -> ClaimProof | str | None:
+        """The proof, the reason why there is none, or None while the search is unfinished."""
+        if self._proved is not None:
+            return self._proved
+        if self._schedule or self._started > self._finished:
+            return None
+        return self._session.out_of_budget() or self._reason
+
+    @property
+    def is_ready(self) -> bool:
+        """True if another attempt can start."""
+        may_start = self._started == self._finished or self._finished >= PARALLEL_AFTER
+        return may_start and bool(self._schedule) and self._proved is None
+
+    def start_attempt(self) -> list[_Attempt]:
+        """Start the next attempt and return it in a list, which is empty if the attempt is skipped."""
+        session = self._session
+        if reason := session.out_of_budget():
+            self._reason = reason
+            self._schedule.clear()
+            return []
+        effort, index = self._schedule.popleft()
+        key, condition = (index, effort.encoding), self._conditions[index]
+        if key not in self._texts:
+            self._texts[key] = condition.text(self._signature, effort.encoding)
+        if key in self._satisfiable or not self._texts[key]:
+            self._reason = NO_PROOF
+            return []
+        session.queries += 1
+        self._started += 1
+        query = FirstOrderQuery(
+            self._texts[key],
+            condition.names,
+            steps=effort.steps,
+            seed=session.seed + effort.seed,
+            memory_mb=session.memory_mb,
+            timeout_s=session.seconds_left(session.query_timeout_s),
+            stopped=session.stopped,
+        )
+        return [_Attempt(self, key, query)]
+
+    def finish_attempt(self, attempt: _Attempt) -> None:
+        """Wait for the answer to this claim's oldest attempt in flight, and record it."""
+        answer = attempt.query.answer()
+        self._finished += 1
+        self._seconds += answer.seconds
+        self._reason = answer.reason or NO_PROOF
+        if answer.status == "sat":
+            self._satisfiable.add(attempt.key)
+        elif answer.status == "unsat":
+            index, encoding = attempt.key
+            core = frozenset(name.removeprefix(ASSUMED) for name in answer.core)
+            self._proved = ClaimProof(
+                self._conditions[index].restrict_to(core), encoding, self._finished, self._seconds
+            )

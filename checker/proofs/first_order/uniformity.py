@@ -1,0 +1,171 @@
+"""Check that a program is the same for all values of the free constants, apart from sizes and bounds.
+
+The compiler works on one instance of a model. This module compiles a second instance, with different values
+for all free constants, and compares the two programs. That stops values computed from the first instance from
+leaking into a proof for any size.
+"""
+
+from __future__ import annotations
+
+import builtins
+import time
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import islice
+from typing import Any, cast
+
+import attrs
+
+from checker.compiler.compile_model import compile_model
+from checker.compiler.ir.program import Program
+from checker.frontend.bytecode import names_in
+from checker.frontend.declarations import Declaration, declare
+from checker.lang import source
+from checker.lang.errors import QuorateError, SpecError
+from checker.lang.types import SortType
+from checker.proofs.first_order.errors import CODE, INSTEAD
+from checker.proofs.first_order.free_constants import FreeConstants, identifiers_in
+
+IGNORED_FIELDS = ("at", "doc", "text", "sources")
+"""The fields that are ignored in the comparison: source locations and source text."""
+
+BOUNDS = ("low", "high", "limit", "capacity", "max_count")
+"""The fields of a type that are computed from the text of its bounds."""
+
+PROBES = (*range(33), *(1 << power for power in range(6, 14)), 10_000)
+"""The values of free constants that are tried to see whether the model's other constants change."""
+
+SLOW_CONSTRUCTOR_S = 0.5
+"""Probing stops once a construction takes this much CPU time, since a validator may enumerate all quorums."""
+
+
+def require_uniform(declaration: Declaration, program: Program, free: FreeConstants) -> None:
+    """Raise SpecError if the program depends on the values of free constants."""
+    _require_independent_constants(declaration.model, free)
+    other = _other_instance(declaration, free)
+    other_program = compile_model(other)
+    for part in ("state", "initial", "actions", "properties", "final", "boundary", "functions"):
+        original, variant = getattr(program, part), getattr(other_program, part)
+        if _skeleton(original, free) != _skeleton(variant, free):
+            changed = _first_difference(original, variant, free)
+            raise SpecError(
+                CODE,
+                f"the definition of {changed or part} depends on the value of {', '.join(free.names)}",
+                why="A proof for any size needs the same program for all values of these constants.",
+                instead=INSTEAD,
+            )
+
+
+def _require_independent_constants(model: Any, free: FreeConstants) -> None:
+    """Raise SpecError if the constructor may derive a constant from free ones, since the proof would fix its value."""
+    cls = type(model)
+    fixed = [field for field in attrs.fields(cls) if field.name not in free]
+    harmless = {*(field.name for field in fixed), *vars(builtins)} - {"getattr", "vars", *free.names}
+    computed = [
+        f"the default of `{field.name}`"
+        for field in fixed
+        if getattr(field.default, "takes_self", False) and not _names(field.default.factory) <= harmless
+    ]
+    computed += [
+        f"the converter of `{field.name}`"
+        for field in fixed
+        if getattr(field.converter, "takes_self", False) and not _names(field.converter.converter) <= harmless
+    ]
+    hooks = [
+        vars(owner)["__attrs_post_init__"] for owner in cls.__mro__ if "__attrs_post_init__" in vars(owner)
+    ]
+    computed += [
+        "a constant that `__attrs_post_init__` sets" for hook in hooks if "__setattr__" in _names(hook)
+    ]
+    computed = computed or [f"`{name}`" for name in islice(_changing_constants(model, free), 1)]
+    if computed:
+        raise SpecError(
+            CODE,
+            f"{computed[0]} may depend on {', '.join(free.names)}",
+            why="A proof for any size keeps the value of every other constant, so it would not cover the larger instances.",
+            instead="Compute the value in a method, or make it a constant with a condition: "
+            'Annotated[int, Provided("2 * quorum > nodes")].',
+            at=source.at_class(cls),
+        )
+
+
+def _changing_constants(model: Any, free: FreeConstants) -> Iterator[str]:
+    """Yield the fixed constants that differ when the model is constructed with other values of the free ones."""
+    fields = attrs.fields(type(model))
+    fixed = [field.name for field in fields if field.name not in free]
+    varied = [field.alias for field in fields if field.init and field.name in free]
+    given = {field.alias: getattr(model, field.name) for field in fields if field.init}
+    # A constructor might compute a constant only when the caller omits it.
+    required = {
+        field.alias: given[field.alias]
+        for field in fields
+        if field.init and (field.name in free or field.default is attrs.NOTHING)
+    }
+    for arguments in (given, required):
+        first = None
+        for names in ([], varied, *([name] for name in varied)):
+            for other in _probe(type(model), arguments, names):
+                first = other if first is None else first
+                yield from (name for name in fixed if getattr(other, name) != getattr(first, name))
+
+
+def _probe(cls: type[Any], arguments: dict[str, Any], names: list[str]) -> Iterator[Any]:
+    """Yield the instances that the constructor accepts when the named arguments take each value of `PROBES`."""
+    for value in PROBES if names else PROBES[:1]:
+        started = time.thread_time()
+        with suppress(Exception):  # a spec's constructor may raise anything
+            yield cls(**{**arguments, **dict.fromkeys(names, value)})
+        if time.thread_time() - started > SLOW_CONSTRUCTOR_S:
+            return
+
+
+def _names(function: Any) -> set[str]:
+    """Return the names that a function uses. A callable without a code object is assumed to set attributes."""
+    code = getattr(function, "__code__", None)
+    return {"__setattr__"} if code is None else {*names_in(code), *code.co_freevars}
+
+
+def _first_difference(original: Any, variant: Any, free: FreeConstants) -> str:
+    if not isinstance(original, tuple):
+        return ""
+    pairs = zip(original, variant, strict=False)
+    return next((f"`{a.name}`" for a, b in pairs if _skeleton(a, free) != _skeleton(b, free)), "")
+
+
+def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaration:
+    """Return the model with a different value for each free constant."""
+    model = cast(Any, declaration.model)
+    fields = attrs.fields(type(model))
+    values = {field.alias or field.name: getattr(model, field.name) for field in fields}
+    failed: QuorateError | Exception | None = None
+    for step in (1, -1):  # a constant may already be at the maximum of its type
+        other = {
+            name: value + (1 if name in free.sizes else step)
+            for name, value in values.items()
+            if name in free
+        }
+        try:
+            return declare(type(model)(**{**values, **other}))
+        except Exception as error:  # a spec's constructor may raise anything
+            failed = error
+    raise SpecError(
+        CODE,
+        f"`{type(model).__name__}` does not allow every value of {', '.join(free.names)}: {failed}",
+        why="A proof for any size covers all of these values.",
+        instead=INSTEAD,
+    )
+
+
+def _skeleton(value: Any, free: FreeConstants) -> Any:
+    """Return a comparable form of part of a program, without the sizes and bounds that depend on free constants."""
+    if isinstance(value, SortType):
+        return value.cls
+    if isinstance(value, tuple):
+        return tuple(_skeleton(part, free) for part in value)
+    if not attrs.has(type(value)):
+        return type(value), value
+    text = getattr(value, "text", "")
+    depends = any(name in free for name in identifiers_in(text))
+    ignored = (*IGNORED_FIELDS, *BOUNDS) if depends else IGNORED_FIELDS
+    fields = [field.name for field in attrs.fields(type(value)) if field.name not in ignored]
+    return (type(value), text if depends else "", *(_skeleton(getattr(value, name), free) for name in fields))
