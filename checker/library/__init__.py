@@ -11,9 +11,8 @@ from typing import Any
 
 def __getattr__(name: str) -> Any:
     if not name.startswith("__"):
-        finding = import_module(
-            "checker.library.discovery"
-        )  # a `from` import would recurse into this function
-        if hasattr(finding, name):
-            return getattr(finding, name)
+        # A `from` import would recurse into this function.
+        discovery = import_module("checker.library.discovery")
+        if hasattr(discovery, name):
+            return getattr(discovery, name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -59,6 +59,7 @@ MOVED = {
     "checker.lang.containers": "checker.lang.types",
     "checker.lang.declarations": "checker.frontend.declarations",
     "checker.lang.show": "checker.display.show",
+    "checker.library.finding": "checker.library.discovery",
     "checker.liveness": "checker.temporal",
     "checker.manifest": "checker.library.manifest",
     "checker.processes": "checker.surveys.processes",

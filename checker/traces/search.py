@@ -181,7 +181,8 @@ class Search:
 
     def _skip_steps(self, state: State) -> Iterator[tuple[SearchPath, State]]:
         """Yield the states reachable within `skip` unlogged steps, each with a shortest path."""
-        seen, layer = {state}, [((), state)]  # type: tuple[set[State], list[tuple[tuple[Taken, ...], State]]]
+        seen = {state}
+        layer: list[tuple[tuple[PathStep, ...], State]] = [((), state)]
         for steps in range(self.skip + 1):
             yield from layer
             next_layer: list[tuple[SearchPath, State]] = []

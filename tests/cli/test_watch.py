@@ -145,7 +145,7 @@ IN_C = """
 import sys
 from checker.cli import streams
 from checker.cli.app import main
-streams.WITHOUT_PYTHON_S = 0.3
+streams.KILL_GRACE_S = 0.3
 main()
 """
 

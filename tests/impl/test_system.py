@@ -63,8 +63,8 @@ def test_a_cluster_elects_a_leader_without_what_only_linux_has(tmp_path: Path) -
 @pytest.mark.usefixtures("elsewhere")
 def test_a_process_ends_with_its_parent_all_the_same() -> None:
     """Where the system does not tell of the end of a process, a thread looks."""
-    child = "import os, sys, time; from impl.system import end_with; end_with(int(sys.argv[1])); print(os.getpid(), flush=True); time.sleep(600)"
-    parent = "import os, subprocess, sys, time; subprocess.Popen([sys.executable, '-c', sys.argv[1], str(os.getpid())]); time.sleep(600)"
+    child = "import os, sys, time; from impl.system import die_with_parent; die_with_parent(int(sys.argv[1])); print(os.getpid(), flush=True); time.sleep(600)"
+    parent = "import os, subprocess, sys, time; subprocess.run([sys.executable, '-c', sys.argv[1], str(os.getpid())])"
     with subprocess.Popen(
         [sys.executable, "-c", parent, child], stdout=subprocess.PIPE, text=True
     ) as process:

@@ -59,8 +59,10 @@ def refining(
         for mapping in mappings:
             system = ReferenceSystem(declaration, poll=poll)
             state = find_bad_initial_state(
-                mapping, system.initial(), lambda state, of=system: of.fault(state, None)
-            )  # type: ignore[misc]
+                mapping,
+                system.initial(),
+                lambda state, of=system: of.fault(state, None),  # type: ignore[misc]
+            )
             if state is not None:
                 violations.append(Violation(mapping.name, (Move(state),)))
     except OutOfBudget as error:

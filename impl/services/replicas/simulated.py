@@ -60,7 +60,10 @@ class CausalUser(StoreUser):
 class RegisterUser(StoreUser):
     """A register client that tries nodes until it finds the primary."""
 
-    drawn = CausalUser.drawn
+    @classmethod
+    def drawn(cls, rng: Random) -> op.Operation:
+        """Generate the same operations as a client of the causal store."""
+        return CausalUser.drawn(rng)
 
     def command(self, host: Host) -> tuple[str, failover.Command]:
         """Translate the next operation into a protocol command. Each key is a separate register."""

@@ -27,8 +27,8 @@ IVY_PYTHON = "python3.10"
 
 TIMED = """
 import atexit, runpy, sys, time
-from checker.proofs.solvers.deadlines import Watched
-seconds, made = [0.0], Watched.__init__
+from checker.proofs.solvers.deadlines import SolverThread
+seconds, made = [0.0], SolverThread.__init__
 def timed(self, work, interrupt):
     def timed_work():
         began = time.perf_counter()
@@ -37,7 +37,7 @@ def timed(self, work, interrupt):
         finally:
             seconds.append(time.perf_counter() - began)
     made(self, timed_work, interrupt)
-Watched.__init__ = timed
+SolverThread.__init__ = timed
 atexit.register(lambda: print(max(seconds), file=sys.stderr))
 runpy.run_module("checker", run_name="__main__")
 """

@@ -77,11 +77,11 @@ def test_a_text_with_a_mistake_refutes_nothing() -> None:
 
 FAULTS = """
 import resource
-from checker.proofs.solvers.z3_first_order import Refuting
+from checker.proofs.solvers.z3_first_order import FirstOrderQuery
 for number in range(22):
     if number == 2:
         before = resource.getrusage(resource.RUSAGE_SELF).ru_minflt
-    Refuting("(assert false)", steps=1000).answer()
+    FirstOrderQuery("(assert false)", steps=1000).answer()
 print((resource.getrusage(resource.RUSAGE_SELF).ru_minflt - before) // 20)
 """
 
