@@ -110,7 +110,7 @@ def test_a_link_opens_with_other_constants_as_far_as_it_fits() -> None:
     [
         (["nothing_like_it", {}], "no such action"),
         (["rm_prepares", {}], "its parameters are: rm"),
-        (["rm_prepares", {"rm": "n9"}], "no member"),
+        (["rm_prepares", {"rm": "n9"}], "not a member"),
         (["rm_prepares", {"rm": 5}], "not JSON for"),
     ],
 )

@@ -40,7 +40,7 @@ def compared(seed: int, folder: Path) -> bool:
     for node in declaration.temporal[0].parameters[0].type.members():
         found = list(predicates(model.asked(node)))
         for predicate, about in zip(found, asked_about(model, node), strict=True):
-            answers = [_attempt(model.argument_filter, state, *about) for state in states]
+            answers = [_attempt(model.meant, state, *about) for state in states]
             assert [_attempt(predicate, state) for state in states] == answers
             assert expected.setdefault(letters.atom(predicate), answers) == answers, (
                 "two atoms are taken for one"

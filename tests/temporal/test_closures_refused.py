@@ -109,7 +109,7 @@ KEPT = [eventually(lambda s, number=number: s.done[number]) for number in range(
 
 def test_a_variable_of_the_module_that_changes_is_refused() -> None:
     """A loop at the top of a file changes it for every function."""
-    with pytest.raises(SpecError, match=r"`NUMBER` was 0 .* and is 2 now"):
+    with pytest.raises(SpecError, match=r"`NUMBER` was 0 .* but is 2 now"):
         run(asking(lambda _: all_of(*PARTS)))
     assert verdicts(asking(lambda _: all_of(*KEPT))) == {"claim": False}
     assert verdicts(asking(lambda _: PARTS[2])) == {"claim": True}

@@ -136,7 +136,7 @@ def test_strong_fairness_is_more_than_weak() -> None:
     found = finding(SwitchWeak())
     assert found.loop is not None
     loop = found.behaviour[found.loop :]
-    assert {move.state.operations for move in loop} == {False, True}
+    assert {move.state.there for move in loop} == {False, True}
     assert not any(move.state.lit for move in loop)
 
 
