@@ -160,7 +160,7 @@ class Dated(Customer):
     def command(self, host: Any) -> tuple[str, Any]:
         """The same number at each try."""
         number, sent = self.left[0]
-        name = sent.named(dated(100 - len(self.left), int(number, 16)))
+        name = sent.transaction_name(dated(100 - len(self.left), int(number, 16)))
         service: Any = host.parts.service
         return name, service.command(name)
 

@@ -307,7 +307,7 @@ def test_a_new_node_says_that_it_takes_over_and_when_it_votes():
         "n4.4", NODES, dict.fromkeys(NODES, ""), Timing(), "", log=lambda event, **_: lines.append(event)
     )
     parts = assemble("store", place)
-    host = SimpleNamespace(figures=SimpleNamespace(turns=1), node=parts.node)
+    host = SimpleNamespace(metrics=SimpleNamespace(turns=1), node=parts.node)
     parts.service.start(parts.node, {})
 
     def after(event):
@@ -327,4 +327,6 @@ def test_the_command_says_that_a_new_node_has_ended(tmp_path, monkeypatch):
     monkeypatch.setattr(local, "running", lambda folder, name: next(pids))
     standing = MembershipView({"n4.4": {"has": 0, "lacks": 9}}, [], 0)
     with pytest.raises(CallError, match="`n4` exited before it had caught up"):
-        membership._catch_up(SimpleNamespace(folder=tmp_path, standing=lambda: standing), "n4", "n4.4", print)
+        membership._catch_up(
+            SimpleNamespace(folder=tmp_path, fetch_membership=lambda: standing), "n4", "n4.4", print
+        )

@@ -143,7 +143,7 @@ class Broken:
             raise httpx.ReadError("the connection has ended")
         yield self.whole[100:]
 
-    def who_runs(self) -> str:
+    def describe_reachability(self) -> str:
         """How many nodes run."""
         return "2 of 3 nodes run"
 

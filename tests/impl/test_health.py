@@ -86,7 +86,7 @@ def test_each_change_of_leader_has_one_line() -> None:
 
 def checked(path: str, vitals: Vitals, write_began: float | None = None, **memories: Any) -> httpx.Response:
     """What whoever has no token hears of a node's health."""
-    host: Any = SimpleNamespace(figures=NodeMetrics(write_began=write_began, memories=lambda: memories))
+    host: Any = SimpleNamespace(metrics=NodeMetrics(write_began=write_began, memories=lambda: memories))
     transport = httpx.ASGITransport(application("", "", [], host, dict, "secret", lambda: vitals))
 
     async def ask() -> httpx.Response:

@@ -18,10 +18,10 @@ folder = Path(sys.argv[1])
 log, file = logger("n1"), LogFile(folder, most=500, keeps=2)
 for number in range(40):
     log("line", number=number)
-    file.look()
+    file.rotate_if_needed()
     if number == 35:
         (folder / "log.jsonl").rename(folder / "elsewhere")
-        file.look()
+        file.rotate_if_needed()
 print("also here")
 """
 

@@ -88,9 +88,9 @@ def test_a_leader_is_heard_while_it_writes(slow: str, tmp_path: Path) -> None:
         nonlocal leader
         leader = Leader(tmp_path, *((wait, go_on) if slow == "packing" else (go_on, wait)))
         running = asyncio.create_task(leader.host.run())
-        leader.host.ask(Input("", Timeout(Timer.ELECTION)))  # only once: a second timeout would depose it
+        leader.host.submit(Input("", Timeout(Timer.ELECTION)))  # only once: a second timeout would depose it
         await leader.leads.wait()
-        leader.host.ask(Input("", Request(WRITE), NullCaller()))
+        leader.host.submit(Input("", Request(WRITE), NullCaller()))
         while len(heard) < 3:
             await asyncio.sleep(0.01)
         running.cancel()

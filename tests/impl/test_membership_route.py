@@ -59,7 +59,7 @@ def test_a_change_that_is_not_committed_is_not_done(
         await hosts.put("n1", "key")
         await hosts.stop("n2", "n3")
         leader: Any = hosts.up["n1"]
-        leader.ask(Input("", Request(change), NullCaller()))
+        leader.submit(Input("", Request(change), NullCaller()))
         roster = leader.service._roster
         await hosts.until(lambda: roster.members == change)
         answer = await asked(leader, method, path, JOIN)

@@ -17,7 +17,7 @@ def test_reads_that_come_during_a_round_share_the_next() -> None:
     async def ask() -> None:
         given: list[Any] = []
         said: list[Any] = []
-        node: Any = SimpleNamespace(ask=given.append, figures=NodeMetrics())
+        node: Any = SimpleNamespace(submit=given.append, metrics=NodeMetrics())
         waiting = reads.Reads(node)
 
         def reader(name: str) -> Any:
@@ -52,7 +52,7 @@ def test_a_read_times_out_and_a_late_answer_is_not_given_to_the_next(monkeypatch
 
     async def ask() -> None:
         rounds: list[Any] = []
-        node: Any = SimpleNamespace(ask=rounds.append, figures=NodeMetrics())
+        node: Any = SimpleNamespace(submit=rounds.append, metrics=NodeMetrics())
         waiting, first, second = reads.Reads(node), Pending(lambda: None), Pending(lambda: None)
         waiting.add(first)
         with pytest.raises(Refused) as refusal:

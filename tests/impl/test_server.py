@@ -141,7 +141,7 @@ def test_an_idle_connection_is_closed_after_its_answer(monkeypatch: pytest.Monke
         # Shortened only now, so that the timeout cannot beat the request.
         monkeypatch.setattr("impl.http.connection.SILENCE_S", 0.01)
         connection._idle_timer.cancel()
-        connection._look()
+        connection._check_idle()
         async with asyncio.timeout(60):
             while server._connections:
                 await asyncio.sleep(0.001)
@@ -190,7 +190,7 @@ def test_an_ended_connection_holds_no_transport_and_is_counted(monkeypatch) -> N
     """The collector may not look at it for a long time."""
     ended = []
     monkeypatch.setattr(
-        connection, "SHORT_PAUSES", SimpleNamespace(collections=7, connection_ends=ended.append)
+        connection, "SHORT_PAUSES", SimpleNamespace(collections=7, connection_closed=ended.append)
     )
 
     async def end() -> None:
@@ -261,7 +261,7 @@ def test_strangers_keep_nobody_out(secure: bool, tmp_path: Path, monkeypatch: py
 def test_health_checks_work_when_the_server_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
     """They show no token, and come from anywhere: each has a connection of its own, which ends with the answer."""
     monkeypatch.setattr("impl.http.server.MAX_STRANGERS", 3)
-    host: Any = SimpleNamespace(figures=NodeMetrics())
+    host: Any = SimpleNamespace(metrics=NodeMetrics())
     app = web.application("", "", [], host, dict, "secret", Vitals)
 
     async def check() -> None:

@@ -194,7 +194,7 @@ def test_an_answer_has_the_reason() -> None:
 
 def test_nodes_that_cannot_read_a_transaction_never_get_one() -> None:
     """The refusal says which have to be upgraded."""
-    host: Any = SimpleNamespace(ask=None)
+    host: Any = SimpleNamespace(submit=None)
     service: Any = SimpleNamespace(released={"n2": None, "n1": None})
 
     async def ask() -> None:

@@ -140,7 +140,7 @@ class Nodes:
     def __init__(self, *answers: httpx.Response | Exception) -> None:
         self.asked: list[str] = []
         self.urls = {"a": "http://a", "b": "http://b"}
-        self.follow_folder = lambda: False
+        self.reload = lambda: False
         self._answers = [*answers]
 
     @contextmanager
@@ -152,7 +152,7 @@ class Nodes:
             raise answer
         yield answer
 
-    def who_runs(self) -> str:
+    def describe_reachability(self) -> str:
         """Nobody."""
         return "0 of 2 nodes run"
 

@@ -107,13 +107,13 @@ def test_there_are_as_many_registers_as_heartbeats_can_carry() -> None:
     class Reached(Exception):
         """A node was asked."""
 
-    def ask(_: Any) -> None:
+    def submit(_: Any) -> None:
         raise Reached
 
     host = SimpleNamespace(
         node=SimpleNamespace(states=dict.fromkeys(map(str, range(MAX_REGISTERS)))),
-        ask=ask,
-        figures=NodeMetrics(),
+        submit=submit,
+        metrics=NodeMetrics(),
     )
     refused = asked("failover", "PUT", "/v1/kv/another", host, content=b"1")
     assert (refused.status_code, "100 registers already" in refused.json()["error"]) == (413, True)

@@ -49,7 +49,7 @@ class Customer(User):
     def command(self, host: Host) -> tuple[str, Any]:
         """Return the next transaction name and the command that starts it."""
         number, transfer = self.left[0]
-        name = transfer.named(number)
+        name = transfer.transaction_name(number)
         return name, cast(BankService, host.parts.service).command(name)
 
     def hosts(self) -> list[Host]:
