@@ -162,13 +162,13 @@ def test_many_strikes_are_counted_by_their_kinds() -> None:
 
 
 def test_a_history_that_is_not_decided_in_time_is_no_violation(monkeypatch: pytest.MonkeyPatch) -> None:
-    def look(self: Meter) -> None:
+    def run_out(self: Meter) -> None:
         raise RanOut("the time ran out")
 
     both = op.Transact((), (op.Write("a", b"1"),), ("b",))
     events = [invocation_event(0, 0, both), completion_event(0, 1, both, op.Committed(1, (None,)))]
     assert check_client_history(events, "linearizable") == (None, 0)
-    monkeypatch.setattr(Meter, "look", look)
+    monkeypatch.setattr(Meter, "check_limits", run_out)
     assert check_client_history(events, "linearizable") == (
         "what clients saw of the store: unknown: the time ran out",
         3,
