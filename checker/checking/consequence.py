@@ -13,6 +13,7 @@ from attrs import evolve
 
 from checker.checking.one_check import run_check
 from checker.explore.options import CheckOptions
+from checker.explore.reference.watchdog import Watchdog
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import CallError, SpecError
 from checker.lang.model import Model
@@ -43,8 +44,11 @@ def add_violated_invariant(model: Model[Any] | Declaration, result: Result, opti
         model = evolve(cast(Any, model), **dict(result.larger_bounds[-1].constants))
     max_states = min(options.budget.max_states or MAX_STATES, MAX_STATES)
     budget = evolve(options.budget, max_states=max_states, whole_levels=True)
+    # The first search never ran the spec in these states, and a function may not return there.
+    watchdog = Watchdog(budget.timeout_s, options.stopped, (options.progress,))
+    options = evolve(options, properties=undecided, budget=budget, keep_going=True, stopped=watchdog)
     try:
-        further = run_check(model, evolve(options, properties=undecided, budget=budget, keep_going=True))
+        further = watchdog.run(lambda: run_check(model, options))
     except (SpecError, CallError):
         return result  # an error beyond the violation must not hide the violation
     if not further.violated:
