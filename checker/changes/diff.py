@@ -102,7 +102,7 @@ class _Comparison:
         if asked.rolling and not (is_protocol(old.cls) and is_protocol(new.cls)):
             raise CallError(
                 "call/nothing-to-roll",
-                f"`{identify(new.cls)}` has no protocol of a node, so no node can run another version of it",
+                f"`{identify(new.cls)}` is not a node protocol, so it has no rolling upgrade to check",
                 why="With --rolling some nodes run the handlers of the old version, and others those of the new one.",
                 instead="Leave --rolling out, or write the protocol as a NodeProtocol: see docs/writing-a-spec.md.",
             )

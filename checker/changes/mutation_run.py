@@ -223,7 +223,7 @@ def check_original(
         raise CallError(
             "call/contradiction",
             f"`{request.spec}` violates {refuted(result)[0]} without any change",
-            why="A mutant counts as noticed if a property fails that holds otherwise.",
+            why="A mutant counts as killed if a property fails that holds otherwise.",
             instead="Correct the spec first, or name properties that hold with --property.",
         )
     if result.stopped is not None:

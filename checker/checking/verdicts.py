@@ -173,7 +173,7 @@ class _VerdictBuilder:
         if self.mode == "simulate":
             return (
                 exploration.stopped
-                or f"{exploration.behaviours:,} random behaviours, {exploration.generated:,} steps"
+                or f"{counted(exploration.behaviours, 'random behaviour')}, {exploration.generated:,} steps"
             )
         if self._ran_out():
             return f"{exploration.stopped}, after {seen}" + (

@@ -7,14 +7,12 @@ from typing import Any, NoReturn
 import click
 
 from checker.cli.streams import reports
-
-VERDICTS = {0: "PASS", 1: "FAIL", 3: "INCONCLUSIVE"}
-"""The verdict for each exit code."""
+from checker.report.verdict_line import format_verdict_line
 
 
 def exit_with_verdict(ctx: click.Context, code: int, evidence: str) -> NoReturn:
     """Print the verdict as the last line of output, and exit with the matching code."""
-    click.echo(f"{VERDICTS[code]}: {evidence}", file=reports())
+    click.echo(format_verdict_line(code, evidence), file=reports())
     ctx.exit(code)
 
 

@@ -1,4 +1,4 @@
-"""`quorate mutate`: mutation testing for specs. Makes small changes and shows which property notices each."""
+"""`quorate mutate`: mutation testing for specs. Makes small changes and shows which property kills each mutant."""
 
 from __future__ import annotations
 
@@ -12,9 +12,7 @@ from checker.cli import options
 from checker.cli.streams import Command
 
 
-@click.command(
-    "mutate", cls=Command, short_help="Show whether a property notices when a condition is missing."
-)
+@click.command("mutate", cls=Command, short_help="Test a spec's properties by mutating its actions.")
 @options.spec
 @options.constants
 @options.properties
@@ -59,12 +57,12 @@ from checker.cli.streams import Command
 @options.report
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
-    """Make small changes to the actions of SPEC, one at a time, and show which property notices each.
+    """Make small changes to the actions of SPEC, one at a time, and show which property kills each mutant.
 
     A mutant drops a condition, counts half as a majority, shifts a comparison by one, drops a `min` or `max`,
     loses a durable field in a crash, or reuses a term or ballot. --timeout applies to all mutants together.
 
-    Exit codes: 0 every mutant is noticed or accepted, 2 error in the spec or the arguments, 3 a mutant
+    Exit codes: 0 every mutant is killed or accepted, 2 error in the spec or the arguments, 3 a mutant
     survives or is undecided.
     """
     ctx.exit(run(**given))

@@ -75,7 +75,7 @@ def declare(model: object) -> Declaration:
             instead = f"Write {model.__name__}()" if issubclass(model, Model) else instead
         raise CallError(
             "call/not-a-model",
-            f"a model is needed, and this is {description}",
+            f"expected a model instance, got {description}",
             instead=f"{instead}, with other constants in the parentheses, as in check(Paxos(acceptors=3)).",
         )
     for owner in user_classes(type(model)):

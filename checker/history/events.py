@@ -8,7 +8,7 @@ a new process.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from attrs import evolve, frozen
@@ -32,6 +32,9 @@ class History:
     operations: tuple[Operation, ...]
     notes: tuple[str, ...] = ()
     notation: str = "json"
+
+    def __iter__(self) -> Iterator[Operation]:
+        return iter(self.operations)
 
 
 def pair_events(events: Iterable[Event], notation: str = "json") -> History:

@@ -42,7 +42,7 @@ from checker.history.wording import Notation, format_value, notation_of, use_not
 from checker.lang.errors import CallError, suggestion
 
 
-def judge(
+def check_history(
     operations: Iterable[Operation],
     *,
     model: str = "linearizable",
@@ -52,10 +52,12 @@ def judge(
     overdraft: bool = False,
     notes: Sequence[str] = (),
     notation: Notation | str | None = None,
+    consistency: str | None = None,
 ) -> Judgement:
     """Check whether a correct `object` could have produced these operations under a consistency model.
 
-    `model` is `linearizable`, `sequential`, `causal`, `serialisable` or `strict-serialisable`. `object` is
+    `consistency` is `linearizable`, `sequential`, `causal`, `serializable` or `strict-serializable`, in either
+    spelling; `model` is an alias for it. `object` is
     `register`, `cas-register`, `kv`, `store`, `counter`, `set`, `queue`, `text`, `lock`, `bank`, `unique-ids`
     or `transactions`; None infers it from the operations.
 
@@ -65,6 +67,7 @@ def judge(
 
     Raises CallError if the object does not support an operation or its value.
     """
+    model = (consistency or model).replace("serializable", "serialisable")
     if model not in WORDS:
         raise CallError("history/model", f"there is no model `{model}`", instead=suggestion(model, WORDS))
     history = tuple(operations)
@@ -102,6 +105,9 @@ def judge(
         outcome in (NOTHING_CERTAIN, NOTHING_ASKED),
     )
 
+
+judge = check_history
+"""A released name of `check_history`."""
 
 NOTHING_CERTAIN = "no operation took effect for certain, so nothing was checked"
 NOTHING_ASKED = "no read completed, so nothing was checked"

@@ -14,8 +14,8 @@ from checker.history import Judgement as _HistoryResult
 from checker.history import Operation as Operation
 from checker.history import Outcome as Outcome
 from checker.history import Verdict as _HistoryVerdict
-from checker.history import judge as _check_history
 from checker.history import read_history as read_history
+from checker.history.judge import check_history as check_history
 from checker.lang import *  # noqa: F403  # its __all__ lists the language
 from checker.lang.errors import CallError as CallError
 from checker.lang.errors import SpecError as SpecError
@@ -40,7 +40,6 @@ from impl.node import run as _run_node
 HistoryBudget = _HistoryBudget
 HistoryResult = _HistoryResult
 HistoryVerdict = _HistoryVerdict
-check_history = _check_history
 LogEvent = _LogEvent
 NodeEvent = _NodeEvent
 NodeStep = _NodeStep

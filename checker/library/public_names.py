@@ -19,7 +19,7 @@ SOURCES = {
     "Operation": "checker.history:Operation",
     "Outcome": "checker.history:Outcome",
     "HistoryVerdict": "checker.history:Verdict",
-    "check_history": "checker.history:judge",
+    "check_history": "checker.history.judge:check_history",
     "read_history": "checker.history:read_history",
     "Diagnostic": "checker.diagnostics:Diagnostic",
     "NoteCode": "checker.diagnostics:NoteCode",

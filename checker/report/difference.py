@@ -93,7 +93,7 @@ def _format_scope(diff: Difference, width: int) -> list[Line]:
     )
     return [
         *wrapped(f"changed: {names or 'nothing that takes part in a step'}", width),
-        *wrapped(f"looked at: {constants or 'no constants'}", width),
+        *wrapped(f"constants: {constants or 'none'}", width),
         *(wrapped(f"observed by: {', '.join(diff.observed_by)}", width) if diff.observed_by else ()),
         *(
             one

@@ -138,7 +138,7 @@ def _exploration(result: Result) -> ET.Element:
     """Create the only test case of a run that checked no property."""
     case = _build_empty_case(result, "exploration")
     if not result.holds:
-        message = f"{result.verdict}: {result.stopped or 'no property was looked at'}"
+        message = f"{result.verdict}: {result.stopped or 'no property was checked'}"
         add_problem(case, "error", "inconclusive", message, "\n".join(_reservations(result)))
     add_output(case, "\n".join(_reservations(result)))
     return case

@@ -24,8 +24,8 @@ SCHEMA = "quorate.mutation/1"
 
 _OUTCOMES: dict[Fate, str] = {
     "same program": "the program is the same",
-    "same states": "nothing notices, and there are as many states",
-    "other states": "nothing notices, and other states are reached",
+    "same states": "no property fails, and the state count is the same",
+    "other states": "no property fails, although other states are reached",
     "undecided": "not decided",
 }
 
@@ -104,7 +104,7 @@ def _count_outcomes(mutation: Mutation) -> str:
         "not tried": mutation.total - len(mutation.tried),
     }
     parts = [f"{mutation.total} {one if mutation.total == 1 else several}"]
-    parts.append(f"{fates['noticed']} {'noticed' if of_steps else 'needed'}")
+    parts.append(f"{fates['noticed']} {'killed' if of_steps else 'needed'}")
     parts += [f"{number} {what}" for what, number in numbers.items() if number or what == "survive"]
     stopped = f" ({mutation.stopped})" if mutation.stopped else ""
     return ", ".join(parts) + f"; {mutation.seconds:.0f} s{stopped}"
@@ -135,7 +135,7 @@ def _describe_scope(mutation: Mutation) -> Iterator[str]:
 def _group_by_outcome(mutation: Mutation) -> Iterator[tuple[str, list[MutantResult]]]:
     mutants = mutation.tried
     yield (
-        "noticed" if mutation.about == "steps" else "needed",
+        "killed" if mutation.about == "steps" else "needed",
         [mutant for mutant in mutants if mutant.fate == "noticed"],
     )
     yield "the same program", [mutant for mutant in mutants if mutant.fate == "same program"]
@@ -144,13 +144,13 @@ def _group_by_outcome(mutation: Mutation) -> Iterator[tuple[str, list[MutantResu
         "undecided",
         [mutant for mutant in mutants if mutant.fate == "undecided" and mutant.accepted is None],
     )
-    yield "nothing notices", [mutant for mutant in mutants if mutant.survives]
+    yield "survived", [mutant for mutant in mutants if mutant.survives]
 
 
 def _format_mutant(mutant: MutantResult, mutation: Mutation, width: int) -> Iterator[Line]:
     location = "" if mutant.file is None else f"{Path(mutant.file).name}:{mutant.line} "
     yield from wrapped(f"{location}{mutant.method}: `{mutant.text}` → `{mutant.instead}`", width, 2, hang=2)
-    outcome = f"noticed by {', '.join(mutant.by)}" if mutant.fate == "noticed" else _OUTCOMES[mutant.fate]
+    outcome = f"killed by {', '.join(mutant.by)}" if mutant.fate == "noticed" else _OUTCOMES[mutant.fate]
     if mutation.about == "properties":
         outcome = "needed" if mutant.fate == "noticed" else describe_survivor(mutant, mutation.about)
     if mutant.accepted is not None:

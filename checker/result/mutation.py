@@ -89,5 +89,5 @@ def describe_survivor(mutant: MutantResult, about: MutationTarget) -> str:
     if about == "properties":
         return f"the property holds without `{mutant.text}` too, in every state that was reached"
     if mutant.instead in ("True", "False"):
-        return f"nothing notices when `{mutant.text}` is always {mutant.instead.lower()}"
-    return f"nothing notices `{mutant.instead}` in the place of `{mutant.text}`"
+        return f"no property fails when `{mutant.text}` is always {mutant.instead.lower()}"
+    return f"no property fails with `{mutant.instead}` in place of `{mutant.text}`"

@@ -239,7 +239,7 @@ class Result(InNotebook):
         for prop in self.properties:
             if prop.name == name:
                 return prop
-        raise KeyError(name)
+        raise KeyError(f"no property {name!r}; the result has {', '.join(p.name for p in self.properties)}")
 
     def __str__(self) -> str:
         failing = ", ".join(p.name for p in self.violated)

@@ -59,7 +59,7 @@ def values(model: Model[Any] | Declaration | Resolver, annotation: Any) -> Value
     if not isinstance(model, Resolver):
         raise CallError(
             "call/not-a-model",
-            f"a model is needed, and this is {model!r}",
+            f"expected a model instance, got {model!r}",
             instead="Give an instance of a class derived from Model, as in values(Paxos(acceptors=3), State).",
         )
     what = f"`values(..., {getattr(annotation, '__name__', annotation)})`"

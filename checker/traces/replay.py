@@ -127,8 +127,8 @@ class _Replayer:
             if len(initial) > 1:
                 raise CallError(
                     "replay/no-trace",
-                    f"the run does not say where it begins, and the spec has {len(initial):,} initial states",
-                    instead="Write the `state` of the first step, as a trace of `quorate check --save-trace` has it.",
+                    f"the trace has no initial state, and the spec has {len(initial):,} initial states",
+                    instead="Add `state` to the first step, as `quorate check --save-trace` does.",
                 )
             state = initial[0]
         if state in initial:

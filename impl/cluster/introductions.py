@@ -1,4 +1,4 @@
-"""Connects `impl.cluster.identity` to a running node's disk and log."""
+"""Stores and logs the identities that a running node learns from its peers (see `impl.cluster.identity`)."""
 
 from __future__ import annotations
 

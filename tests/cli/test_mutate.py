@@ -77,13 +77,13 @@ def test_the_report_ends_with_what_survives() -> None:
     found = Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 3, stopped="interrupted", seconds=2.2)
     assert render(found) == (
         "turns\n\n"
-        "noticed (1)\n"
+        "killed (1)\n"
         "  turns.py:3 Turns.enter: `a > b` → `a >= b`\n"
-        "      noticed by never_two\n\n"
-        "nothing notices (1)\n"
+        "      killed by never_two\n\n"
+        "survived (1)\n"
         "  raft.py:3 Turns.enter: `a > b` → `False`\n"
-        "      nothing notices, and there are as many states\n\n"
-        "INCONCLUSIVE: 3 mutants, 1 noticed, 1 survives, 1 not tried; 2 s (interrupted)\n"
+        "      no property fails, and the state count is the same\n\n"
+        "INCONCLUSIVE: 3 mutants, 1 killed, 1 survives, 1 not tried; 2 s (interrupted)\n"
     )
     assert json.loads(render_json(found))["schema"] == "quorate.mutation/1"
 
@@ -106,4 +106,4 @@ def test_findings_have_a_place_and_a_sentence() -> None:
     """For reports that point at source lines."""
     (found,) = MutationReport(Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 2)).findings
     assert (found.level, found.file, found.line) == ("warning", "specs/consensus/raft.py", 3)
-    assert found.message == "nothing notices when `a > b` is always false (Turns.enter)"
+    assert found.message == "no property fails when `a > b` is always false (Turns.enter)"

@@ -1,6 +1,7 @@
 """`from quorate import ...` offers the whole public API, at run time and to type checkers."""
 
 import ast
+import json
 import subprocess
 import sys
 from pathlib import Path
@@ -61,3 +62,12 @@ def test_it_works_without_the_installed_copy(tmp_path):
         "print(quorate.Model is checker.lang.Model, quorate.__file__)"
     )
     assert python(ROOT, "-c", code).stdout == f"True {ROOT / 'checker' / 'quorate.py'}\n"
+
+
+@pytest.mark.parametrize(("value", "holds"), [(1, True), (2, False)])
+def test_a_history_is_checked_as_it_was_read(tmp_path, value, holds):
+    events = [("invoke", "write", 1), ("ok", "write", 1), ("invoke", "read", None), ("ok", "read", value)]
+    lines = [json.dumps({"process": 0, "type": type_, "f": f, "value": v}) for type_, f, v in events]
+    (tmp_path / "h.jsonl").write_text("\n".join(lines))
+    result = quorate.check_history(quorate.read_history(tmp_path / "h.jsonl"), consistency="sequential")
+    assert (result.model, result.holds) == ("sequential", holds)

@@ -207,7 +207,7 @@ def _write(operation: Operation) -> Step:
             raise refused(
                 operation,
                 "writes `false` on a condition, and answers `false`",
-                "That may say that it took effect, or that it did not.",
+                "It is unclear whether that is the value written or a failed condition.",
                 "Return `true` if it took effect, or write a value other than `false`.",
             )
         return Step(lambda state: state, pure=True)  # version mismatch

@@ -203,7 +203,7 @@ class Registers:
         if name not in self._host.node.states and len(self._host.node.states) >= MAX_REGISTERS:
             raise HTTPException(
                 413,
-                f"not done: there are {MAX_REGISTERS} registers already, each with its own heartbeats;"
+                f"not done: there are {MAX_REGISTERS} registers already, each with its own heartbeats; "
                 "deleted registers still count",
             )
         copy: failover.Copy = await submit_and_wait(self._host, name, command, lambda: self._instead(name))
