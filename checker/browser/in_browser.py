@@ -120,7 +120,7 @@ class Worker:
     # -- checks --
 
     def check(self, spec: str, request: Mapping[str, Any]) -> dict[str, Any]:
-        """Check a spec with the constants of a trace, and return the result with links to its traces."""
+        """Check a spec with the constants in an explorer link, and return the result with links to its traces."""
         constants = decode_link(str(request.get("run") or "")).constants
         cls = _find_library_spec(spec)
         assignments = [f"{name}={value}" for name, value in constants.items()]

@@ -62,7 +62,7 @@ class TraceState:
 
     @property
     def move(self) -> Move:
-        """The step and the state, in the form that searches and explanations use."""
+        """The step and its resulting state, in the form that searches and explanations use."""
         return Move(self.state, self.action, self.arguments)
 
 

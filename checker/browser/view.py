@@ -36,7 +36,7 @@ def build_view(
 
 
 def _is_blocked_by_bound(game: Simulator, steps: dict[str, Any]) -> bool:
-    """True if only a bound prevents some step, in which case the state is not a deadlock."""
+    """True if some step is disabled only by a bound, in which case the state is not a deadlock."""
     return any(
         step["bound"]
         for step in (*steps["others"], *(each for card in steps["cards"].values() for each in card))

@@ -38,7 +38,7 @@ def changed_methods(old: type[Any], new: type[Any], same: SameCode) -> tuple[Cha
 
 
 def _marks(cls: type[Any]) -> dict[str, Any]:
-    """Return each marked method's role and the types that its parameters range over."""
+    """Return the role (action, property, ...) and the parameter types of each decorated method, by name."""
     marks = {}
     for name, (function, role) in marked_methods(cls).items():
         code, hints = function.__code__, function_hints(function)
@@ -56,9 +56,9 @@ def _by_name(cls: type[Any]) -> dict[str, Method]:
 
 
 def differs(old: type[Any], new: type[Any], name: str, same: SameCode) -> bool:
-    """True if a method, or any method that it reaches, differs between the versions.
+    """True if a method, or any method that it calls, differs between the versions.
 
-    A method that lets the model escape may reach any method.
+    A method that passes `self` to other code may call any method, so it counts as different.
     """
     if old is new:
         return False

@@ -40,7 +40,10 @@ def given_to_one(
 def with_bounds(
     own: Model[Any], like: Model[Any], free: Collection[str], raised: Mapping[str, Any]
 ) -> Model[Any]:
-    """Return `own` with the `free` bounds of the other version, since search bounds are not part of a protocol."""
+    """Return the model `own` with the search bounds of `like`, since search bounds are not part of a protocol.
+
+    `free` names the bounds that may be copied, and `raised` overrides their values.
+    """
     fields = names_of_constants(type(own))
     values = constants_of(like)
     other = [name for name in differing_constants(own, like) if name in free]

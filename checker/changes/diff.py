@@ -108,7 +108,7 @@ class _Comparison:
             )
 
     def _old_with(self, raised: Mapping[str, Any]) -> Model[Any]:
-        """Instantiate the old version with the new version's free bounds, overridden by `raised`."""
+        """Instantiate the old version with the new version's adjustable search bounds, overridden by `raised`."""
         return with_bounds(self.original.model, self.new_model, self.free, raised)
 
     def difference(self) -> Difference:
@@ -120,7 +120,10 @@ class _Comparison:
 
     @cached_property
     def larger(self) -> PropertyMatcher | None:
-        """Both versions with every free bound raised, where `Between(0, "most")` no longer equals `Between(0, 3)`."""
+        """A property matcher for both versions with their search bounds raised; None if they cannot be raised.
+
+        Raising the bounds distinguishes `Between(0, "most")` from `Between(0, 3)`.
+        """
         models = [] if self.old.cls is self.new.cls else [*larger_models(self.new_model, self.free)]
         if not models:
             return None
@@ -261,7 +264,7 @@ class _Comparison:
             yield with_old_definition(one, verdicts[one.name], restated=is_weaker)
 
     def _with_old_definitions_at(self, larger: WithLarger, diff: Difference) -> Difference:
-        """Check the old definitions that hold so far at larger bounds, at which the new ones were checked."""
+        """Recheck the old property definitions that hold so far, at the larger bounds used for the new definitions."""
         names = [
             prop.name
             for prop in diff.properties
@@ -301,7 +304,10 @@ class _Comparison:
         )
 
     def _with_larger_bounds(self, diff: Difference) -> tuple[Difference, tuple[WithLarger, ...]]:
-        """Try larger bounds for the properties that hold: a property that still fails ended the first search early."""
+        """Recheck the passing properties with larger bounds.
+
+        The first search could not do so, because it stopped at a property that both versions violate.
+        """
         names = [prop.name for prop in diff.properties if prop.new is not None and prop.new.holds]
         if not names or not any(True for _ in larger_models(self.new_model, self.free)):
             return diff, ()

@@ -22,7 +22,7 @@ BASES = {"Model", "Cluster"}
 COLLECTIONS = (ast.List, ast.Tuple, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictComp)
 
 Carriers = dict[str, set[str]]
-"""For the last part of each module name, the globals through which other code may get a model class."""
+"""Maps each module's unqualified name to those of its globals that hold or may return a model class."""
 
 
 @frozen
@@ -76,7 +76,7 @@ def discover(root: Path, files: Iterable[str]) -> Discovery:
 
 
 def _carriers(sources: Mapping[str, _Source], models: Set[str], factories: Set[str]) -> Carriers:
-    """Follow model classes through imports, functions and variables."""
+    """Find the globals that may yield a model class, following imports, functions and variables to a fixed point."""
     carriers: Carriers = defaultdict(set)
     pending = [source for source in sources.values() if source.own]
     while pending:
@@ -242,7 +242,9 @@ class _Source:
         return self.roots
 
     def extend(self, models: set[str], factories: set[str]) -> bool:
-        """Add the names of this file's models and model factories; true if loading the file may yield a model."""
+        """Add this file's model and factory names to the given sets. Return True if loading the file may
+        yield a model.
+        """
         own = {
             node
             for node in self.classes

@@ -44,7 +44,7 @@ _NAME_ACTIONS = (taken, enabled, weakly_fair, strongly_fair)
 
 @define
 class Footprint:
-    """The attributes that one marked method can read."""
+    """The attributes that one property, or another decorated method of a model, can read."""
 
     methods: list[Method] = field(factory=list)
     """The method itself and the methods of the model that it reaches, callers first."""
@@ -59,13 +59,13 @@ class Footprint:
     enumerates: bool = False
     """True if the method calls `every` on a type other than a sort, whose bounds may depend on any constant."""
     incomplete: bool = False
-    """True if the method lets the model escape, or reads attributes by computed names."""
+    """True if the method passes `self` to other code, or reads attributes by computed names."""
     hidden_inputs: bool = False
     """True if the method imports or looks up globals at run time, and so may see those of the other version."""
 
 
 def footprint(declaration: Declaration, name: str) -> Footprint:
-    """Compute the footprint of a marked method."""
+    """Compute the attributes that a property, or another decorated method of a model, can read."""
     return _Collector(declaration).collect(name)
 
 
@@ -181,7 +181,7 @@ class _Collector(Walker):
                 self.walk(value, Origin())
 
     def is_method(self, value: Any) -> bool:
-        """True for `Base.helper`, which `call` analyses with its `self`."""
+        """True if a value is a method of the model or a base, such as `Base.helper`. `call` analyses those."""
         return isinstance(value, FunctionType) and any(
             value is one for owner in self.cls.__mro__ for one in vars(owner).values()
         )
@@ -251,7 +251,7 @@ class _Collector(Walker):
 
 
 def _calls_base(call: ast.Call, argument: ast.Name, me: str, targets: dict[ast.AST, Method]) -> bool:
-    """True for the `self` in `Base.helper(self, ...)`."""
+    """True if `argument` is the explicit `self` in a call such as `Base.helper(self, ...)`."""
     match call:
         case ast.Call(func=ast.Attribute(value=ast.Name(id=owner)), args=[first, *_]):
             return first is argument and owner != me and call.func in targets

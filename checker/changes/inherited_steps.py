@@ -1,4 +1,4 @@
-"""Finds the steps of added actions that the old version takes too.
+"""Finds the steps of newly added actions that are also steps of the old version.
 
 Such a step keeps its old fairness, so that splitting or copying an action cannot strengthen the assumptions.
 """
@@ -58,7 +58,7 @@ class InheritedSteps:
         return evolve(fair, steps=Taken(tuple(patterns)))
 
     def _marks(self, before: State, after: State) -> int:
-        """Return the marks of a step in the old version; 0 if it has no such step."""
+        """Return a bit mask of the old fairness patterns that a step matches; 0 if the old version has no such step."""
         try:
             before, after = translate((before, after), self.counterparts)
         except KeyError:  # a new member of an enumeration

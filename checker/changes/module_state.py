@@ -26,7 +26,11 @@ State = dict[str, list[object]]
 _ATOMS = (type(None), bool, int, str, bytes)
 
 _mutated: WeakKeyDictionary[ModuleType, set[str]] = WeakKeyDictionary()
-"""Kept for the whole process: an installed module stays loaded, so repeating a change to it has no visible effect."""
+"""The globals of each module that a spec has modified.
+
+Kept for the whole process: an installed module stays loaded, so repeating a change to it has no visible
+effect.
+"""
 
 
 class ModuleStates:
@@ -121,7 +125,7 @@ def _state(module: ModuleType, referenced: list[ModuleType | None]) -> State:
 
 
 def _attributes(namespace: Any) -> dict[str, Any]:
-    """Python and Quorate keep their bookkeeping under dunder names."""
+    """Return a namespace without its dunder names, which Python and Quorate use for bookkeeping."""
     return {name: value for name, value in namespace.items() if not str(name).endswith("__")}
 
 

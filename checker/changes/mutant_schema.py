@@ -24,7 +24,10 @@ from checker.lang.bounds import Between
 from checker.lang.errors import QuorateError
 
 NARROWS = ("isinstance(", "is None", "is not None", "None in", "in (None")
-"""Fragments of conditions that narrow a type. The compiler cannot narrow through a branch on the running mutant."""
+"""Source fragments that indicate a type-narrowing condition.
+
+The compiler cannot narrow a type through a branch on `running_mutant`.
+"""
 
 
 def build_schema(cls: type[Any], mutants: Mapping[int, Mutant]) -> type[Any]:

@@ -121,7 +121,7 @@ def _not_persisted(cls: type[Any]) -> Iterator[Mutant]:
 
 
 def _is_rewritable(parts: _MethodGroups, method: Method) -> bool:
-    """True if a method can be rewritten. One that calls `super()` and lets the model escape cannot."""
+    """True if a method can be rewritten: it does not both call `super()` and pass `self` to other code."""
     try:
         _MutantWriter(parts, [Mutant(method, "", "", "", None)]).drafts()
     except SpecError:

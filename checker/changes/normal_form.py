@@ -1,4 +1,4 @@
-"""Numbers expressions of the IR so that refactored forms of one expression get the same number.
+"""Value numbering for IR expressions: refactored forms of one expression get the same number.
 
 Calls and local variables are inlined, and all branching becomes a reduced, ordered decision diagram. So names, helper
 functions, the order of guards and the way a condition is negated make no difference. Constants stay symbolic.
@@ -92,7 +92,7 @@ class Numbering:
         return self._number(node, *self._bind({}, 0, parameters))
 
     def _bind(self, scope: Scope, depth: int, names: Sequence[str]) -> tuple[Scope, int]:
-        """Variables are identified by how many others are bound around them."""
+        """Add variables to a scope, numbering them by binding depth (de Bruijn levels) so that names do not matter."""
         bound = {name: self._terms.number("variable", depth + index) for index, name in enumerate(names)}
         return {**scope, **bound}, depth + len(names)
 

@@ -34,7 +34,7 @@ MAX_PAIRS = 5_000
 
 Pair = tuple[State, State]
 Label = tuple[str, Any, Any]
-"""An action, the shape of its arguments, and their values. The first two make up the type of a step."""
+"""A step's action name, argument shapes (see `_shape`) and argument values. The first two identify the step's type."""
 Steps = dict[Label, State]
 
 

@@ -244,7 +244,10 @@ class _Hybrid:
         return evolve(action, fair=old.fair, per=tuple(names[name] for name in old.per))
 
     def _unclear_origins(self) -> dict[str, str]:
-        """Return the fair actions that may replace an old one with other fairness, or a part of one, with the reasons."""
+        """Return the added fair actions that may have inherited an old action's steps, each with the reason.
+
+        Such an action may replace a removed action that had different fairness, or may be split off from one.
+        """
         renaming, reasons = self.shared.renaming, {}
         fair = [action for action in renaming.added if action.fair or _assumed_of(action, self.new)]
         for action in fair:
@@ -345,7 +348,10 @@ def _rename_values(node: ast.FunctionDef, method: Method, names: Collection[str]
 
 
 def _instance(fair: Fair[Any]) -> tuple[str, ...]:
-    """Return the values of `per` in an action's own fairness, as text, because each version has its own classes."""
+    """Return the arguments to which a per-parameter fairness condition (`per=`) applies.
+
+    They are formatted as text, because each version has its own classes.
+    """
     return tuple(show(value) for _, value in fair.steps.patterns[0].arguments)
 
 

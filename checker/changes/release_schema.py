@@ -123,7 +123,10 @@ def _renamed(cls: type[Any], method: Method, hidden: dict[tuple[type[Any], Metho
 
 
 def _name(cls: type[Any], target: Method, hidden: dict[tuple[type[Any], Method], str]) -> str | None:
-    """Return the name by which to call `target`, or None to keep its own name so that the bits select the version."""
+    """Return a new name for a call of the overridden method `target`; None if it is not overridden.
+
+    A method that keeps its name is dispatched on the bits of `running_mutant`.
+    """
     if find_method(cls, target.name) == target:
         return None
     return hidden.setdefault((cls, target), f"hidden_{target.name}_{len(hidden)}")

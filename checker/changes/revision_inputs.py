@@ -15,7 +15,7 @@ from checker.result.gaps import GapReason
 
 
 def has_changed(dependencies: Dependencies, snapshot: Snapshot) -> bool:
-    """True unless the spec is known to read exactly the same in the revision."""
+    """True unless every input that the spec has read is known to be identical in the git revision."""
     return (
         not dependencies.certain
         or not dependencies.is_current()

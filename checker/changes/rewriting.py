@@ -53,7 +53,7 @@ class Draft:
     around: Callable[[Any], Any] | None = None
 
     def named(self, name: str) -> Draft:
-        """Return a copy of this draft with another name."""
+        """Return a copy of this function draft with another name."""
         node = deepcopy(self.node)
         node.name = name
         return evolve(self, node=node)

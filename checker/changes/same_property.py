@@ -32,7 +32,7 @@ MAX_ENUMERATED = 20_000
 
 
 class Match(IntEnum):
-    """How two versions of a property compare. The match of a whole is the maximum of those of its parts."""
+    """How two versions of a property compare. A compound property gets the maximum over its components."""
 
     SAME = 0
     UNKNOWN = 1

@@ -18,7 +18,7 @@ from checker.native.flags import quick_builds
 from checker.result.result import Result
 
 LARGE = 1_000_000
-"""From this many states on, a fully optimised build repays its longer compile time."""
+"""The state count above which a fully optimised build is worth its longer compile time."""
 
 
 @frozen

@@ -19,7 +19,7 @@ from checker.lang.model import Universe
 from checker.library.inputs import Aspect
 
 ISOLATED = ("sys", "os")
-"""Each version has its own `sys.path` and `os.environ` while it loads."""
+"""The globals that cannot conflict, because each version gets its own `sys.path` and `os.environ` while it loads."""
 
 
 def conflicting_patches(old: Version, new: Version) -> list[str]:
@@ -31,9 +31,10 @@ def conflicting_patches(old: Version, new: Version) -> list[str]:
 
 
 def _mutations(old: Version, new: Version, agreed: set[str]) -> set[str]:
-    """Return the shared globals that changed while a version loaded. Both versions assign the same literal to those in `agreed`.
+    """Return the names of the shared globals that loading the two versions may have changed in different ways.
 
-    Equal states after each load prove little, since the second version may simply have inherited the change of the first.
+    `agreed` holds the globals to which both versions assign the same literal. Equal states after each load
+    prove little, since the second version may simply have inherited the change of the first.
     """
     watchers = [version.modules.imports for version in (old, new) if version.modules is not None]
     shared = _reachable(old, new) & _reachable(new, old)

@@ -40,10 +40,13 @@ from checker.temporal.check import liveness_of
 from checker.temporal.refinement.program import with_refinements
 
 MAX_STATES = 20_000
-"""A model that does not compile is run to see what it reads. If it has more states than this, it counts as changed."""
+"""State limit for running a non-compilable model to record its inputs. A larger model counts as changed."""
 
 SAMPLE_STATES = 50
-"""A model that compiles reads nothing in its steps. A short search runs the code that prepares a check."""
+"""State limit of the short search that records a compilable model's inputs.
+
+Its steps read no external input, so only the code that prepares a check needs to run.
+"""
 
 
 Models = dict[str, type[Model[Any]]]
@@ -141,7 +144,10 @@ class _Survey:
     reexports: dict[str, set[str]] = field(factory=dict)
 
     def add_file(self, file: str, dependencies: Dependencies) -> None:
-        """Add the pairs and gaps of one file, given relative to the root."""
+        """Record the version pairs to compare in one file, and the specs that cannot be compared.
+
+        The file's path is relative to the repository root.
+        """
         path = self.snapshot.repository / file
         shown, top = os.path.relpath(path), Location(str(path), 1)
         entries, old_entries = (
@@ -193,7 +199,10 @@ class _Survey:
                 ]
 
     def _exported(self, file: str, module: ModuleType, version: VersionModules) -> Set[str]:
-        """Return the names under which an imported model is a spec of this file: all of them if it configures another module."""
+        """Return the names of the imported models that count as specs of this file.
+
+        These are its re-exports, or all of its globals if loading the file modifies another module.
+        """
         names = self.reexports.get(file, set())
         return vars(module).keys() if "*" in names or any(version.imports.mutated()) else names
 
@@ -240,7 +249,7 @@ class _Survey:
             return load_file(path, file) if os.path.lexists(path) else ModuleType("missing"), version
 
     def add_listings(self) -> None:
-        """Add a gap for each entry of `[tool.quorate]` that was added, removed or changed."""
+        """Record each added, removed or changed entry of `[tool.quorate]` as a gap in the comparison."""
         for spec in dict.fromkeys(entry.spec for entry in (*self.listed_before, *self.listed)):
             old, new = (
                 [entry for entry in entries if entry.spec == spec]
@@ -259,7 +268,10 @@ class _Survey:
 def _pair_instances(
     new: Sequence[tuple[str, ...]], old: Sequence[tuple[str, ...]]
 ) -> Iterator[tuple[tuple[str, ...], tuple[str, ...]]]:
-    """Yield each new set of constants with the old one that it equals or replaces. An added set goes with the first old one."""
+    """Pair each set of constants in the new version with the old set that it equals or replaces.
+
+    An added set is paired with the first old one.
+    """
     replaced = (constants for constants in old if constants not in new)
     for constants in new:
         yield constants, constants if constants in old else next(replaced, old[0])

@@ -35,7 +35,7 @@ SMALL_STATES = 2_000
 """Up to this many states, an uncompiled mutant runs on the Python engine, because compiling would take longer."""
 
 LARGE_STATES = 200_000
-"""From this many states on, a mutant is worth a slower, optimised compilation."""
+"""The state count at which a mutant becomes worth a slower, optimised compilation."""
 
 LARGE_SCHEMA_STATES = 30_000
 """The equivalent of `LARGE_STATES` for a library that many mutants share."""

@@ -127,7 +127,9 @@ class VersionModules:
         }
 
     def _collect(self, before: set[str]) -> None:
-        """Take this version's modules out of `sys.modules`, and leave them there under unique names."""
+        """Move this version's modules in `sys.modules` to unique names, so that the other version cannot
+        import them.
+        """
         added = {name: sys.modules[name] for name in sys.modules.keys() - before}
         files = {name: location_of(module) for name, module in added.items()}
         users = {name: file for name, file in files.items() if file and owner_of(file) is Owner.USER}
@@ -177,7 +179,7 @@ def _is_unique(name: str) -> bool:
 
 @contextmanager
 def _swapped(entries: list[str], own: list[str]) -> Iterator[None]:
-    """Replace the content of a list, and save in `own` what the version changes."""
+    """Temporarily replace the items of `entries` with those of `own`. On exit, save any changes back to `own`."""
     original = entries[:]
     entries[:] = own
     try:

@@ -127,7 +127,7 @@ def _grade_trace(exercise: Exercise, answer: str) -> Grade:
 
 
 def _grade_decisive_step(exercise: Exercise, answer: str) -> Grade:
-    """Compare the answer with the number of the decisive step."""
+    """Check that the answer is the number of the last step that the correct protocol would not take."""
     if not answer.isdecimal():
         raise CallError(
             "exercise/no-number",

@@ -101,7 +101,7 @@ class Uses:
 
     references: tuple[Reference, ...]
     attributes: tuple[tuple[str, int], ...]
-    """The attributes that it reads of local values, each with the line of its first use."""
+    """The attributes that the code reads from local values, each with the line of its first use."""
     format_lines: tuple[int, ...]
     """The lines that format a value as a string, except for the message of an exception."""
     strings: tuple[str, ...]
@@ -128,7 +128,9 @@ def scan(code: CodeType) -> Uses:
 
 @lru_cache(maxsize=10_000)
 def _scan(code: CodeType, *_position: object) -> Uses:
-    """Code objects from different places can be equal, so the position is part of the cache key."""
+    """Cached implementation of `scan`. The cache key includes the position, since distinct code objects can
+    be equal.
+    """
     references: list[Reference] = []
     attributes: dict[str, int] = {}
     format_lines: list[int] = []
@@ -213,7 +215,10 @@ def _parent(steps: Sequence[dis.Instruction], index: int) -> int | None:
 
 
 def _path_end(steps: Sequence[dis.Instruction], index: int) -> int:
-    """Return the index after the attributes that follow a name. In `(a if c else b).x`, `x` is not only read of `b`."""
+    """Return the index of the first instruction after the attribute loads that follow a name.
+
+    The chain ends at a jump target: in `(a if c else b).x`, `x` does not belong to `b` alone.
+    """
     end = index + 1
     while end < len(steps) and steps[end].opname in _PATHS and not steps[end].is_jump_target:
         end += 1

@@ -1,7 +1,8 @@
 """Decides when two predicates are certainly the same: they have the same code and capture the same values.
 
-Formulas repeat their predicates, each time as a function of its own.  Engines ask each predicate once, so two that
-are the same are to be known for it.  Two that differ must never be: 1 is not True here, as deep as it may lie.
+A formula may repeat a predicate, each time as a separate function object. Engines should evaluate it only
+once, so equivalent functions get equal keys. Different functions must never get equal keys: 1 and True are
+distinct here, however deeply they are nested.
 """
 
 from __future__ import annotations
@@ -18,18 +19,18 @@ from checker.lang.values import Bag, Map
 
 
 def identity(function: Callable[..., Any]) -> Any:
-    """Equal for functions that are surely the same, as long as these live."""
+    """Return a key that is equal only for equivalent functions. It is valid only while the function is alive."""
     return _of(function, ())
 
 
 def identity_of_steps(pattern: Pattern) -> Any:
-    """Equal for choices of steps that are surely the same."""
+    """Return a key that is equal only for patterns that certainly match the same steps."""
     where = None if pattern.where is None else identity(pattern.where)
     return pattern.action, _of((*pattern.positional, *pattern.arguments), ()), where
 
 
 def _of(value: Any, within: tuple[int, ...]) -> Any:
-    """The identity of a value; `within` are the functions that hold it."""
+    """Return the key of a value. `within` holds the ids of the enclosing functions, to detect cycles."""
     if id(value) in within:
         return "itself", within.index(id(value))
     if isinstance(value, FunctionType):
@@ -59,7 +60,7 @@ def _of_cell(cell: CellType, within: tuple[int, ...]) -> Any:
 
 
 def _parts(value: Any) -> list[Any] | None:
-    """What a collection or record holds; None for any other value."""
+    """Return the items of a collection or the field values of a record; None for any other value."""
     if type(value) in (tuple, list, set, frozenset):
         return list(value)
     if isinstance(value, Map):
@@ -76,7 +77,7 @@ def _has_no_order(value: Any) -> bool:
 
 
 def _is_constant(value: Any) -> bool:
-    """Whether a value is known by what it equals, and not by being the same object."""
+    """True if a value is hashable, so that its key can use equality instead of object identity."""
     try:
         hash(value)
     except TypeError:

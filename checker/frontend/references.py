@@ -31,7 +31,7 @@ _LOOKUPS = frozenset(
     {"globals", "eval", "exec", "__import__", "import_module", "modules", "__globals__", "_getframe", "currentframe",
      "__doc__", "getdoc", "__annotations__", "get_annotations", "get_type_hints"}
 )  # fmt: skip
-"""Ways to reach a global or a module without naming it in the code, or to read what a comparison of code ignores."""
+"""Reflective names that can reach a global or module indirectly, or read details that code comparison ignores."""
 
 
 def is_mangled(name: str) -> bool:
@@ -46,7 +46,7 @@ def free_paths(function: FunctionType) -> list[tuple[str, ...]]:
 
 
 def resolve(function: FunctionType, reference: Reference) -> tuple[Any, tuple[str, ...]]:
-    """Return the value of a reference, followed through modules, and the attributes that are read of that value."""
+    """Resolve a reference through modules, and return its value with the remaining attributes of its path."""
     value: Any
     if reference.scope == "import":
         value = sys.modules.get(reference.name, MISSING)

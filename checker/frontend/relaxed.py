@@ -18,7 +18,10 @@ M = TypeVar("M")
 
 @frozen
 class RelaxedConstant:
-    """An assumption: the options of its `Relaxed` marker, and whether smaller values are more hostile (`falls`)."""
+    """A constant that is an assumption, with the options of its `Relaxed` marker.
+
+    `falls` is true if smaller values weaken the assumption.
+    """
 
     value: Any
     words: str
@@ -26,7 +29,7 @@ class RelaxedConstant:
     falls: bool
 
     def is_relaxed(self, value: Any) -> bool:
-        """True if `value` drops the assumption: it is at least as hostile as the marker's value."""
+        """True if `value` drops the assumption: it is at least as permissive as the marker's value."""
         if isinstance(self.value, bool):
             return bool(value) == self.value
         return bool(value <= self.value) if self.falls else bool(value >= self.value)
@@ -46,7 +49,7 @@ def marks_of_constants(cls: type[Model[Any]], kind: type[M]) -> Iterator[tuple[t
 def relaxed_constants(cls: type[Model[Any]]) -> dict[str, RelaxedConstant]:
     """Return the assumptions by constant name. A subclass that changes a default need not repeat the marker.
 
-    Smaller numbers count as more hostile if the default in the class with the marker is above the marker's
+    Smaller numbers weaken the assumption if the default in the class with the marker is above the marker's
     value.
     """
     assumptions: dict[str, RelaxedConstant] = {}

@@ -130,7 +130,7 @@ class SameCode:
         )
 
     def _same_at(self, one: Any, other: Any, path: list[str]) -> bool:
-        """Compare `limits.MOST` or `Lock.MOST` by that attribute alone, if possible."""
+        """Compare two modules or classes by only the attribute at `path`, as in `limits.MOST`, if possible."""
         for name in path:
             inner = member(one, name), member(other, name)
             if inner[0] is MISSING or inner[1] is MISSING:
@@ -150,7 +150,7 @@ class SameCode:
 
 
 def _parts(value: Any) -> Any:
-    """Everything that determines a value, as a list. Raises if that is not known."""
+    """Return a list of the components that determine a value. Raises an exception if they are unknown."""
     kind = type(value)
     if kind in (dict, MappingProxyType):
         return list(value.items())
@@ -176,7 +176,10 @@ def _parts(value: Any) -> Any:
 
 
 def _settings(function: FunctionType) -> list[Any]:
-    """Return the defaults and attributes of a function. Its role belongs to the class, where overrides inherit it."""
+    """Return a function's defaults and attributes, except its captured snapshots and its role (such as action).
+
+    The role is treated as part of the class, because overrides inherit it.
+    """
     attributes = {name: value for name, value in vars(function).items() if name not in (ROLE, SNAPSHOTS)}
     return [function.__defaults__, function.__kwdefaults__, attributes]
 
@@ -240,7 +243,7 @@ def _own_vars(enum_member: Enum) -> dict[str, Any]:
 
 
 def _cached_properties(cls: type[Any]) -> Any:
-    """attrs moves the cached properties of a class with slots into a generated `__getattr__`."""
+    """Return a class's cached properties, which attrs moves into a generated `__getattr__` if it has slots."""
     generated = vars(cls).get("__getattr__")
     if not isinstance(generated, FunctionType):
         return None

@@ -57,7 +57,7 @@ class Origin:
     at: Location | None = None
 
     def in_line(self, function: FunctionType, line: int) -> Origin:
-        """Return the origin of a reference in a function that was reached from the same root."""
+        """Return an origin with the same root, located at the given line of `function`."""
         return Origin(self.root, Location(function.__code__.co_filename, line))
 
 
@@ -133,7 +133,11 @@ class Walker:
             self.visit_object(value, origin)
 
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
-        """Follow what a function uses. Of Quorate's own functions only attributes matter: they call a spec's handlers."""
+        """Follow the defaults, outer names and attributes that a function uses.
+
+        In Quorate's own functions only attributes are followed, because that is how they call a spec's
+        handlers.
+        """
         code = function.__code__
         if is_user_function(function):
             defaults = [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
@@ -175,7 +179,10 @@ class Walker:
 
 
 def attributes_read(function: FunctionType) -> list[tuple[str, int]]:
-    """Return the attributes that a function may read of local values, with their lines; `getattr` may take any string."""
+    """Return the attributes that a function may read from local values, with their line numbers.
+
+    If the function uses `getattr`, any of its strings may name an attribute.
+    """
     code = function.__code__
     uses = scan(code)
     strings = uses.strings if any(reference.name in _BY_NAME for reference in uses.references) else ()

@@ -176,7 +176,7 @@ class LoggedNode(Generic[N, S]):
         self.moves(step[0], step[1])
 
     def moves(self, state: S, effects: tuple[Any, ...] = ()) -> None:
-        """Apply a state change that is only part of a step. Pending effects stay pending."""
+        """Apply part of a protocol step: set the state, and append `effects` to the pending effects."""
         self.state = state
         self.effects += effects
         self.steps += 1
@@ -187,14 +187,14 @@ class LoggedNode(Generic[N, S]):
                 self.timers.discard(effect.timer)
 
     def ask(self, rule: Callable[..., Any], *arguments: Any) -> Any:
-        """Evaluate a rule of the protocol, and remember the call so that a report can show the conditions it
-        depended on.
+        """Call a protocol method, and remember the call so that a failure report can show the guards that it
+        evaluated.
         """
         self.asked = partial(rule, *arguments)
         return self.asked()
 
     def must(self, rule: Callable[..., Any], *arguments: Any) -> Any:
-        """Like `ask`, but raise NotExplained if the rule returns None or False."""
+        """Like `ask`, but raise NotExplained if the protocol method returns None or False."""
         result = self.ask(rule, *arguments)
         if result is None or result is False:
             raise NotExplained(f"`{rule.__name__}` says no: {' '.join((rule.__doc__ or '').split())}")

@@ -43,10 +43,10 @@ OBSERVABLE = {
     "textwrap", "tomllib", "types", "typing", "unicodedata", "warnings", "zipfile", "zipimport", "zlib",
     "attr", "attrs", "typing_extensions",
 }  # fmt: skip
-"""Modules that only compute, or whose reads all show in a recording."""
+"""Standard modules that are pure, or whose external reads are all recorded."""
 
 SYSTEM = {"builtins", "os", "pathlib", "sys"}
-"""Modules whose reads show in a recording, except for those in `SYSTEM_NAMES`."""
+"""Standard modules whose external reads are recorded, except for those made through `SYSTEM_NAMES`."""
 
 SYSTEM_NAMES = re.compile(
     r"st_\w+|get[acm]time|get\w*id|get(login|groups|loadavg|random|refcount|sizeof)|\w*xattr|\w*cpu_count|sched_\w+|\w*statvfs"
@@ -54,7 +54,7 @@ SYSTEM_NAMES = re.compile(
 )
 
 BYTECODE = re.compile(r"__pycache__/[^/]+\.pyc(\.\d+)?$")
-"""A file that the import system derives from a source file, or its temporary name."""
+"""Matches the path of a `.pyc` file, including the temporary name under which Python writes it."""
 
 VOLATILE_BUILTINS = {"breakpoint", "hash", "id", "input"}
 """Built-in functions whose results differ from one process to the next."""
@@ -140,7 +140,7 @@ class Dependencies:
             self.volatile.add(name)
 
     def add_code(self, code: CodeType) -> None:
-        """Look for the reads that raise no event and cannot be intercepted."""
+        """Scan a code object for external reads that raise no audit event and cannot be intercepted."""
         self._system_names.update(filter(SYSTEM_NAMES.fullmatch, names_in(code)))
         if not VOLATILE_BUILTINS.isdisjoint(names_in(code)):
             used = {reference.name for reference in scan(code).references if reference.scope == "global"}
@@ -253,7 +253,10 @@ def _record_exec(dependencies: Dependencies, code: CodeType, *, direct: bool) ->
 
 
 def _record_database(dependencies: Dependencies, database: str) -> None:
-    """SQLite opens its files in C.  Since a query can attach others, `sqlite3` is not in `OBSERVABLE`."""
+    """Record a SQLite database and its journals as inputs, since SQLite opens them in C without an audit event.
+
+    A query can attach other databases, so `sqlite3` is not in `OBSERVABLE`.
+    """
     from urllib.parse import unquote, urlsplit
 
     path = unquote(urlsplit(database).path) if database.startswith("file:") else database

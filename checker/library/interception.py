@@ -48,7 +48,7 @@ Handler = Callable[[Call], AbstractContextManager[object]]
 _handlers: dict[Target, list[Handler]] = {}
 
 _collecting: set[int] = set()
-"""The threads that are in a garbage collection."""
+"""The threads that are currently running the garbage collector."""
 
 
 def _on_collection(phase: str, _: object) -> None:

@@ -67,7 +67,7 @@ def render(audit: Audit, *, given: Sequence[str] = (), width: int = WIDTH, colou
 
 
 def _summarise(audit: Audit) -> str:
-    """Return the evidence for the verdict line, which is about the model with all its assumptions."""
+    """Return the summary for the final PASS or FAIL line, which describes the model with all its assumptions."""
     baseline = audit.as_it_is
     if violated := [cell.property for cell in baseline.cells if is_violated(cell)]:
         return f"violated even with all assumptions: {', '.join(violated)}"

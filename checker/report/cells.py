@@ -1,4 +1,4 @@
-"""The marks, legend and warnings shared by the tables of `quorate assumptions` and `quorate matrix`."""
+"""The cell symbols, legend and warnings shared by the tables of `quorate assumptions` and `quorate matrix`."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ LEGEND = (
 
 
 NEVER = "✗"
-"""The mark of a `sometimes` that no reachable state satisfies."""
+"""The table symbol for a `sometimes` property that no reachable state satisfies."""
 
 WARNING_MARK = "!"
-"""The suffix on the mark of a property that holds in a model with warnings."""
+"""The suffix on the table symbol of a property that holds in a model with warnings."""
 
 
 def format_legend(marks: Iterable[Text]) -> str:
-    """Return the legend for a table. Rare marks are explained only if they occur."""
+    """Return the legend for a table. Rare symbols are explained only if they occur."""
     symbols = [mark.plain for mark in marks]
     rare = {
         f"{NEVER} never happens": NEVER in symbols,
@@ -34,7 +34,7 @@ def format_legend(marks: Iterable[Text]) -> str:
 
 
 def format_cell(cell: Cell, warnings: Sequence[str] = ()) -> Text:
-    """Return a cell's coloured mark. `warnings` are the warnings of the cell's model."""
+    """Return a cell's coloured symbol. `warnings` are the warnings of the cell's model."""
     if cell.holds and warnings:
         return Text(_mark(cell) + WARNING_MARK, "yellow")
     return Text(_mark(cell), _style(cell))

@@ -188,8 +188,9 @@ def _verdicts(result: Result) -> Iterator[Finding]:
 
 
 def _level(result: Result, prop: PropertyResult) -> Level:
-    """Return the level of a property's finding. An undecided property is a note if a violation ended the run,
-    else a warning.
+    """Return the severity of a property's finding.
+
+    An undecided property is a note if a violation ended the run, and otherwise a warning.
     """
     if prop.verdict.evidence is Evidence.VIOLATED:
         return "error"

@@ -52,7 +52,7 @@ def render(diff: Difference, *, width: int = WIDTH, colour: bool = False) -> str
 
 
 def format_headline(diff: Difference) -> str:
-    """Summarise on one line which properties are lost, which are gained and which still fail."""
+    """Summarise on one line which properties have regressed, which now hold and which still fail."""
     parts = [_describe_losses(diff)]
     for props, singular, plural in (
         (diff.gained, "is gained", "are gained"),
@@ -237,7 +237,7 @@ def render_counterexample(prop: ComparedProperty, diff: Difference, width: int =
 
 
 def _format_counterexample(prop: ComparedProperty, diff: Difference, width: int) -> Iterator[Line]:
-    """Format the counterexample of a property that is lost, or that a mixed cluster violates."""
+    """Format the counterexample of a property that has regressed, or that a mixed-version cluster violates."""
     result = prop.new if prop.mixed is None else prop.mixed
     assert result is not None
     nodes = diff.mixture.old_nodes if prop.mixed is not None and diff.mixture is not None else ()

@@ -25,7 +25,7 @@ class DifferenceReport(Report):
 
     @property
     def exit_code(self) -> int:
-        """1 if a property is lost, otherwise 3 if anything is inconclusive or was not compared, otherwise 0."""
+        """1 if a property has regressed, otherwise 3 if anything is inconclusive or was not compared, otherwise 0."""
         codes = {one.exit_code for one in self.differences} | ({3} if self.left_out else set())
         return next((code for code in (1, 3) if code in codes), 0)
 
@@ -75,7 +75,7 @@ class DifferenceReport(Report):
 
 
 def _summarise_difference(diff: Difference) -> str:
-    """Summarise one comparison: what is lost, or else what is uncertain or still fails."""
+    """Summarise one comparison: its regressions, or else what is uncertain or still fails."""
     properties = counted(len(diff.properties), "property")
     if diff.lost:
         return f"the new version breaks {len(diff.lost)} of {properties}: {', '.join(prop.name for prop in diff.lost)}"

@@ -34,20 +34,20 @@ ERROR_REASONS = (GapReason.DOES_NOT_LOAD, GapReason.ERROR)
 
 
 def format_gap(gap: Gap) -> str:
-    """Format a gap on one line, escaping unprintable characters in its paths."""
+    """Format a spec that was not compared, with the reason, on one line. Unprintable characters are escaped."""
     text = f"{gap.spec} {MESSAGES[gap.reason].format(gap.detail)}"
     return "".join(char if char.isprintable() else ascii(char)[1:-1] for char in text)
 
 
 @frozen
 class GapReport(DifferenceReport):
-    """Comparisons, and a located finding for each gap."""
+    """A report of comparisons, plus a finding with a source location for each spec that was not compared (a gap)."""
 
     gaps: tuple[Gap, ...] = field(default=(), kw_only=True)
 
     @classmethod
     def of(cls, differences: Sequence[Difference], gaps: Sequence[Gap]) -> GapReport:
-        """Create a report whose `left_out` messages describe the gaps."""
+        """Create a report whose `left_out` messages describe the specs that were not compared."""
         return cls(tuple(differences), tuple(map(format_gap, gaps)), gaps=tuple(gaps))
 
     @property
@@ -58,7 +58,7 @@ class GapReport(DifferenceReport):
 
     @property
     def findings(self) -> Sequence[Finding]:
-        """The findings of the comparisons, then one for each gap."""
+        """The findings of the comparisons, then one for each spec that was not compared."""
         return [*DifferenceReport(self.differences).findings, *map(_finding, self.gaps)]
 
 

@@ -52,7 +52,7 @@ def render(judgement: Judgement, name: str, *, width: int = 100, colour: bool = 
 
 
 def _wrapped(words: str, width: int, indent: int = 0, style: str = "", hang: int = 2) -> list[Line]:
-    """Escape first, because wrapping would show a line break in a name as a space."""
+    """Escape and then wrap a text. Wrapping first would turn a line break in a name into a space."""
     return trace.wrapped(escape(words), width, indent, style, hang)
 
 

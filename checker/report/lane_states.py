@@ -56,12 +56,12 @@ def lay_out_states(trace: Trace, labels: list[str], room: int) -> StateColumns:
 
 
 def words(state: LaneState | None) -> str:
-    """Join the text parts of a lane state, without its boxes."""
+    """Join the plain-text items of a node's state summary, omitting rows of boxes such as logs."""
     return ", ".join(part for part in state or () if isinstance(part, str) and part)
 
 
 def boxes(state: LaneState | None) -> str:
-    """Format the boxes of a lane state; a dash if all its rows are empty."""
+    """Format the rows of boxes, such as logs, in a node's state summary; a dash if they are all empty."""
     rows = [part for part in state or () if isinstance(part, tuple)]
     return " ".join("".join(f"[{item}]" for item in row) for row in rows if row) or EMPTY * bool(rows)
 

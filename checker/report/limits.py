@@ -29,6 +29,6 @@ def more_of(reasons: Iterable[str | None]) -> str:
 
 
 def stop_code(message: str | None) -> str | None:
-    """Return the code of a stop message as JSON has it; None if there is no message."""
+    """Return the JSON value for the code of a stop message; None if there is no message."""
     reason = stop_reason_of(message)
     return None if reason is None else reason.value

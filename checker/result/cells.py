@@ -73,7 +73,9 @@ class VerdictOfCells:
 
     @property
     def caveats(self) -> tuple[str, ...]:
-        """The warnings of a completed search. Empty if the search stopped early, since there is no pass to qualify."""
+        """The warnings of a completed search. Empty if the search stopped early, since warnings only apply to
+        a pass.
+        """
         return () if self.stopped else self.warnings
 
     def __bool__(self) -> bool:

@@ -108,7 +108,7 @@ def _parse_lines(
 
 
 def _differences(mapping: MappingClass) -> Iterator[str]:
-    """Yield a note on where the mapping's rules follow the system instead of the spec."""
+    """Yield a note that lists the known differences between the logged system and the spec, if there are any."""
     if mapping.differences:
         yield f"the rules follow the system where it differs from the spec: {'; '.join(mapping.differences)}"
 

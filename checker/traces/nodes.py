@@ -92,7 +92,7 @@ class NodeReplayer:
         return None
 
     def _start(self, index: int, started: Started) -> Unexplained | None:
-        """Check that a restart finds the written state, with or without the last turn."""
+        """Check that a restart recovers the written state, with or without the last batch of steps."""
         if started.missing:
             self.turns.append([])
         elif index:
@@ -166,7 +166,7 @@ class NodeReplayer:
         return self._forget(index, entry.forgotten)
 
     def _forget(self, index: int, instances: Sequence[str]) -> Unexplained | None:
-        """Discard finished instances, checking that none of them has a timer set."""
+        """Discard finished protocol instances, checking that none of them has a timer set."""
         self.discarded.update(instances)
         for instance in instances:
             if any(waiting == instance for waiting, _ in self.timers):
@@ -207,7 +207,7 @@ def diff_fields(before: Any, after: Any) -> dict[str, Any]:
 
 
 def check_causal_order(followers: Mapping[Any, NodeReplayer]) -> Explained | Unexplained:
-    """Check that the turns of all nodes can be ordered so that every message is sent before it is received."""
+    """Check that the nodes' batches of steps can be ordered so that every message is sent before it is received."""
     remaining = {node: [*reversed(follower.turns)] for node, follower in followers.items()}
     complete = {*followers}  # nodes whose journals have no gap so far
     sent: set[tuple[Any, Any, str, Any]] = set()
@@ -243,7 +243,7 @@ def message_key(node: Any, entry: Stepped) -> tuple[Any, Any, str, Any]:
 def find_unsent(
     node: Any, turn: Sequence[tuple[int, Stepped]], complete: Container[Any], sent: Container[Any]
 ) -> int | None:
-    """Return the journal index of the first message in a turn that has not been sent yet, or None."""
+    """Return the journal index of the first step in a batch that receives a message not yet sent, or None."""
     for index, entry in turn:
         if not isinstance(entry.event, Receive) or entry.event.sender not in complete:
             continue

@@ -65,8 +65,9 @@ def describe_move(system: ReferenceSystem, move: Move) -> str:
 
 
 ACTION_BUDGETS = {"network_loses": ("requests",), "node_crashes_while_sending": ("crashes", "requests")}
-"""The environment actions that a used-up budget disables without reaching the bound of a type, each with its
-budgets.
+"""Maps environment actions to the limits (`crashes`, `requests`) that disable them once exhausted.
+
+No type bound is reached in that case, so the search has to record it separately.
 """
 
 

@@ -1,4 +1,4 @@
-"""Checks a class that extends a record of its bases, so that no inherited method drops the added fields.
+"""Checks that inherited methods do not drop the fields that a subclass adds to a record type of its bases.
 
 `checker.frontend.checks.node_protocols` checks that the new type really extends the old one.
 """

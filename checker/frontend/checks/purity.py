@@ -77,7 +77,10 @@ def check_purity(cls: type[Any], marked: Marked, value_classes: Iterable[type[An
 
 
 class _PurityWalker(Walker):
-    """Follows only methods and global functions: a finding is an error, so it must not come from code that never runs."""
+    """A walker that follows only methods and global functions.
+
+    Impurity is an error, so it must not be reported for code that never runs.
+    """
 
     def __init__(self, model: type[Any], marked: Marked) -> None:
         super().__init__()

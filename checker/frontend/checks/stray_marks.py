@@ -1,4 +1,4 @@
-"""Rejects marks such as `@always` and `@action` on anything that is not a method of a model.
+"""Rejects decorators such as `@always` and `@action` on anything that is not a method of a model.
 
 Only the model's class is searched for actions and properties, so a check would pass without ever running these.
 """
@@ -26,7 +26,7 @@ from checker.lang.wrappers import strip_wrappers
 
 
 def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[Problem]:
-    """Raise SpecError for a mark in the classes of a model's values, or in its files, that no model picks up.
+    """Raise SpecError for an action or property that is defined in a model's records or files, but in no model.
 
     Returns a note for each marked mixin and named formula that no model in the file uses, since one in another file may.
     """
@@ -130,8 +130,9 @@ def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> lis
 
 
 def _is_marked_at_top(name: str, function: FunctionType) -> bool:
-    """True if a decorator or `name = action(...)` marked the function, as opposed to code that builds a class
-    from it.
+    """True if a function got its role from a decorator or from a module-level `name = action(...)`.
+
+    False if the role was assigned by code that builds a class from the function.
     """
     definition = source.function_node(function)
     if definition is None or definition[1].decorator_list:
