@@ -81,7 +81,7 @@ class BackgroundSearch:
         if declaration.state.fault(self.moments[-1].state) is not None:
             return {
                 "found": False,
-                "said": "No search starts from a state beyond the bounds of its types.",
+                "said": "Cannot search from a state that is outside the bounds of its types.",
                 "more": [],
             }
         false = {name for moment in self.moments for name, holds in moment.truth.items() if not holds}

@@ -25,7 +25,7 @@ def alike(model: Model[Any], cls: type[Model[Any]]) -> Model[Any]:
     except Exception as error:  # the class validates its own constants, and may raise anything
         raise CallError(
             "explore/not-alike",
-            f"`{cls.__name__}` cannot have the constants of this run: {error}",
+            f"`{cls.__name__}` does not accept the constants of this trace: {error}",
             instead="Choose another model to compare with.",
         ) from error
 

@@ -42,7 +42,7 @@ def as_json(answer: Callable[[], dict[str, Any]]) -> str:
     except QuorateError as error:
         return json.dumps({"error": _encode_problem(error.problem)})
     except MemoryError:
-        return json.dumps({"error": {"what": "the browser has no more memory for this page"}})
+        return json.dumps({"error": {"what": "the page has run out of memory"}})
 
 
 @define(eq=False)
@@ -63,7 +63,7 @@ class Worker:
         if question in ("sources", "check"):
             return self.sources(spec) if question == "sources" else self.check(spec, request)
         if question not in REQUESTS:
-            raise CallError("explore/no-question", f"there is no question `{question}`")
+            raise CallError("explore/no-question", f"unknown request `{question}`")
         response: dict[str, Any] = getattr(self._explorer_of(spec), question)(request)
         return response
 

@@ -63,7 +63,7 @@ def decode_link(text: str) -> LinkedTrace:
         packed = urlsafe_b64decode(text.encode("ascii") + b"=" * (-len(text) % 4))
         plain = inflater.decompress(packed, MAX_BYTES)
         if not inflater.eof:
-            raise _bad_link_error("it is cut off, or too long")
+            raise _bad_link_error("it is truncated or too long")
         data = json.loads(plain)
     except (zlib.error, NotBase64, ValueError, RecursionError) as error:
         raise _bad_link_error("a part of it is missing, or was changed") from error
@@ -77,7 +77,7 @@ def _parse_trace(data: Any) -> LinkedTrace:
     if not isinstance(constants, dict) or not all(isinstance(value, str) for value in constants.values()):
         raise _bad_link_error("its constants are not strings")
     if not isinstance(steps, list) or len(steps) > MAX_STEPS:
-        raise _bad_link_error(f"it holds no list of at most {MAX_STEPS} steps")
+        raise _bad_link_error(f"it does not contain a list of at most {MAX_STEPS} steps")
     return LinkedTrace(tuple(map(parse_step, steps)), constants)
 
 

@@ -143,7 +143,7 @@ class Simulator:
         allowed = Enumerator(self.system.declaration, None).of(source)(None)
         state = self.system.build_initial(source, arguments) if arguments in allowed else None
         if state is None:
-            raise StepRefused("start in this state", [f"`{name}` does not give this initial state here"])
+            raise StepRefused("start in this state", [f"`{name}` does not produce this initial state"])
         return self._build_initial(source, arguments, state)
 
     # -- traces --

@@ -105,7 +105,7 @@ def _check_pyodide(folder: Path | None) -> Path:
         raise CallError(
             "explore/no-pyodide",
             "the site needs a copy of Pyodide, which is Python for browsers",
-            why="Nothing is loaded from elsewhere when a reader opens the site.",
+            why="The site is self-contained and loads nothing from other hosts.",
             instead=advice,
         )
     missing = [name for name in PYODIDE if not (folder / name).is_file()]
@@ -135,7 +135,7 @@ def _check_target(folder: Path) -> None:
         raise CallError(
             "explore/site-folder",
             f"`{folder}` holds other files",
-            why="A site replaces the files of its folder that have the same names.",
+            why="Writing the site would overwrite existing files with the same names.",
             instead="Name a new folder, or one that holds a site.",
         )
 

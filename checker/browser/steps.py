@@ -109,7 +109,7 @@ MAX_ARGUMENTS = 40
 CLUSTER_GUARDS = {
     "timer_fires": "this timer is not set",
     "client_requests": "the node does not accept this request now",
-    "node_crashes": "the node is down already",
+    "node_crashes": "the node is already down",
     "node_restarts": "the node is not down",
 }
 """Descriptions of the guards of `Cluster`, whose source code would mean little to someone reading a protocol."""

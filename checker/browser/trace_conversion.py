@@ -95,5 +95,5 @@ def _infer_step(game: Simulator, before: State, after: State, number: int) -> Na
     raise CallError(
         "explore/no-step",
         f"no action leads to state {number} of the trace",
-        instead="`quorate replay` says what the spec does there instead.",
+        instead="`quorate replay` shows what the spec does at that step instead.",
     )

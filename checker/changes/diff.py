@@ -437,7 +437,7 @@ class _Comparison:
         if diff.same_steps:
             return None
         if len({type_arguments(one.cls, NodeProtocol)[S] for one in (self.old, self.new)}) > 1:
-            return "the nodes of the versions have different states"
+            return "the two versions have different node state types"
         if diff.other_constants:
             names = ", ".join(name for name, _, _ in diff.other_constants)
             return f"the constants of the protocol differ ({names}), and a cluster has one set of constants"

@@ -223,14 +223,14 @@ def check_original(
         raise CallError(
             "call/contradiction",
             f"`{request.spec}` violates {refuted(result)[0]} without any change",
-            why="A mutant counts as killed if a property fails that holds otherwise.",
+            why="A mutant is killed only if it violates a property that the original satisfies.",
             instead="Correct the spec first, or name properties that hold with --property.",
         )
     if result.stopped is not None:
         raise CallError(
             "call/contradiction",
             f"`{request.spec}` could not be checked completely, even without mutations: {result.stopped}",
-            instead="Allow more --timeout, or choose smaller constants with -c.",
+            instead="Increase --timeout, or choose smaller constants with -c.",
         )
     return reference
 

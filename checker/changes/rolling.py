@@ -220,7 +220,7 @@ def _is_passing(mixture: Mixture) -> bool:
 def _report_unhandled_event(error: SpecError) -> PropertyResult:
     problem = error.problem
     why = (problem.what, *problem.notes)
-    doc = "A node of either version handles what the other one sends."
+    doc = "Nodes of each version can handle every message from the other version."
     return PropertyResult(UNDERSTOOD, "always", doc, Verdict(Evidence.VIOLATED), "a handler fails", why)
 
 

@@ -103,7 +103,10 @@ LECTURES = ("consensus", "commitment")
 def read_exercise(file: Path) -> Exercise:
     """Read an exercise file; raise CallError if it is malformed."""
     text = read_text(
-        str(file), "exercise/no-file", "`quorate exercise` lists those of the course.", limit=MAX_BYTES
+        str(file),
+        "exercise/no-file",
+        "`quorate exercise` lists the exercises of the course.",
+        limit=MAX_BYTES,
     )
     try:
         data = parse_toml(text)

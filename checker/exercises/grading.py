@@ -140,14 +140,14 @@ def _grade_decisive_step(exercise: Exercise, answer: str) -> Grade:
     if decisive is None:
         raise CallError(
             "exercise/malformed",
-            f"`{exercise.spec}` has no correct protocol that refuses a step of this run",
+            f"`{exercise.spec}` has no correct base protocol that rejects a step of this trace",
             instead="Give the run of a broken variant.",
         )
     if not 1 <= int(answer) < len(moments):
         raise CallError(
             "exercise/no-number",
             f"there is no step {answer}",
-            instead=f"The run has {len(moments) - 1} steps.",
+            instead=f"The trace has {len(moments) - 1} steps.",
         )
     if int(answer) == decisive.step:
         return Grade(True, decisive.instead)
@@ -219,7 +219,7 @@ def _check_overrides(exercise: Exercise, cls: type[Any]) -> None:
         raise CallError(
             "exercise/other-class",
             f"`{cls.__name__}` is not a subclass of `{base.__name__}`",
-            instead=f"Begin with the file of `quorate exercise {exercise.id} --start FILE`.",
+            instead=f"Start from the file written by `quorate exercise {exercise.id} --start FILE`.",
         )
     subclasses = cls.__mro__[: cls.__mro__.index(base)]  # includes intermediate classes
     own = {name for subclass in subclasses for name in vars(subclass) if not name.startswith("_")}
@@ -227,7 +227,7 @@ def _check_overrides(exercise: Exercise, cls: type[Any]) -> None:
         raise CallError(
             "exercise/other-method",
             f"`{cls.__name__}` also has `{extra[0]}`",
-            why="An answer that may change everything can make any property true.",
+            why="An answer that could override any method could make any property hold.",
             instead=f"Write only {' and '.join(f'`{name}`' for name in exercise.methods)}.",
         )
 

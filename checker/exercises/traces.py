@@ -141,7 +141,7 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
     if not steps:
         raise CallError(
             "exercise/no-run",
-            f"the file `{answer}` names no step",
+            f"the file `{answer}` contains no steps",
             instead="Write a step on each line, as in `rm_prepares(rm1)` or `n1: election timeout`.",
         )
     return require_complete(game.follow(parse_steps(game, steps))).states
@@ -159,5 +159,5 @@ def _refused_step_error(parted: RefusedStep) -> CallError:
         "exercise/no-step",
         f"the trace ends before step {parted.step}: the model cannot {parted.what}",
         why="; ".join(parted.why) + ".",
-        instead="Take another step there.",
+        instead="Choose a different step at that point.",
     )

@@ -138,7 +138,7 @@ class _Reader:
         if not result.initial:
             raise self._missing_method_error("initial", marked, state, "it has no initial state")
         if not result.actions:
-            raise self._missing_method_error("action", marked, state, "nothing can ever happen in it")
+            raise self._missing_method_error("action", marked, state, "it can never take a step")
         parameters = [
             parameter.type for step in (*result.initial, *result.actions) for parameter in step.parameters
         ]
@@ -261,7 +261,7 @@ class _Reader:
         if len(_parameters(function)) != 1:
             raise SpecError(
                 "fairness/parameters",
-                f"`{function.__name__}` takes more than self",
+                f"`{function.__name__}` takes parameters other than self",
                 why="A @fairness method returns all of its assumptions as one formula.",
                 instead="Write all_of(*(weakly_fair(self.act, p) for p in self.every(P))).",
                 at=source.at_function(function),

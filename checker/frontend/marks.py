@@ -80,7 +80,7 @@ def _validate_method(cls: type[Any], name: str, value: Any, role: Role) -> Calla
         raise SpecError(
             "model/no-self",
             f"`{name}` is marked @{role.kind}, and does not take self",
-            why="A marked method is called with the model first, so that it can read the constants.",
+            why="Actions and properties take the model as `self`, so that they can read its constants.",
             instead=f"Write def {name}({header}).",
             at=source.at_function(function),
         )
@@ -88,8 +88,8 @@ def _validate_method(cls: type[Any], name: str, value: Any, role: Role) -> Calla
         raise SpecError(
             "model/not-plain",
             f"`{name}` is marked @{role.kind}, and {'is async' if inspect.iscoroutinefunction(function) else 'yields'}",
-            why="A marked method must return a single value synchronously.",
-            instead="Use return. For several choices, add a parameter that ranges over them: every value that it"
+            why="An action or property must return a single value synchronously.",
+            instead="Use return. For several choices, add a parameter that ranges over them: every value that it "
             "takes is explored.",
             at=source.at_function(function) or source.at_class(cls),
         )

@@ -139,7 +139,7 @@ def evaluate_hint(hint: Any, place: Place, names: Mapping[str, Any] | None = Non
             raise SpecError(
                 "type/recursive",
                 f"the type of {place.what} uses the alias `{error}`, which contains itself",
-                why="Its values would have no bounded size.",
+                why="Its values would be unbounded in size.",
                 instead="Flatten it: a sequence with a maximum length, or a Map from identities.",
                 at=place.where(),
             ) from None

@@ -206,7 +206,7 @@ class Resolver:
             raise SpecError(
                 "type/recursive",
                 f"the record `{cls.__name__}` contains itself",
-                why="Its values would have no bounded size.",
+                why="Its values would be unbounded in size.",
                 instead="Flatten it: a sequence with a maximum length, or a Map from identities.",
                 at=source.at_class(cls),
             )
@@ -222,7 +222,7 @@ class Resolver:
                 raise SpecError(
                     "type/no-annotation",
                     f"{field_place.what} has no type",
-                    why="Every field needs one, so that the search knows its values.",
+                    why="Every field needs a type, so that the search knows its possible values.",
                     instead=f"Write {name}: bool, or whichever type it has.",
                     at=source.at_class(cls),
                 )
@@ -255,7 +255,7 @@ class Resolver:
             raise SpecError(
                 "type/no-arguments",
                 f"{place.what} is a bare `{getattr(hint, '__name__', hint)}`",
-                why="The type of its content is missing.",
+                why="Its element type is missing.",
                 instead=f"Say what it holds, as in {example}.",
                 at=place.where(),
             )

@@ -67,7 +67,7 @@ def description(entry: Entry) -> str:
 def no_match_error(entries: Sequence[Entry], words: Sequence[str]) -> CallError:
     """Build the error for a search without results, which names the word at fault and suggests a fix."""
     query = " ".join(words)
-    why = "Each word has to begin a word in the name, the family or the description of a spec."
+    why = "Each search word must be a prefix of a word in a spec's name, family or description."
     counts = [sum(fits(entry, [word]) for entry in entries) for word in words]
     if 0 in counts:
         index = counts.index(0)

@@ -49,7 +49,7 @@ def check_length_comparison(node: ast.Compare, names: Scope) -> Iterator[Finding
             node,
             "constant-condition",
             f"{quote_source(node)} is always {answer}",
-            "No length is below 0.",
+            "A length is never negative.",
             f"Write {ast.unparse(left)} {'>' if answer == 'true' else '=='} 0.",
         )
 
@@ -79,7 +79,7 @@ def check_set_comprehension(node: ast.SetComp) -> Iterator[Finding]:
         yield Finding(
             node,
             "single-item",
-            f"{quote_source(node)} has one item at most",
+            f"{quote_source(node)} has at most one item",
             f"{quote_source(node.elt)} is the same in every iteration, and a set holds it once.",
             f"Collect a value that varies, such as `{sorted(bound)[0]}`, or use any(...).",
         )
@@ -230,6 +230,6 @@ def check_capture_pattern(case: ast.match_case, names: Scope) -> Iterator[Findin
             case.body[0],
             "capture-pattern",
             f"`case {pattern.name}` matches everything",
-            "A name alone in a pattern is a new variable, not the class of that name.",
+            "A bare name in a pattern binds a new variable; it does not match the class.",
             f"Write case {pattern.name}().",
         )

@@ -63,7 +63,7 @@ def _constant_operand_finding(node: ast.expr, true: bool) -> Finding:
     return Finding(
         node,
         "constant-condition",
-        f"{quote_source(node)} is always {'true' if true else 'false'} as a condition of its own",
+        f"{quote_source(node)} is always {'true' if true else 'false'} when used as a condition",
         "`and` and `or` join conditions, not the values that something is compared with.",
         f"Write the comparison again, or `x in (..., {ast.unparse(node)})`.",
     )

@@ -82,7 +82,7 @@ def _summarise_difference(diff: Difference) -> str:
     if diff.unsafe_together:
         return "a cluster that mixes both versions violates a property"
     if diff.open:
-        return f"no loss was found, but {diff.open[0]}"
+        return f"no regression was found, but {diff.open[0]}"
     failing = ", ".join(prop.name for prop in diff.still_failing)
     return f"{properties} compared, none lost" + (
         f"; violated in both versions: {failing}" if failing else ""

@@ -100,7 +100,7 @@ def _format_violation(violation: Violation, object_type: str, width: int) -> lis
     head = (
         f"{describe_operation(violation.culprit)} is impossible"
         if violation.culprit
-        else "these answers cannot all be right"
+        else "these results cannot all be correct"
     )
     lines = [line(), *_wrapped(head, width, 0, "bold red"), line(), line("  why", "bold")]
     for reason in violation.why:
@@ -142,7 +142,7 @@ def _format_prefix(prefix: Prefix, width: int) -> list[Line]:
     title = f"longest linearizable prefix: what returned before {describe_operation(prefix.ends_at)}{where}"
     lines = [line(), *_wrapped(title, width, 2, "bold")]
     if not prefix.order:
-        return [*lines, *_wrapped("nothing had returned before", width, 4)]
+        return [*lines, *_wrapped("no operation had returned yet", width, 4)]
     last = prefix.order[-PREFIX_TAIL:]
     omitted = len(prefix.order) - len(last)
     start = f"{counted(omitted, 'operation')}, then " if omitted else ""

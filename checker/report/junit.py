@@ -93,7 +93,7 @@ def _explain_undecided(result: Result) -> str:
     """Explain that a property is undecided because another one was violated, and how to continue."""
     names = ", ".join(one.name for one in result.violated)
     more = " --keep-going looks for further violations." if result.mode == "check" else ""
-    return f"This is no pass: {names} ended the run before this was known.{more}"
+    return f"This is not a pass: {names} ended the run before this was known.{more}"
 
 
 def _build_strict_case(result: Result) -> ET.Element:

@@ -110,7 +110,7 @@ def _captions(judgement: Judgement, name: str, shown: int, columns: int) -> Iter
         where = (
             "the first"
             if judgement.verdict is not Verdict.VIOLATED
-            else "the conflicting ones and those just before them"
+            else "the conflicting operations and those just before them"
         )
         yield f"{shown} of {len(judgement.operations):,} operations are drawn: {where}", "quiet"
 

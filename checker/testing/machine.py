@@ -169,7 +169,7 @@ def state_machine(
     """
     declaration = declare(model)
     selection = only_safety(
-        select(declaration, properties, deadlock), properties, "a random behaviour ends too soon"
+        select(declaration, properties, deadlock), properties, "a random walk ends too soon"
     )
     system = ReferenceSystem(declaration)
     body: dict[str, Any] = {

@@ -92,7 +92,7 @@ def collect_constants(logs: Sequence[Log]) -> dict[str, LogValue]:
                     f"the constant `{name}` is {json.dumps(piece[name].data)} here, "
                     f"and {json.dumps(earlier.data)} in {earlier.line}",
                     why="All logs must come from the same system, so they must have the same constants.",
-                    instead="Give the logs of one run.",
+                    instead="Pass logs from a single run.",
                     at=piece[name].at,
                 )
     return constants
@@ -145,7 +145,7 @@ def _guess_format(logs: Sequence[Log]) -> str:
         (line.data for log in logs for line in log.lines if not set(line.data) <= {*HEADER_KEYS, *STEP_KEYS}),
         None,
     )
-    return "" if first is None else f" What is there looks like {describe_json(first)}."
+    return "" if first is None else f" The input looks like {describe_json(first)}."
 
 
 def _parse_event(declaration: Declaration, line: Line) -> Event:

@@ -91,7 +91,7 @@ def _parse_lines(
                 raise CallError(
                     "log/unknown-part",
                     f"the mapping cannot determine the node of this line: {type(error).__name__}: {error}",
-                    instead="Give the line as the system wrote it.",
+                    instead="Pass the line exactly as the system wrote it.",
                     at=line.root.at,
                 ) from error
             names.update((own, *others))
@@ -102,7 +102,7 @@ def _parse_lines(
         raise CallError(
             "log/empty",
             f"no line of {', '.join(f'`{log.file}`' for log in logs)} is one that the mapping knows",
-            instead=f"See `event_in` of {mapping.__module__}.{mapping.__qualname__}: it says what a line looks like.",
+            instead=f"See `event_in` of {mapping.__module__}.{mapping.__qualname__}: it defines the expected line format.",
         )
     return entries, sorted(names, key=lambda name: (len(name), name)), notes
 
@@ -230,7 +230,9 @@ class _Replay:
             frame = traceback.extract_tb(error.__traceback__)[-1]
             at = f"{frame.filename.rpartition('/')[2]}:{frame.lineno}"
             return _refusal(
-                entry, f"the rules raise an error on this line: {type(error).__name__}: {error} ({at})", why
+                entry,
+                f"the protocol raises an error on this line: {type(error).__name__}: {error} ({at})",
+                why,
             )
         expected, logged = dict(_flatten(error.ours)), dict(_flatten(error.logged))
         changes = [

@@ -38,7 +38,7 @@ def find_mapping(spec: type[Model[Any]], source: str) -> Mapping:
         raise CallError(
             "call/unknown-spec",
             f"the mapping `{source}` is for `{identify(mapping.model)}`, and not for `{identify(spec)}`",
-            why="A mapping fixes the protocol that takes the steps, so the other spec would not be checked.",
+            why="A mapping determines which protocol is replayed, so the other spec would not be checked.",
             instead=f"Validate {identify(mapping.model)}, or set `model` in a copy of the mapping.",
             at=on_command_line(source),
         )
@@ -57,7 +57,7 @@ def _import_builtin_mapping(spec: type[Model[Any]], system: str) -> ModuleType:
     if system not in systems:
         raise CallError(
             "log/unknown-format",
-            f"`{system}` is no system whose logs `{identify(spec)}` can read",
+            f"`{system}` is not a system whose logs `{identify(spec)}` can read",
             instead=suggestion(system, sorted(systems))
             if systems
             else "Name a file of your own: --from my_mapping.py",

@@ -134,7 +134,7 @@ class NodeReplayer:
         self.states.setdefault(instance, self.protocol.boot(self.me))
         if isinstance(event, Timeout):
             if (instance, event.timer) not in self.timers:
-                return Unexplained(self.me, index, f"{event.timer} fires, and is not set")
+                return Unexplained(self.me, index, f"{event.timer} fires, but is not set")
             self.timers.remove((instance, event.timer))
         before = self.states[instance]
         try:
@@ -151,7 +151,7 @@ class NodeReplayer:
         self.states[instance], effects = step
         if not self._has_same_effects(instance, effects, entry.effects):
             return Unexplained(
-                self.me, index, f"the protocol answers {event} otherwise", effects, entry.effects
+                self.me, index, f"the protocol has different effects for {event}", effects, entry.effects
             )
         if self.digest(self.states[instance]) != entry.after:
             return Unexplained(
@@ -170,7 +170,7 @@ class NodeReplayer:
         self.discarded.update(instances)
         for instance in instances:
             if any(waiting == instance for waiting, _ in self.timers):
-                return Unexplained(self.me, index, f"it forgets {instance}, which still waits")
+                return Unexplained(self.me, index, f"it discards {instance}, which still waits for a timer")
             self.states.pop(instance, None)
         return None
 
@@ -267,5 +267,5 @@ def _blame_unsent(remaining: Mapping[Any, Any], complete: Container[Any], sent: 
             index = find_unsent(node, turns[-1], complete, messages) if turns else None
             if index is not None:
                 event = dict(turns[-1])[index].event
-                return Unexplained(node, index, f"{event} is received, and was not sent before", None, event)
+                return Unexplained(node, index, f"{event} is received before it is sent", None, event)
     raise AssertionError("some node waits for a message")

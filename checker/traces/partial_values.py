@@ -258,7 +258,7 @@ def _parse_items(piece: LogValue, kind: FiniteType, items: list[FiniteType]) -> 
             raise CallError(
                 "trace/outside-type",
                 f"`{piece.name}` has {len(parts)} items, outside its type: {kind}",
-                instead="Give the constants that go with the log.",
+                instead="Pass the constants that the logged system used.",
                 at=piece.at,
             )
         return Items(parts, _format_partial(piece.data))

@@ -200,5 +200,5 @@ def _no_trace_error(why: str) -> CallError:
         "replay/no-trace",
         f"the file holds no trace to replay: {why}",
         why="A trace is what `quorate check --save-trace FILE.json` or `--format json` writes, or one in ITF.",
-        instead="Give such a file; docs/results.md documents both.",
+        instead="Pass a file in one of these formats; see docs/results.md.",
     )

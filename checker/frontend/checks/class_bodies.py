@@ -108,7 +108,7 @@ def _check_field_overrides(cls: type[Any], file: str, node: ast.ClassDef) -> Non
                 raise SpecError(
                     "constant/no-annotation",
                     f"`{cls.__name__}` sets `{target.id}` without a type, and `frozen` of attrs ignores that",
-                    why="The inherited default would stay.",
+                    why="The inherited default would still apply.",
                     instead="Import frozen from quorate, or repeat the type of the constant.",
                     at=source.at_node(file, statement),
                 )
@@ -129,8 +129,8 @@ def _check_decorators(cls: type[Any], file: str, method: ast.FunctionDef | ast.A
             "model/lost-mark",
             f"`{method.name}` of `{cls.__name__}` is marked @{marks[0]}, and another decorator has put "
             "something else in its place",
-            why="What the other decorator returns has lost the method's role and its annotations.",
-            instead="Put @functools.wraps(function) above what that decorator returns, or remove the decorator.",
+            why="The replacement has neither the method's role nor its annotations.",
+            instead="Put @functools.wraps(function) on the wrapper that the decorator returns, or remove the decorator.",
             at=source.at_name(file, method, method.name),
         )
     for inner in source.statements(method.body):
@@ -143,7 +143,7 @@ def _check_decorators(cls: type[Any], file: str, method: ast.FunctionDef | ast.A
             raise SpecError(
                 "model/mark-inside",
                 f"`{inner.name}` is marked inside `{method.name}`, so `{cls.__name__}` does not have it",
-                why="A marked method belongs to the body of the model's class.",
+                why="Actions and properties must be defined directly in the model's class body.",
                 instead=f"Indent `{inner.name}` as far as `{method.name}`.",
                 at=source.at_name(file, inner, inner.name),
             )

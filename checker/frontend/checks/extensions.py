@@ -116,7 +116,7 @@ def _lost_fields_error(
     arguments = ", ".join(list(signature(function).parameters)[1:])
     return SpecError(
         "protocol/lost-fields",
-        f"`{name}` of `{owner.__name__}` makes a `{old.__name__}`, and `{cls.__name__}` has `{new.__name__}` in its place",
+        f"`{name}` of `{owner.__name__}` builds a `{old.__name__}`, and `{cls.__name__}` replaces that with `{new.__name__}`",
         why=f"The new record would lack {', '.join(f'`{added_field}`' for added_field in added)}.",
         instead=f"Override it, and return extend(super().{name}({arguments}), {new.__name__}, {values}); or let "
         f"`{owner.__name__}` update the existing record with evolve(...).",

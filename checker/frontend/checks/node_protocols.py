@@ -94,11 +94,9 @@ def _check_handler(cls: type[Any], name: str, types: tuple[TypeVar, ...]) -> Non
         ]
         if not wrong:
             return
-        what = (
-            f"takes only `{format_annotation(wrong[0][0])}` where `{format_annotation(wrong[0][1])}` may come"
-        )
+        what = f"takes only `{format_annotation(wrong[0][0])}` where `{format_annotation(wrong[0][1])}` may be passed"
         if wrong[0][0] in expected:
-            what = "takes its parameters in another order"
+            what = "takes its parameters in the wrong order"
     names = {N: "me", S: "node", M: "message", T: "timer", C: "command"}
     words = [names[parameter] for parameter in types]
     if name == "receive":

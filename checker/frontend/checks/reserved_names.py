@@ -38,7 +38,7 @@ def check_names(cls: type[Any], marked: Marked) -> None:
             if name in marked and role_of(original) is None:
                 why = "marked, but Quorate calls its own method of this name for something else"
             elif not _accepts_arguments(function, len(signature(original).parameters)):
-                why = "called by Quorate with other parameters"
+                why = "called by Quorate with different parameters"
             elif _is_accident(owner, name, function, base):
                 why = "called by the environment, which would get this one in place of its own"
             else:

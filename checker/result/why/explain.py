@@ -164,7 +164,7 @@ def _shorten(text: str, limit: int = MAX_VALUE) -> str:
 
 
 def _format_timeout(error: OutOfBudget) -> str:
-    return f"the reason is left out: {error.reason}"
+    return f"the explanation was skipped: {error.reason}"
 
 
 def _format_step(declaration: Declaration, move: Move) -> str:

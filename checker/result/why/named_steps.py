@@ -90,7 +90,7 @@ def explain_refused(
         if not candidates:
             domain = parameter.field or getattr(parameter.function, "__name__", "its type")
             return Disabled(
-                (f"`{parameter.name}` ranges over {domain}, which does not hold this value here",)
+                (f"`{parameter.name}` ranges over {domain}, which does not contain this value here",)
             )
     if not candidates:
         return Disabled(("its parameters do not range over these values here",))

@@ -96,7 +96,7 @@ def without(model: Model[Any], name: str) -> Assumption:
         raise CallError(
             "call/unknown-assumption",
             f"`{type(model).__name__}` makes no assumption `{name}`",
-            why="`quorate assumptions` shows those that it makes.",
+            why="`quorate assumptions` lists the model's assumptions.",
             instead=suggestion(name, assumptions) if assumptions else "Leave --without out.",
         )
     return assumptions[name]
