@@ -75,15 +75,15 @@ def _unsupported_statement(node: ast.stmt, at: Location) -> Exception:
 
 
 _UNSUPPORTED: dict[type[ast.stmt], tuple[str, str]] = {
-    ast.While: ("while", "Write a `for` over a range that is long enough, and leave it with `break`."),
+    ast.While: ("while", "Use a `for` loop over a sufficiently long range, and exit it with `break`."),
     ast.Try: ("try", "Check with `if` whether the operation is possible."),
     ast.With: ("with", "Remove it: a spec has no resources."),
     ast.FunctionDef: ("def", "Define the function at the top level, or as a method of the model."),
     ast.ClassDef: ("class", "Define the class at the top level of the module."),
     ast.Import: ("import", "Import at the top of the module."),
     ast.ImportFrom: ("from", "Import at the top of the module."),
-    ast.Global: ("global", "Keep what must be remembered in the state."),
-    ast.Nonlocal: ("nonlocal", "Keep what must be remembered in the state."),
+    ast.Global: ("global", "Store the value in the model's state instead."),
+    ast.Nonlocal: ("nonlocal", "Store the value in the model's state instead."),
     ast.Delete: ("del", "Remove it: values are never changed in place."),
 }
 

@@ -80,7 +80,7 @@ def local(name: str, value: Expr) -> Local:
 
 
 def is_simple(value: Expr) -> bool:
-    """True if an expression is safe to duplicate: it is cheap and cannot be stuck."""
+    """True if an expression is safe to duplicate: it is cheap, and evaluating it cannot fail."""
     if isinstance(value, Local | Literal | Constant):
         return True
     if isinstance(value, Field):
@@ -142,7 +142,7 @@ def negation(operand: Expr, at: Location | None = None) -> Expr:
 
 
 def option_test(value: Expr, types: Iterable[FiniteType], at: Location | None = None) -> Expr:
-    """Build a test of whether a value belongs to one of the given options of its type."""
+    """Build a test of whether a union value has one of the given member types."""
     targets = tuple(types)
     if not isinstance(value.type, UnionType):
         return TRUE if any(same_type(value.type, type_) for type_ in targets) else FALSE
@@ -212,7 +212,10 @@ Coercion = Callable[[Expr, FiniteType], Expr]
 
 
 def _as_option(change: Coercion) -> Coercion:
-    """Extend a constructor's coercion to union targets: coerce to the matching option, then to the union."""
+    """Wrap the coercion rule for a constructor node so that it also accepts a union as the target type.
+
+    The value is coerced to the matching member type of the union, and then to the union itself.
+    """
 
     def coerce_to_option(value: Expr, type_: FiniteType) -> Expr:
         if not isinstance(type_, UnionType):

@@ -258,7 +258,7 @@ def compile_next(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteTyp
     )
     default = scope.narrow(ctx.expr(node.args[1], scope, expected)) if len(node.args) > 1 else None
     if ctx.unit.types.is_empty(iteration.item.type):
-        return default or Stuck("there is no item", type=NOTHING, at=ctx.at(node))
+        return default or Stuck("the iterable is empty", type=NOTHING, at=ctx.at(node))
     ctx.require_immutable(iteration.item, ctx.at(node))
     items = collect(ctx, iteration, SeqType if iteration.ordered else SetType, node)
     choose = _first if iteration.ordered else _only_member
@@ -293,7 +293,7 @@ def _next_iterable(ctx: Context, node: ast.expr, scope: Scope) -> ast.expr:
 
 
 def _first(ctx: Context, items: Expr, default: Expr | None, node: ast.Call) -> Expr:
-    """Build the first item of a sequence, or `default` if the sequence is empty."""
+    """Build an expression for the first item of a sequence, or `default` if the sequence is empty."""
     assert isinstance(items.type, SeqType)
     at = ctx.at(node)
     item = Index(items, build.number(0), type=items.type.item, at=at)
@@ -304,7 +304,9 @@ def _first(ctx: Context, items: Expr, default: Expr | None, node: ast.Call) -> E
 
 
 def _only_member(ctx: Context, items: Expr, default: Expr | None, node: ast.Call) -> Expr:
-    """Build the only member of a set, or `default` if the set is empty. Stuck in all other cases."""
+    """Build an expression for the only member of a set, or `default` if the set is empty. It fails in all
+    other cases.
+    """
     assert isinstance(items.type, SetType)
     at, type_ = ctx.at(node), items.type.item
     member = Local(ctx.names.fresh("item"), type=type_, at=at)
@@ -313,7 +315,7 @@ def _only_member(ctx: Context, items: Expr, default: Expr | None, node: ast.Call
     is_singleton = Equal(length, build.number(1), type=BOOL, at=at)
     item = Index(members, build.number(0), type=type_, at=at)
     only = build.conditional(
-        is_singleton, item, Stuck("there is more than one item, or none", type=type_, at=at), at
+        is_singleton, item, Stuck("the set does not have exactly one item", type=type_, at=at), at
     )
     if default is None:
         return only
@@ -346,7 +348,7 @@ def _cast(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | Non
 
 
 def _unreachable(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    return Stuck("no value gets here", type=NOTHING, at=ctx.at(node))
+    return Stuck("unreachable code", type=NOTHING, at=ctx.at(node))
 
 
 BUILTINS: dict[Any, Handler] = {

@@ -45,7 +45,7 @@ def compile_call(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteTyp
     raise subset_error(
         "subset/call",
         f"`{ast.unparse(function)}` is a value, and cannot be called",
-        "Which function is called must be known before the model runs.",
+        "The function being called must be known at compile time.",
         "Call a function by its name.",
         ctx.at(function),
     )
@@ -63,7 +63,7 @@ def _strip_type_arguments(node: ast.expr) -> ast.expr:
 def _every(ctx: Context, node: ast.Call, scope: Scope) -> Expr:
     """Compile `self.every(X)`, the set of all values of a type."""
     if len(node.args) != 1 or node.keywords:
-        raise subset_error("subset/arguments", "every takes one type", "It gives the set of all values of that type.",
+        raise subset_error("subset/arguments", "every takes one type", "It returns the set of all values of that type.",
                       "Write self.every(Node).", ctx.at(node))  # fmt: skip
     place = Place(f"`every({ast.unparse(node.args[0])})`", lambda: ctx.at(node.args[0]))
     hint = ctx.source.evaluated(node.args[0])
@@ -93,7 +93,7 @@ def _call_static(
             "subset/identity",
             f"this names one member of the sort `{callee.__name__}`",
             "Identities are interchangeable: a model that singles one out is not symmetric.",
-            "Let a parameter of an action choose one, or keep it in the state.",
+            "Take the member as an action parameter, or store it in the state.",
             ctx.at(node),
         )
     is_library = str(getattr(callee, "__module__", "")).startswith("checker.lang.")
@@ -128,7 +128,7 @@ _ADVICE = {
     "map": "Write a comprehension: tuple(f(x) for x in xs).",
     "filter": "Write a comprehension: tuple(x for x in xs if p(x)).",
     "str": "Use an Enum: the language has no strings.",
-    "getattr": "Read the field with a dot.",
+    "getattr": "Access the field directly: record.field.",
     "hash": "Compare values with ==.",
     "iter": "Write a comprehension, or a `for`.",
     "round": "Use `//` between integers.",

@@ -134,7 +134,7 @@ def _items_as_set(ctx: Context, value: Expr) -> Expr:
 
 
 def _check_same_flavour(left: FiniteType, right: FiniteType, at: Location) -> None:
-    """Reject equality between sequences of different flavours, or flavours that compare by identity."""
+    """Reject `==` between different Python sequence classes (list and tuple, say), or on views and iterators."""
     sequences = [
         [option for option in options(side) if isinstance(option, SeqType | TupleType)]
         for side in (left, right)
@@ -190,12 +190,12 @@ def unify_operands(ctx: Context, left: Expr, right: Expr, node: Any) -> tuple[Ex
     first, second = build.try_coerce(left, type_), build.try_coerce(right, type_)
     if first is None or second is None:
         raise subset_error("subset/type", f"`{left.type}` and `{right.type}` are incompatible",
-                      "Both operands must have the same type.", "Change one of them.", ctx.at(node))  # fmt: skip
+                      "Both operands must have the same type.", "Convert one operand to the other's type.", ctx.at(node))  # fmt: skip
     return first, second
 
 
 def _compile_membership(ctx: Context, left: ast.expr, right: ast.expr, scope: Scope, node: Any) -> Expr:
-    """Compile `x in collection`. A display of simple values becomes a disjunction of equalities."""
+    """Compile `x in collection`. For a literal like `(a, b)` with simple items, this is `x == a or x == b`."""
     value = ctx.expr(left, scope)
     if isinstance(right, ast.Tuple | ast.List | ast.Set):
         if isinstance(right, ast.Set):
@@ -222,7 +222,7 @@ def build_membership(ctx: Context, value: Expr, collection: Expr, scope: Scope, 
     type_ = item_type_of(collection.type)
     if type_ is None:
         raise subset_error("subset/type", f"`{collection.type}` is not a collection",
-                      "`in` works on sets, sequences, bags and the keys of maps.", "Use one of these.", at)  # fmt: skip
+                      "`in` works on sets, sequences, bags and the keys of maps.", "Use one of these collection types.", at)  # fmt: skip
     if type_ == NOTHING:
         return ctx.share(value, "value", lambda _: build.FALSE)
     if build.mixes_bool_and_int(value.type, type_):
@@ -259,7 +259,7 @@ def build_membership(ctx: Context, value: Expr, collection: Expr, scope: Scope, 
 def _build_search(
     ctx: Context, value: Expr, collection: Expr, type_: FiniteType, scope: Scope, node: Any
 ) -> Expr:
-    """Build a membership test as an `any` over equalities, for a collection with a different item type."""
+    """Build `x in xs` as `any(x == item for item in xs)`, for when `x` and the items have different types."""
     item = Local(ctx.names.fresh("item"), type=type_, at=ctx.at(node))
     test = build_equality(ctx, value, item, scope, node)
     return Quantifier("any", (For(item.name, collection),), test, type=BOOL, at=ctx.at(node))

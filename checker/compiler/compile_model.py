@@ -83,7 +83,7 @@ STATEMENTS: Mapping[type[ast.stmt], StatementHandler] = {
 
 
 def compile_model(declaration: Declaration, letters: Labels | None = None) -> Program:
-    """Compile a model to an IR program, including the state and step labels in `letters`, if given.
+    """Compile a model to an IR program. `letters` holds the state and step labels that temporal properties use.
 
     Raises SpecError if the model uses Python that the compiler does not support.
     """
@@ -105,7 +105,7 @@ class ModelCompiler:
             self.unit.fresh_name(method.name)
 
     def program(self, letters: Labels | None) -> Program:
-        """Compile the whole model, with the state and step labels in `letters`, if given."""
+        """Compile the whole model. `letters` holds the state and step labels that temporal properties use."""
         declared = self.declaration
         program = Program(
             name=declared.name,
@@ -178,7 +178,9 @@ class ModelCompiler:
         return Choice(parameter.name, type_, domain, parameter.subsets)
 
     def _domain(self, ctx: Context, function: Callable[..., Any], values: list[Binding]) -> Expr:
-        """Compile the call of a method that computes a parameter's domain from the state and earlier choices."""
+        """Compile a call of the method that gives an action parameter's values, from the state and earlier
+        parameters.
+        """
         mro = type(self.declaration.model).__mro__
         owner = next((owner for owner in mro if function in vars(owner).values()), None)
         source = self.unit.source(function, owner, locations.at_function(function))

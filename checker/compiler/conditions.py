@@ -99,7 +99,7 @@ def _truthiness(ctx: Context, node: ast.expr, scope: Scope) -> Condition:
 
 
 def _bool_op(ctx: Context, node: ast.BoolOp, scope: Scope) -> Condition:
-    """Compile `and` or `or`. Each operand sees the facts implied by not short-circuiting earlier."""
+    """Compile `and` or `or`. Each operand is type-narrowed by the fact that no earlier one short-circuited."""
     conjunction = isinstance(node.op, ast.And)
     operands: list[Condition] = []
     passed: Facts = {}  # facts if no operand so far has short-circuited
@@ -174,7 +174,7 @@ def _comparison(ctx: Context, node: ast.Compare, scope: Scope) -> Condition | No
 def narrow_options(
     ctx: Context, value: Expr, scope: Scope, accepts: Callable[[FiniteType], bool], node: ast.AST
 ) -> Condition:
-    """Build a narrowing test of whether a value belongs to a union option that `accepts` selects."""
+    """Build a type-narrowing test of whether a union value has a member type for which `accepts` is true."""
     types = tuple(type_ for type_ in scope.possible_options(value) if not ctx.unit.types.is_empty(type_))
     yes = tuple(type_ for type_ in types if accepts(type_))
     no = tuple(type_ for type_ in types if not accepts(type_))
@@ -188,7 +188,7 @@ def narrow_options(
 
 
 def _shortest_test(value: Expr, yes: tuple[FiniteType, ...], no: tuple[FiniteType, ...], at: Any) -> Expr:
-    """Test for the options in `yes`, or against those in `no`, whichever takes fewer tests."""
+    """Test that a union value has a type in `yes`, or equivalently none in `no`, whichever takes fewer tests."""
     if len(yes) <= len(no):
         return build.option_test(value, yes, at)
     return build.negation(build.option_test(value, no, at), at)
@@ -224,8 +224,8 @@ def resolve_classes(ctx: Context, node: ast.expr, scope: Scope) -> tuple[Any, ..
         raise subset_error(
             "subset/call",
             "the second argument of isinstance is not a class",
-            "The class must be known before the model runs.",
-            "Name a class, several in a tuple, or a union of classes.",
+            "The class must be known at compile time.",
+            "Pass a class, a tuple of classes, or a union of classes.",
             ctx.at(node),
         )
     return classes

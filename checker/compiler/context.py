@@ -120,19 +120,21 @@ class Context:
         return coerced
 
     def require_immutable(self, value: Expr, at: Location | None) -> Expr:
-        """Return the value, or raise if it is a list, range or other object that values cannot contain."""
+        """Return the value, or raise if it is a list, range or other object that cannot be stored in a state."""
         require_flavour(value.type, at)
         return value
 
     def _coerce_narrowed(self, value: Expr, scope: Scope, expected: FiniteType) -> Expr | None:
-        """Coerce a narrowed union value whose remaining options all fit the expected type, or return None."""
+        """Coerce a union value if every type that it can still have after narrowing fits `expected`; else
+        return None.
+        """
         types = scope.possible_options(value)
         if not isinstance(value.type, UnionType) or not all(is_subtype(type_, expected) for type_ in types):
             return None
         return self.split_cases(value, types, lambda option: build.coerce(option, expected))
 
     def split_cases(self, value: Expr, types: tuple[FiniteType, ...], handle: Callable[[Expr], Expr]) -> Expr:
-        """Build a case split over the given options of a union value. The last case needs no test."""
+        """Build a case split over the given member types of a union value. The last case needs no test."""
         results = [handle(As(value, type=type_, at=value.at)) for type_ in types]
         chain = results[-1]
         for type_, branch in zip(reversed(types[:-1]), reversed(results[:-1]), strict=True):
@@ -141,7 +143,7 @@ class Context:
         return chain
 
     def each_option(self, value: Expr, scope: Scope, handle: Callable[[Expr], Expr]) -> Expr:
-        """Build a case split over all possible options of a value, or apply `handle` directly to a non-union."""
+        """Build a case split that applies `handle` to each type a union value may have. A non-union needs no split."""
         if not isinstance(value.type, UnionType):
             return handle(value)
         types = scope.possible_options(value)
@@ -264,7 +266,7 @@ _NOUNS: dict[type[ast.expr], str] = {
     ast.Slice: "slice",
 }
 _ADVICE: dict[type[ast.expr], str] = {
-    ast.Lambda: "Write a function with `def` and a name; a lambda may only be the argument of Map.map.",
+    ast.Lambda: "Define a named function with `def`; a lambda may only be the argument of Map.map.",
     ast.JoinedStr: "Use an Enum: the language has no strings.",
     ast.Yield: "Return a tuple or a frozenset of all values.",
     ast.YieldFrom: "Return a tuple or a frozenset of all values.",

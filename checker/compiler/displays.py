@@ -1,6 +1,7 @@
-"""Compiles tuple, list and set displays and comprehensions.
+"""Compiles tuple, list and set displays (literals such as `[a, b]`) and comprehensions.
 
-Values are never mutated, so a list becomes an ordinary sequence whose type has the MUTABLE flavour.
+Values are never mutated, so a list becomes an ordinary sequence whose type is tagged MUTABLE (see
+`flavours`).
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from checker.lang.types import BagType, FiniteType, SeqType, SetType, TupleType
 def item_hint(
     expected: FiniteType | None, cls: type[SeqType] | type[SetType] | type[BagType]
 ) -> FiniteType | None:
-    """Return the item type of the expected type's only option of this collection class, or None."""
+    """Return the item type of the `cls` collection that `expected` allows; None unless it allows exactly one."""
     matches = [type_ for type_ in options(expected) if isinstance(type_, cls)] if expected is not None else []
     return matches[0].item if len(matches) == 1 else None
 
@@ -51,7 +52,7 @@ def compile_sequence_display(
 
 
 def _list(ctx: Context, node: ast.List, scope: Scope, expected: FiniteType | None) -> Expr:
-    """Compile a list display to a sequence that cannot be stored in another value."""
+    """Compile a list literal to a sequence that is tagged as mutable, so it cannot be stored in another value."""
     hint = item_hint(expected, SeqType)
     if any(isinstance(part, ast.Starred) for part in node.elts):
         result = as_sequence(_with_stars(ctx, node, scope, hint))

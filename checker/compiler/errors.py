@@ -54,7 +54,7 @@ def unknown_field(name: str, owner: str, candidates: list[str], at: Location | N
     return SpecError(
         "subset/unknown-field",
         f"`{owner}` has no field `{name}`",
-        why="The fields of a record are those that its class declares.",
+        why="A record has only the fields that its class declares.",
         instead=suggestion(name, candidates),
         at=at,
     )
@@ -78,7 +78,7 @@ def unassigned_error(name: str, at: Location | None) -> SpecError:
     """Return the error for a local variable that is unassigned on some path to its use."""
     return subset_error(
         "subset/unassigned",
-        f"`{name}` may have no value here",
+        f"`{name}` may be unassigned here",
         "It is assigned on only some of the paths that lead here.",
         f"Give `{name}` a value before the branch or the loop.",
         at,

@@ -223,7 +223,7 @@ def _not_subscriptable(ctx: Context, node: ast.Subscript, value: Expr) -> Except
         "subset/type",
         f"`{value.type}` cannot be indexed with [...]",
         "A map is indexed by key, a sequence by position, and a bag by member.",
-        "Read a field with a dot, or narrow the union first.",
+        "Use record.field to read a field, or narrow the union first.",
         ctx.at(node),
     )
 
@@ -246,7 +246,7 @@ def _subscript_value(ctx: Context, value: Expr, node: ast.Subscript, scope: Scop
 
 
 def compile_key(ctx: Context, node: ast.expr, type_: FiniteType, scope: Scope) -> Expr:
-    """Compile a map key. A union value is downcast to the key type, and is stuck if that fails."""
+    """Compile a map key. A union value is downcast to the key type; evaluation fails if it has another type."""
     key = ctx.expr(node, scope, type_)
     coerced = build.try_coerce(key, type_)
     if coerced is not None:

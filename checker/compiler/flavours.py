@@ -34,27 +34,27 @@ DICT = "dict"
 """A dict, represented by its key-value pairs. It can only be used to build or update a map."""
 
 MIXED = "mixed"
-"""A value whose flavour depends on the path taken."""
+"""A value whose Python class depends on the branch taken, such as a tuple in one branch and a list in another."""
 
 _ALL = {MUTABLE, RANGE, VIEW, ITEMS, ITERATOR, DICT, MIXED}
 
 REITERABLE = (MUTABLE, RANGE, VIEW, ITEMS, MIXED)
-"""The flavours that can be iterated repeatedly, have a length, and are truthy when not empty."""
+"""The collection classes that can be iterated repeatedly, have a length, and are truthy when not empty."""
 
 
 def flavour(type_: FiniteType) -> str:
-    """Return the flavour of a type. Types other than sequences and sets are PLAIN."""
+    """Return the flavour of a type: the Python collection class it represents. PLAIN if not a sequence or set."""
     text = type_.text if isinstance(type_, SeqType | SetType) else PLAIN
     return text if text in _ALL else PLAIN  # for a state field, the text names its bound instead
 
 
 def flavours(type_: FiniteType) -> frozenset[str]:
-    """Return the flavours other than PLAIN among the options of a type."""
+    """Return the flavours (Python collection classes), other than PLAIN, of a type or of a union's member types."""
     return frozenset(map(flavour, options(type_))) - {PLAIN}
 
 
 def with_flavour(type_: FiniteType, new_flavour: str) -> FiniteType:
-    """Return a sequence or set type with its flavour replaced. Other types are returned unchanged."""
+    """Tag a sequence or set type with a flavour (Python collection class). Other types are returned unchanged."""
     return (
         evolve(type_, text=new_flavour)
         if isinstance(type_, SeqType | SetType) and flavour(type_) != new_flavour
@@ -63,12 +63,12 @@ def with_flavour(type_: FiniteType, new_flavour: str) -> FiniteType:
 
 
 def join_flavoured(left: FiniteType, right: FiniteType) -> FiniteType:
-    """Return the least common supertype of two branches' types, with their flavours merged."""
+    """Return the least common supertype of two branches' types, tracking their Python collection classes."""
     return merge_flavours(join(left, right), left, right)
 
 
 def merge_flavours(type_: FiniteType, left: FiniteType, right: FiniteType) -> FiniteType:
-    """Annotate a common supertype of `left` and `right` with their merged flavours."""
+    """Tag a common supertype of `left` and `right` with their Python collection class, or MIXED if they differ."""
     if isinstance(type_, TupleType) and isinstance(left, TupleType) and isinstance(right, TupleType):
         if not len(type_.items) == len(left.items) == len(right.items):
             return type_
@@ -135,7 +135,7 @@ def flavour_error(type_: FiniteType, at: Location | None) -> SpecError:
 
 
 def require_flavour(type_: FiniteType, at: Location | None, *allowed: str) -> None:
-    """Raise a subset error unless every option of a type is PLAIN or has one of the allowed flavours."""
+    """Raise a subset error if a type may be a list, range or other non-PLAIN collection that is not in `allowed`."""
     for option in options(type_):
         if flavour(option) not in (PLAIN, *allowed):
             raise flavour_error(option, at)

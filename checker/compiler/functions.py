@@ -32,7 +32,7 @@ from checker.lang.types import NOTHING, FiniteType, IntType
 
 @frozen
 class Callee:
-    """A callee: the function's source and, for a bound method, the value of its first parameter."""
+    """The target of a call: the function's source and, for a bound method, the value of `self`."""
 
     source: Source
     receiver: Binding | None = None
@@ -188,7 +188,7 @@ def _argument_error(ctx: Context, target: Callee, what: str, node: ast.expr) -> 
     return subset_error(
         "subset/arguments",
         f"`{target.source.title}` {what}",
-        "A call gives each parameter one argument.",
+        "A call must pass exactly one argument for each parameter.",
         f"It is defined as def {target.source.function.__name__}{signature(target.source.function)}.",
         ctx.at(node),
     )
@@ -246,8 +246,8 @@ def compile_function_body(ctx: Context, scope: Scope, at: Location | None) -> Ex
     except RecursionError:
         raise subset_error(
             "subset/too-long",
-            f"`{ctx.source.title}` is too long, or too deep",
-            "Each statement is compiled inside the one before it.",
+            f"`{ctx.source.title}` is too long or too deeply nested",
+            "The compiler recurses once per statement, and reached Python's recursion limit.",
             "Split it into several functions.",
             at,
         ) from None  # the traceback would be huge and useless
@@ -264,6 +264,6 @@ def _recursion_error(source: Source, stack: list[Source], at: Location | None) -
         "subset/recursion",
         f"`{source.title}` calls itself",
         f"{chain}. The depth of a recursion cannot be bounded at compile time.",
-        "Write a `for` over a range that is long enough.",
+        "Use a `for` loop over a sufficiently long range.",
         at,
     )

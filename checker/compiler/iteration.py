@@ -49,7 +49,7 @@ from checker.lang.types import (
 
 @frozen
 class Domain:
-    """A compiled iterable: its qualifiers, the item for each binding, and whether the iteration order is defined."""
+    """A compiled iterable: its loop clauses, the expression for the current item, and whether it is ordered."""
 
     qualifiers: tuple[Qualifier, ...]
     item: Expr
@@ -113,7 +113,7 @@ def compile_collection(
 
 
 def domain_of(ctx: Context, value: Expr, scope: Scope, node: ast.expr, name: str = "item") -> Domain:
-    """Return the domain that iterates over a compiled collection."""
+    """Return the `Domain` (loop clauses and current item) for iterating over a compiled collection."""
     value = as_sequence(scope.narrow(value))
     item = item_type_of(value.type)
     if item is None:
@@ -121,7 +121,7 @@ def domain_of(ctx: Context, value: Expr, scope: Scope, node: ast.expr, name: str
             "subset/type",
             f"`{value.type}` is not a collection",
             "A `for` ranges over a set, a sequence, the keys of a map, or the distinct members of a bag.",
-            "Range over one of these.",
+            "Iterate over one of these collection types.",
             ctx.at(node),
         )
     local = Local(ctx.names.fresh(name), type=item, at=ctx.at(node))
@@ -132,7 +132,7 @@ def domain_of(ctx: Context, value: Expr, scope: Scope, node: ast.expr, name: str
 
 
 def items_domain(ctx: Context, owner: Expr, name: str) -> Domain | None:
-    """Return the domain of `items()` or `pairs()`: (key, value) for a map, (member, count) for a bag."""
+    """Compile iteration over `items()` or `pairs()`: (key, value) for a map, (member, count) for a bag."""
     if isinstance(owner.type, BagType):
         member = Local(ctx.names.fresh("member"), type=owner.type.item, at=owner.at)
         count: Expr = CountOf(owner, member, type=INT, at=owner.at)
@@ -153,7 +153,7 @@ def _values(ctx: Context, owner: Expr, name: str) -> Domain | None:
 
 
 def _elements(ctx: Context, owner: Expr, name: str) -> Domain | None:
-    """Return the domain of `elements()`, which yields each member of a bag once per copy."""
+    """Compile iteration over `elements()`, which yields each member of a bag once per copy."""
     if not isinstance(owner.type, BagType):
         return None
     member = Local(ctx.names.fresh(name), type=owner.type.item, at=owner.at)
@@ -206,7 +206,7 @@ def _check_walrus_targets(
         if scope.lookup(name) is not None:
             raise subset_error(
                 "subset/walrus",
-                f"`:=` in a comprehension changes `{name}`, which has a value already",
+                f"`:=` in a comprehension changes `{name}`, which is already defined",
                 "After the comprehension, its value would depend on the last iteration, if there is one.",
                 "Use a different name in the comprehension.",
                 ctx.at(test),

@@ -38,7 +38,7 @@ class Branch:
 
 
 BranchCombiner = Callable[[list[Callable[[], Expr]]], Expr]
-"""Builds the conditional expression from one thunk per branch, each of which compiles that branch."""
+"""A function that builds a conditional expression, given one callback per branch that compiles that branch."""
 
 
 def compile_branches(

@@ -43,7 +43,7 @@ def compile_for(ctx: Context, node: ast.For, scope: Scope, flow: Flow) -> Expr:
     if node.orelse:
         raise subset_error(
             "subset/statement",
-            "`else` of a loop is outside the subset",
+            "`else` on a loop is outside the subset",
             "It is easily mistaken for the `else` of an `if`.",
             "Set a variable before `break`, and test it after the loop.",
             ctx.at(node.orelse[0]),
@@ -62,7 +62,7 @@ def compile_for(ctx: Context, node: ast.For, scope: Scope, flow: Flow) -> Expr:
             "subset/needs-type",
             f"`{ctx.source.title}` returns from inside a loop, but has no concrete return type",
             "The result is carried between iterations, so its type must be declared.",
-            "Annotate the result of the function: def f(...) -> bool.",
+            "Add a return type annotation: def f(...) -> bool.",
             ctx.at(node),
         )
     info = _Loop(node, iteration, carried, has_break(node.body), ctx.result if returns else None)

@@ -69,7 +69,7 @@ from checker.lang.values import Bag
 
 
 def expected_map_type(expected: FiniteType | None) -> MapType | None:
-    """Return the expected type's only map option, or None."""
+    """Return the map type that the expected type allows; None unless it allows exactly one."""
     matches = (
         [type_ for type_ in options(expected) if isinstance(type_, MapType)] if expected is not None else []
     )
@@ -106,7 +106,7 @@ def compile_fill(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteTyp
 
 
 def _fill_arguments_error(ctx: Context, node: ast.Call) -> Exception:
-    return subset_error("subset/arguments", "Map.fill takes keys and a value", "It gives all keys the same value.",
+    return subset_error("subset/arguments", "Map.fill takes keys and a value", "It maps every key to the same value.",
                    "Write Map.fill(self.every(Node), 0).", ctx.at(node))  # fmt: skip
 
 
@@ -114,7 +114,7 @@ def compile_map(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType
     """Compile `Map({key: value for ...})`, `Map({a: x, b: y})` or `Map(pairs)`."""
     arguments = CallArguments.of(ctx, node)
     if len(arguments.positional) != 1:
-        raise subset_error("subset/arguments", "Map takes a dict", "It has a value for every key.",
+        raise subset_error("subset/arguments", "Map takes a dict", "A map needs a value for every key.",
                       "Write Map({key: value for key in keys}).", ctx.at(node))  # fmt: skip
     hint = expected_map_type(expected)
     source = arguments.positional[0]
@@ -153,7 +153,7 @@ def compile_put(ctx: Context, owner: Expr, key: Expr, node: ast.expr, scope: Sco
 def compile_pairs(
     ctx: Context, node: ast.expr, scope: Scope, hint: MapType | None
 ) -> tuple[tuple[Qualifier, ...], Expr, Expr]:
-    """Compile a dict or an iterable of pairs to qualifiers, a key expression and a value expression."""
+    """Compile a dict or an iterable of pairs to loop clauses, a key expression and a value expression."""
     key_hint, value_hint = (hint.key, hint.value) if hint is not None else (None, None)
     if isinstance(node, ast.DictComp):
         qualifiers, inner, _ = compile_clauses(ctx, node.generators, scope)
@@ -167,7 +167,7 @@ def compile_pairs(
     pair_hint = None if hint is None else TupleType((hint.key, hint.value))
     iteration = _pairs_of_value(ctx, node, scope) or compile_domain(ctx, node, scope, expected=pair_hint)
     if not isinstance(iteration.item.type, TupleType) or len(iteration.item.type.items) != 2:
-        raise subset_error("subset/type", "these items are not (key, value) pairs", "A map is made of such pairs.",
+        raise subset_error("subset/type", "these items are not (key, value) pairs", "A map is built from (key, value) pairs.",
                       "Write Map({key: value for key in keys}).", ctx.at(node))  # fmt: skip
     return (
         iteration.qualifiers,
@@ -177,7 +177,7 @@ def compile_pairs(
 
 
 def _pairs_of_value(ctx: Context, node: ast.expr, scope: Scope) -> Domain | None:
-    """Return the domain of the pairs in a map or dict value, or None for any other expression."""
+    """Compile iteration over the pairs of a map or dict value. Return None for any other expression."""
     if is_lazy(ctx, node, scope):
         return None
     value = scope.narrow(ctx.expr(node, scope))
@@ -268,7 +268,7 @@ def compile_all_maps(ctx: Context, node: ast.Call, scope: Scope, expected: Finit
     """Compile `maps(keys, values)`, the set of all maps from `keys` to `values`."""
     arguments = CallArguments.of(ctx, node)
     if len(arguments.positional) != 2:
-        raise subset_error("subset/arguments", "maps takes keys and values", "It gives the set of all maps between them.",
+        raise subset_error("subset/arguments", "maps takes keys and values", "It returns the set of all maps from the keys to the values.",
                       "Write maps(self.every(Node), self.every(Phase)).", ctx.at(node))  # fmt: skip
     keys, values = (scope.narrow(ctx.expr(argument, scope)) for argument in arguments.positional)
     at = ctx.at(node)

@@ -109,7 +109,7 @@ def _cases(ctx: Context, node: ast.Match, subject: Expr, scope: Scope, flow: Flo
 
 
 def _covers_enum(subject: Expr, scope: Scope, tests: list[Condition]) -> bool:
-    """True if the cases cover every member of the subject's Enum, individually or through `|` patterns."""
+    """True if the cases of a `match` on an Enum cover every member, individually or through `|` patterns."""
     types = scope.possible_options(subject)
     if len(types) != 1 or not isinstance(types[0], EnumType):
         return False
@@ -220,7 +220,7 @@ def _class(ctx: Context, node: ast.MatchClass, value: Expr, scope: Scope) -> Com
         raise subset_error(
             "subset/pattern",
             "this pattern names something that is not a class",
-            "The class must be known before the model runs.",
+            "The class must be known at compile time.",
             "Name a class that is defined at the top level of a module.",
             ctx.at(node.cls),
         )
@@ -236,8 +236,8 @@ def _class(ctx: Context, node: ast.MatchClass, value: Expr, scope: Scope) -> Com
         raise subset_error(
             "subset/pattern",
             f"`{cls.__name__}` has fewer fields than this pattern",
-            "Patterns inside the parentheses are for the fields of the record, in their order.",
-            "Remove some, or name them: Class(field=pattern).",
+            "Positional subpatterns match the record's fields in declaration order.",
+            "Remove the extra subpatterns, or use keywords: Class(field=pattern).",
             ctx.at(node),
         )
     subpatterns = [*node.patterns, *node.kwd_patterns]

@@ -21,7 +21,7 @@ from checker.lang.types import NOTHING, FiniteType, RecordType, UnionType
 
 
 def build_field_access(ctx: Context, value: Expr, name: str, scope: Scope, node: Any) -> Expr:
-    """Build a field access. On a union, split over the options with that field; the others are stuck."""
+    """Build a field access. On a union, split by member type; evaluation fails for types that lack the field."""
     types = scope.possible_options(value)
     if not isinstance(value.type, UnionType):
         return _field(ctx, value, name, node)
@@ -76,9 +76,9 @@ class CallArguments:
         if star is not None or double_star is not None:
             raise subset_error(
                 "subset/arguments",
-                "arguments are passed with a star",
+                "arguments are unpacked with `*` or `**`",
                 "Arguments must be matched to parameters at compile time.",
-                "Write the arguments one by one.",
+                "Pass each argument explicitly.",
                 ctx.at(star or double_star),
             )
         return cls(tuple(node.args), {k.arg: k.value for k in node.keywords if k.arg is not None})
@@ -118,7 +118,7 @@ def compile_constructor(
 
 
 def _expected_record_type(cls: type[Any], expected: FiniteType | None) -> RecordType | None:
-    """Return the expected type's only option with this record class, or None."""
+    """Return the record type of this class that the expected type allows; None unless it allows exactly one."""
     types = options(expected) if expected is not None else ()
     matches = [type_ for type_ in types if isinstance(type_, RecordType) and type_.cls is cls]
     return matches[0] if len(matches) == 1 else None
@@ -169,7 +169,7 @@ def default_of_field(ctx: Context, attribute: Any, type_: FiniteType | None, nod
     if default is NO_DEFAULT or isinstance(default, attrs.Factory):  # type: ignore[arg-type]
         raise subset_error(
             "subset/arguments",
-            f"the field `{attribute.name}` gets no value",
+            f"the field `{attribute.name}` is missing a value",
             "A record has one value for each field.",
             f"Add {attribute.name}=... to the call.",
             ctx.at(node),
@@ -216,7 +216,7 @@ def _evolve_record(ctx: Context, record: Expr, arguments: CallArguments, scope: 
 
 
 def compile_kept(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    """Compile `kept(node, booted)`: the booted record with the durable fields copied from `node`."""
+    """Compile `kept(node, booted)`, a node's state after a restart: `booted` with the durable fields of `node`."""
     before, booted = (ctx.expr(argument, scope) for argument in node.args)
     assert isinstance(before.type, RecordType)
     assert isinstance(booted.type, RecordType)
@@ -253,7 +253,7 @@ def compile_extend(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteT
         raise subset_error(
             "subset/arguments",
             "extend takes a record, the target class, and field values as keyword arguments",
-            "Which fields the result has must be known before the model runs.",
+            "The fields of the result must be known at compile time.",
             "Write extend(record, Wider, field=value), with a class that is defined at the top level of a module.",
             ctx.at(node),
         )

@@ -93,18 +93,18 @@ class Scope:
         return self.names.get(name)
 
     def possible_options(self, value: Expr) -> tuple[FiniteType, ...]:
-        """Return the union options that a value may belong to, given its type and the narrowing facts."""
+        """Return the member types that a union value may still have, given the narrowing facts."""
         all_options = options(value.type)
         access_path = access_path_of(value) if isinstance(value.type, UnionType) else None
         return all_options if access_path is None else self.facts.get(access_path, all_options)
 
     def narrow(self, value: Expr) -> Expr:
-        """Downcast a union value if the facts leave a single option. If they leave none, return `Stuck`."""
+        """Downcast a union value if narrowing leaves one possible type. If it leaves none, return a `Stuck` node."""
         if not isinstance(value.type, UnionType):
             return value
         remaining = self.possible_options(value)
         if not remaining:
-            return Stuck("no value gets here", type=NOTHING, at=value.at)
+            return Stuck("unreachable code", type=NOTHING, at=value.at)
         return As(value, type=remaining[0], at=value.at) if len(remaining) == 1 else value
 
 
@@ -146,7 +146,7 @@ def rename_path(access_path: Path, names: Mapping[str, str]) -> Path | None:
 
 
 def conjoin_facts(left: Facts, right: Facts) -> Facts:
-    """Return the facts that hold if both sets of facts hold."""
+    """Return the type-narrowing facts that hold if both sets of facts hold."""
     merged = dict(left)
     for access_path, types in right.items():
         existing = merged.get(access_path)
@@ -157,7 +157,7 @@ def conjoin_facts(left: Facts, right: Facts) -> Facts:
 
 
 def disjoin_facts(left: Facts, right: Facts) -> Facts:
-    """Return the facts that hold if at least one of two sets of facts holds."""
+    """Return the type-narrowing facts that hold if at least one of two sets of facts holds."""
     merged = {}
     for access_path, types in left.items():
         if access_path in right:

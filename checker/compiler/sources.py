@@ -52,14 +52,14 @@ class Source:
         return location
 
     def lookup(self, name: str) -> Any:
-        """Return the value of an outer name, or MISSING. Annotations can also name type parameters."""
+        """Return the value of a non-local name, or MISSING. Annotations can also name type parameters."""
         parameters = type_parameters_in_scope(self.function)
         if name in parameters and name not in self.function.__code__.co_freevars:
             return parameters[name]
         return lookup(self.function, name)
 
     def static(self, node: ast.expr, locals: Any) -> Any:
-        """Return the value of a name or dotted name; MISSING if it starts with a local, or is another expression."""
+        """Resolve a name or dotted name at compile time. Return MISSING for a local or any other expression."""
         return static_value(node, lambda name: MISSING if name in locals else self.lookup(name))
 
     def evaluated(self, node: ast.expr) -> Any:
@@ -77,7 +77,7 @@ class Source:
 
 
 def plain(function: Any) -> FunctionType | None:
-    """Return the plain function behind a value, looking through a cache; None if another decorator has wrapped it."""
+    """Return the function itself, unwrapping a caching decorator; None if any other decorator has wrapped it."""
     if type(function).__name__ == "_lru_cache_wrapper":
         function = function.__wrapped__
     if isinstance(function, FunctionType) and not hasattr(function, "__wrapped__"):
@@ -116,8 +116,8 @@ def read(
         raise subset_error(
             "subset/no-source",
             f"the source of `{name}` cannot be read",
-            "The compiler reads functions from the files that they are defined in with `def`, as they were "
-            "when Python read them.",
+            "The compiler reads each `def` from its source file, which must not have changed "
+            "since Python loaded it.",
             "Define it with `def` in the file of the spec, or in a module that it imports, and run again if "
             "the file has changed since.",
             at,

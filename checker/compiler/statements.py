@@ -30,7 +30,7 @@ def _pass(ctx: Context, node: ast.Pass, scope: Scope, flow: Flow) -> Expr:
 
 
 def _expression(ctx: Context, node: ast.Expr, scope: Scope, flow: Flow) -> Expr:
-    """Compile an expression statement. Skip a docstring; evaluate anything else, since it may be stuck."""
+    """Compile an expression statement. Skip a docstring; evaluate anything else, since it may raise."""
     if isinstance(node.value, ast.Constant):
         return flow.rest(scope)
     value = ctx.expr(node.value, scope)
@@ -134,15 +134,15 @@ def _if(ctx: Context, node: ast.If, scope: Scope, flow: Flow) -> Expr:
 
 
 def build_branch(test: Condition, then: Callable[[], Expr], other: Callable[[], Expr], at: Location) -> Expr:
-    """Build a conditional from two thunks, without compiling a branch that is unreachable."""
+    """Build a conditional from two callbacks that compile its branches, skipping a branch that is unreachable."""
     if test.value == build.TRUE or is_contradictory(test.if_false):
         if test.value == build.TRUE:
             return then()
-        return build.conditional(test.value, then(), Stuck("no value gets here", type=NOTHING, at=at), at)
+        return build.conditional(test.value, then(), Stuck("unreachable code", type=NOTHING, at=at), at)
     if test.value == build.FALSE:
         return other()
     if is_contradictory(test.if_true):
-        return build.conditional(test.value, Stuck("no value gets here", type=NOTHING, at=at), other(), at)
+        return build.conditional(test.value, Stuck("unreachable code", type=NOTHING, at=at), other(), at)
     return build.conditional(test.value, then(), other(), at)
 
 

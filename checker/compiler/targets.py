@@ -67,7 +67,10 @@ def _bind_all(ctx: Context, pairs: list[tuple[str, Expr]], scope: Scope, rest: C
 
 
 def destructure(ctx: Context, target: ast.expr, value: Expr, scope: Scope) -> list[tuple[str, Expr]]:
-    """Pair each name in a target with its component of a value, which must be simple or a `MakeTuple`."""
+    """Pair each name in an assignment target with its component of `value`.
+
+    The value must be a `MakeTuple`, or safe to duplicate (`build.is_simple`).
+    """
     match target:
         case ast.Name(id=name):
             return [(name, value)]
@@ -106,7 +109,7 @@ def _destructure_tuple(
 
 
 def _tuple_option(ctx: Context, target: ast.expr, value: Expr, scope: Scope) -> Expr:
-    """Downcast a union value to its tuple or sequence option, so that it can be unpacked."""
+    """Downcast a union value to its tuple or sequence type, so that it can be unpacked."""
     types = [type_ for type_ in scope.possible_options(value) if isinstance(type_, TupleType | SeqType)]
     if not types:
         raise _unpacking_error(ctx, target, value, 2)
@@ -132,7 +135,7 @@ def as_sequence(value: Expr) -> Expr:
 
 
 def _sequence_items(value: Expr, count: int, star: int | None) -> list[Expr]:
-    """Build the items of a sequence for `count` targets. They are stuck if the length does not match."""
+    """Build the expressions that unpack a sequence into `count` targets. They fail if the length differs."""
     sequence = as_sequence(value)
     type_ = sequence.type
     assert isinstance(type_, SeqType)
@@ -141,7 +144,7 @@ def _sequence_items(value: Expr, count: int, star: int | None) -> list[Expr]:
         length_matches: Expr = Equal(length, build.number(count), type=BOOL, at=value.at)
     else:
         length_matches = Less(build.number(count - 1), length, False, type=BOOL, at=value.at)
-    stuck = Stuck("the sequence has another length", type=NOTHING, at=value.at)
+    stuck = Stuck("the sequence has the wrong length", type=NOTHING, at=value.at)
     items: list[Expr] = []
     for position in range(count):
         if position == star:
@@ -162,7 +165,7 @@ def _unpacking_error(ctx: Context, target: ast.expr, value: Expr, count: int) ->
     return subset_error(
         "subset/type",
         f"`{types}` cannot be unpacked into {count} parts",
-        "A tuple is unpacked into as many names as it has items.",
-        "Give as many names as there are items, or take the items by their index.",
+        "Unpacking needs exactly one name for each item of the tuple.",
+        "Use one name per item, or access the items by index.",
         ctx.at(target),
     )

@@ -34,7 +34,7 @@ from checker.lang.types import RecordType
 
 
 class Labels(Protocol):
-    """The atoms and marks of a model, each numbered by its index."""
+    """The state predicates (atoms) and step sets (marks) that temporal properties use, numbered by index."""
 
     @property
     def atoms(self) -> Sequence[Atom]:
@@ -46,7 +46,7 @@ class Labels(Protocol):
 
 
 class LabelCompiler:
-    """Compiles the atoms and marks of one program."""
+    """Compiles the state predicates and step sets that one program's temporal properties refer to."""
 
     def __init__(self, unit: Unit, program: Program, state: RecordType) -> None:
         self.unit = unit
@@ -55,7 +55,7 @@ class LabelCompiler:
         self._lambdas: dict[CodeType, tuple[str, ast.FunctionDef]] = {}
 
     def add_labels(self, letters: Labels) -> Program:
-        """Return the program with its atoms and markings added. Raise SpecError for unsupported Python."""
+        """Return the program with its state and step labels added. Raise SpecError for unsupported Python."""
         try:
             return self._add_labels(letters)
         except SpecError as error:
@@ -109,7 +109,7 @@ class LabelCompiler:
         return marking if selector.where is None else self._where(marking, action, selector)
 
     def _where(self, marking: Marking, action: Transition, selector: StepSelector) -> Marking:
-        """Compile the `where` condition of a step selector, and add it to the marking."""
+        """Compile the `where` condition of a step selector, and add it to the rule that labels those steps."""
         assert selector.where is not None
         if is_placeholder(selector.where):
             return attrs.evolve(marking, where=_placeholder(selector.where.__name__), after="after")
@@ -156,7 +156,7 @@ def is_placeholder(predicate: Callable[..., Any]) -> bool:
 
 
 def _not_a_value_error(error: SpecError) -> SpecError:
-    """Return the error for a nested function that uses something, usually the model, that is not a value."""
+    """Return the error for a nested function that captures an object, usually the model, that is not a spec value."""
     return subset_error(
         "subset/value",
         f"a predicate in a temporal formula uses something that is not a value: {error.problem.what}",
@@ -187,7 +187,7 @@ class _Function:
             raise subset_error(
                 "subset/decorated",
                 f"a predicate is made with `{type(inner).__name__}`, and is not a plain function",
-                "The compiler reads the source of a predicate.",
+                "The compiler needs the predicate's source code.",
                 "Write a lambda that calls the function: lambda s: self.is_up(node, s).",
                 None,
             )

@@ -38,7 +38,10 @@ class StepSelector:
 
 @frozen(eq=False)
 class Mark:
-    """A set of steps, as a union of per-action selectors, with a title and first user as in `Atom`."""
+    """A set of steps that a temporal property refers to, as a union of per-action selectors.
+
+    `title` is for display, and `used_by` describes the first property that uses the set.
+    """
 
     selectors: tuple[StepSelector, ...]
     title: str

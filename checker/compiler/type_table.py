@@ -248,7 +248,7 @@ class TypeTable:
                     "subset/identity",
                     f"this names one member of the sort `{type(value).__name__}`",
                     "Identities are interchangeable: a model that singles one out is not symmetric.",
-                    "Let a parameter of an action choose one, or keep it in the state.",
+                    "Take the member as an action parameter, or store it in the state.",
                     at,
                 )
         if attrs.has(type(value)):
@@ -257,7 +257,7 @@ class TypeTable:
             "subset/value",
             f"`{_short_repr(value)}` is of the Python type `{type(value).__name__}`, which is not in the language",
             "Values are bool, int, Enum, Sort, None, frozen records, tuples, frozenset, Map and Bag.",
-            "Use an Enum with a member for each, an integer, or a record.",
+            "Use an Enum, an integer or a record instead.",
             at,
         )
 

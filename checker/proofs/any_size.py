@@ -125,7 +125,7 @@ class _AnySize:
         inductor = InductionProver(self.claims, self.session, guesses=self.rests_on)
         induction = inductor.find_inductive_subset(names, [*goals, WELL_DEFINED])
         if self._proves(induction):
-            self.session.begin("bounds that steps can leave")
+            self.session.begin("checking which bounds a step can exceed")
             induction.bounds = inductor.find_exceeded_bounds(induction)
         undecided = [prop.name for prop in self.small.properties if self._is_open(prop, induction)]
         tried: list[tuple[int, Result | None]] = []
@@ -157,7 +157,9 @@ class _AnySize:
         return [Diagnostic(NoteCode.NOT_CROSS_CHECKED, f"not cross-checked by a search: {why}.")]
 
     def _holds_for(self, name: str, tried: Sequence[tuple[int, Result | None]]) -> str:
-        """Describe the sizes for which a property holds in every instance tried, and the other constants used."""
+        """Describe the sizes at which a property held in every instance tried, and the values of the other
+        constants.
+        """
         failed = {size for size, result in tried if not _holds(name, result)}
         sizes = sorted({size for size, _ in tried} - failed)
         if not sizes:
@@ -189,8 +191,9 @@ class _AnySize:
 
     @staticmethod
     def _is_final(prop: PropertyResult) -> bool:
-        """True if a result is final: a violation, or a reachability or fairness property, which induction
-        cannot prove.
+        """True if a result needs no proof for any size: it is a violation, or a reachability or fairness property.
+
+        Induction cannot prove those two classes of property.
         """
         return (
             prop.kind == "sometimes"
@@ -206,7 +209,7 @@ class _AnySize:
         if self._is_proved(prop, induction):
             if prop.verdict.evidence is not Evidence.PROVED:
                 raise InternalError(
-                    f"`{prop.name}` is proved for any size, and for this one it is {prop.verdict}"
+                    f"`{prop.name}` is proved for any size, but at this size it is {prop.verdict}"
                 )
             others = sum(name in self.claims.pre_state and name != prop.name for name in induction.invariant)
             evidence = (
@@ -245,7 +248,7 @@ class _AnySize:
         )
         if not selected and not request.deadlock:
             return None
-        with self.session.time_limit(INSTANCE_S, "looking at one instance"):
+        with self.session.time_limit(INSTANCE_S, "checking one instance"):
             return proof_of(request, self.session)
 
     def _emit_and_recheck(self, induction: InductionResult) -> tuple[str, frozenset[tuple[str, str]]] | None:

@@ -94,10 +94,10 @@ def _reject_reserved_names(declaration: Declaration) -> None:
         if prop.name in (WELL_DEFINED, DEADLOCK):
             raise SpecError(
                 "prove/reserved-name",
-                f"a proof has a claim of its own that is called `{prop.name}`",
-                why="That claim states that no step raises an error."
+                f"the name `{prop.name}` is reserved for a built-in proof goal",
+                why="That goal states that no step raises an error."
                 if prop.name == WELL_DEFINED
-                else "That claim states that a step is always enabled.",
+                else "That goal states that a step is always enabled.",
                 instead=f"Give the property another name, such as `{prop.name}_here`.",
                 at=source.at_function(prop.function),
             )
@@ -209,7 +209,7 @@ def _apply_initial_violation(
     if violation is None or result.verdict.evidence is Evidence.VIOLATED:
         return result
     if result.verdict.evidence is Evidence.PROVED:
-        raise InternalError(f"`{result.name}` is proved, and an initial state refutes it: {violation!r}")
+        raise InternalError(f"`{result.name}` is proved, but an initial state refutes it: {violation!r}")
     trace = trace_of(declaration, violation.behaviour, "counterexample")
     why = tuple(explain_refinement(refined.mappings[result.name], violation.behaviour))
     evidence = "a counterexample of 0 steps"

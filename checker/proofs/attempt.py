@@ -64,7 +64,7 @@ class LemmaSearch:
     found: tuple[Candidate, ...] = ()
     """The inferred lemmas that the proof uses."""
     tried: int = 0
-    """The number of candidates tried; 0 if the search ended early."""
+    """The number of candidate lemmas tried; 0 if the search ended early."""
     stopped: str = ""
     """The stop reason, if the search ended early."""
 

@@ -120,7 +120,7 @@ class BoundedChecker:
             answer = self.session.ask(solver, [invalid])
         if answer.status == "sat":
             self.system.validate_initial()
-            raise InternalError("Z3 finds an invalid initial state, and CPython does not")
+            raise InternalError("Z3 finds an invalid initial state, but CPython does not")
         return answer.reason
 
     def _search_next_depth(self, solver: Z3Solver, targets: list[Target], bounded: BoundedResult) -> None:
@@ -188,7 +188,7 @@ class BoundedChecker:
         if WELL_DEFINED in hits:
             if self.system.inside(moves[-1].state):
                 list(self.system.successors(moves[-1].state))  # raises the spec's own error
-            raise InternalError(f"Z3 finds that a step from {moves[-1].state!r} raises, and CPython does not")
+            raise InternalError(f"Z3 finds that a step from {moves[-1].state!r} raises, but CPython does not")
         for name in hits:
             target = next(each for each in targets if each.name == name)
             if name == DEADLOCK and self._untried and self._has_successor(moves[-1].state):
@@ -247,7 +247,7 @@ class BoundedChecker:
         """Decode the trace in a satisfying assignment, replaying each step in CPython."""
         states = [self.model.state(assignment, frame.value) for frame in self.unrolling.frames]
         if all(state != states[0] for state in self.system.initial()):
-            raise InternalError(f"Z3 begins in {states[0]!r}, and CPython does not")
+            raise InternalError(f"Z3 begins in {states[0]!r}, but CPython does not")
         moves = [Move(states[0])]
         for frame, (before, after) in zip(self.unrolling.frames, itertools.pairwise(states), strict=False):
             moves.append(self._replay_step(frame, before, after, assignment))
@@ -264,7 +264,7 @@ class BoundedChecker:
         for action, arguments, successor in self.system.successors(before):
             if successor == after:
                 return Move(after, action, arguments)
-        raise InternalError(f"Z3 steps from {before!r} to {after!r}, and CPython does not")
+        raise InternalError(f"Z3 steps from {before!r} to {after!r}, but CPython does not")
 
     def _confirm(self, target: Target, moves: tuple[Move, ...]) -> None:
         states = [move.state for move in moves]
@@ -278,7 +278,7 @@ class BoundedChecker:
             confirmed = holds is (target.kind == "sometimes")
         if not confirmed:
             raise InternalError(
-                f"Z3 finds a witness for `{target.name}` in {states[-1]!r}, and CPython does not"
+                f"Z3 finds a witness for `{target.name}` in {states[-1]!r}, but CPython does not"
             )
 
     def _has_successor(self, state: Any) -> bool:
@@ -291,7 +291,7 @@ class BoundedChecker:
 
 
 def _outcome(target: Target, bounded: BoundedResult) -> tuple[Outcome, str]:
-    """Return the outcome for a target, with the reason if the outcome is unknown."""
+    """Return the outcome of bounded model checking for one property, with the reason if it is unknown."""
     if target.name in bounded.traces:
         return ("proved" if target.kind == "sometimes" else "refuted"), ""
     if bounded.stopped:

@@ -63,7 +63,7 @@ class CandidateFormulas:
         return Claim(name, action, context, -self.holds(name, step.successor), step)
 
     def _bindings(self, frame: Frame) -> list[Binding]:
-        """Return every binding of the frame's variables."""
+        """Return every assignment of values to a clause's quantified variables."""
         if frame not in self._choices:
             names = [variable.name for variable in frame.variables]
             values = product(*(list(variable.type.members()) for variable in frame.variables))

@@ -58,7 +58,7 @@ class Consecution:
         return answer
 
     def claims(self, name: str) -> tuple[Claim, ...]:
-        """Return the non-trivial claims to prove for a conjunct, other than those about initial states."""
+        """Return the non-trivial proof obligations for a conjunct, other than those about initial states."""
         if name not in self._claims:
             theory = self.theory
             if name == DEADLOCK:

@@ -143,7 +143,7 @@ class CounterexampleBuilder:
         arguments = self._find_arguments(step, index, before, after, assignment)
         if arguments is None:
             raise InternalError(
-                f"Z3 takes `{claim.action}` from {before!r} to {after!r}, and CPython does not"
+                f"Z3 takes `{claim.action}` from {before!r} to {after!r}, but CPython does not"
             )
         return (Move(before), Move(after, index, arguments))
 
@@ -179,7 +179,7 @@ class CounterexampleBuilder:
         if claim.action != INITIAL:
             for predicate in self.system.predicates(assumed):
                 if not predicate.holds(before):
-                    raise InternalError(f"Z3 assumes `{predicate.name}` in {before!r}, and CPython does not")
+                    raise InternalError(f"Z3 assumes `{predicate.name}` in {before!r}, but CPython does not")
         if claim.conjunct == DEADLOCK:
             return self._explain_deadlock(claim, before)
         if claim.conjunct == WELL_DEFINED:
@@ -216,7 +216,7 @@ class CounterexampleBuilder:
 
     def _require_failure(self, claim: Claim, fails: bool, state: Any) -> None:
         if not fails:
-            raise InternalError(f"Z3 refutes `{claim.conjunct}` after {state!r}, and CPython does not")
+            raise InternalError(f"Z3 refutes `{claim.conjunct}` after {state!r}, but CPython does not")
 
     def describe_bound(self, failure: Failure) -> str:
         """Describe the bound that an initial state or a step exceeds."""

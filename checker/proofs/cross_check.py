@@ -30,7 +30,7 @@ MAX_CHOICES = 10_000
 """Maximum number of combinations of parameters for one action, which a search tries in every state."""
 
 ORDERS: tuple[Order, ...] = ("bfs", "dfs")
-"""One search for each: breadth first covers all short traces, and depth first reaches long ones."""
+"""The search orders, one search each: breadth first covers all short traces, and depth first reaches long ones."""
 
 EXCLUDED_BY_PROOF = ("action/raises", "action/outside-parameter", "property/raises", "state/outside-bounds")
 """Errors that a proof of `well_defined` and of the properties rules out."""

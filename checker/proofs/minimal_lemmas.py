@@ -118,7 +118,7 @@ def _shrink(
 def _start_from_cores(
     support: Support, goals: Sequence[str], kept: frozenset[str], order: Sequence[str]
 ) -> Iterator[frozenset[str]]:
-    """Yield the support of the goals when every kept conjunct is available."""
+    """Yield the conjuncts that the goals' proofs depend on when all of `kept` may be assumed."""
     subset = support.find(goals, kept)
     if subset is not None:
         yield subset
@@ -127,7 +127,7 @@ def _start_from_cores(
 def _start_from_cheapest(
     support: Support, goals: Sequence[str], kept: frozenset[str], order: Sequence[str]
 ) -> Iterator[frozenset[str]]:
-    """Yield the support of the goals, excluding ever more of the costliest lemmas while a proof remains."""
+    """Yield sets of conjuncts that prove the goals, excluding as many of the longest lemmas as possible."""
     low, high = 0, len(order)
     subset = support.find(goals, kept)
     while subset is not None:

@@ -242,7 +242,7 @@ class Prover:
         """Describe the bounds that the proof assumes; empty if nothing is proved."""
         if WELL_DEFINED not in outcome.invariant or len(outcome.invariant) == 1:
             return ()
-        self.session.begin("bounds that steps can leave")
+        self.session.begin("checking which bounds a step can exceed")
         failures = CounterexampleBuilder(self.declaration, theory, self.session)
         return tuple(
             failures.describe_bound(bound) for bound in inductor.find_exceeded_bounds(outcome.invariant)
@@ -265,7 +265,7 @@ class Prover:
         """Record counterexamples to induction for the goals and lemmas that are not inductive."""
         wanted = {*self.goals, WELL_DEFINED, *(lemma.name for lemma in self.declaration.lemmas)}
         failures = CounterexampleBuilder(self.declaration, theory, self.session)
-        self.session.begin("making counterexamples to induction small")
+        self.session.begin("minimising counterexamples to induction")
         for name, failure in outcome.failures.items():
             if name in wanted and not self.session.out_of_budget():
                 try:

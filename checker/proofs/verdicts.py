@@ -62,7 +62,7 @@ class Verdicts:
         refuted, attempt = self._refuted(name), self.attempt
         if refuted is not None:
             if name in attempt.proved:
-                raise InternalError(f"`{name}` is proved, and a behaviour violates it: {refuted.evidence}")
+                raise InternalError(f"`{name}` is proved, but a behaviour violates it: {refuted.evidence}")
             return refuted
         if name in attempt.proved:
             return evolve(blank, verdict=Verdict(Evidence.PROVED), evidence=attempt.proved[name])

@@ -89,7 +89,9 @@ def _quantified_atoms(scope: Scope, domain: Domain) -> Iterator[Atom]:
 
 
 def _is_worth_quantifying(domain: Domain, atom: Atom) -> bool:
-    """True if quantifying the atom is useful. Comparisons with every integer and "all are equal" are not."""
+    """True if an atom is worth quantifying universally; false for comparisons with every integer and "all are
+    equal".
+    """
     if len(atom.uses) > 2 or (isinstance(domain.type, IntType) and isinstance(atom.expr, Equal | Less)):
         return False
     return len(atom.uses) == 1 or not isinstance(atom.expr, Equal)

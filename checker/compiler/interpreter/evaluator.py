@@ -90,7 +90,7 @@ def _literal(_: Evaluator, node: nodes.Literal) -> Evaluate:
 def _constant(evaluator: Evaluator, node: nodes.Constant) -> Evaluate:
     if node.name not in evaluator.constants:
         return _stuck(
-            evaluator, nodes.Stuck("its value is given when the program runs", type=node.type, at=node.at)
+            evaluator, nodes.Stuck("its value is only known at run time", type=node.type, at=node.at)
         )
     value = evaluator.constants[node.name]
     return lambda env: value
@@ -237,7 +237,9 @@ def _update(evaluator: Evaluator, node: nodes.Update) -> Evaluate:
 
 
 def type_test(type_: FiniteType) -> Callable[[Any], bool]:
-    """Return a test for membership of a type. It checks only the Python class, which identifies a union option."""
+    """Return a predicate for "the value has this type". It checks only the Python class, as that suffices in
+    a union.
+    """
     match type_:
         case BoolType():
             cls: Any = bool
@@ -311,7 +313,7 @@ def compile_unary(evaluator: Evaluator, function: Callable[[Any], Any], operand:
 def compile_partial(
     evaluator: Evaluator, node: Expr, function: Callable[..., Any], *operands: Expr
 ) -> Evaluate:
-    """Compile an operation that is stuck if `function` raises IndexError, KeyError or ValueError."""
+    """Compile an operation that raises `Stuck` if `function` raises IndexError, KeyError or ValueError."""
     codes = [evaluator.compile(operand) for operand in operands]
 
     def evaluate(env: Environment) -> Any:
@@ -460,11 +462,11 @@ def _support(evaluator: Evaluator, node: nodes.Support) -> Evaluate:
 
 
 BindingIterator = Callable[[Environment], Iterator[None]]
-"""A generator that writes each binding of some qualifiers into the environment, and yields once for each."""
+"""A generator that runs a comprehension's clauses, storing the loop variables in the environment before each yield."""
 
 
 def compile_qualifiers(evaluator: Evaluator, qualifiers: tuple[Qualifier, ...]) -> BindingIterator:
-    """Compile qualifiers to nested loops, with the last qualifier innermost."""
+    """Compile a comprehension's clauses (`For`, `Where`, `With`) to nested loops, with the last clause innermost."""
     if not qualifiers:
         return lambda env: iter((None,))
     first, rest = qualifiers[0], compile_qualifiers(evaluator, qualifiers[1:])
@@ -520,7 +522,7 @@ def _map_comprehension(evaluator: Evaluator, node: nodes.MapComprehension) -> Ev
     def evaluate(env: Environment) -> Any:
         table = {key(env): value(env) for _ in bindings(env)}
         if table.keys() != keys:
-            raise Stuck(f"not every {type_} has a value, or others have", node.at)
+            raise Stuck(f"the map's keys are not exactly the values of {type_}", node.at)
         return Map(table)
 
     return evaluate

@@ -72,7 +72,7 @@ class Constant(_Node):
 
 @frozen
 class Local(_Node):
-    """A reference to a parameter, or to a variable bound by `Let`, `Fold` or a qualifier."""
+    """A reference to a parameter, or to a variable bound by `Let`, `Fold` or a comprehension clause."""
 
     name: str
 
@@ -202,7 +202,7 @@ class Update(_Node):
 
 @frozen
 class Is(_Node):
-    """True if a union value belongs to `option`, which is one of `UnionType.options`."""
+    """True if a union value has the member type `option`, which is one of `UnionType.options`."""
 
     value: Expr
     option: FiniteType
@@ -323,7 +323,7 @@ class Member(_Node):
 
 @frozen
 class Every(_Node):
-    """The set of all values of the item type of this node's `SetType`."""
+    """The set of all values of a type, namely the item type of this node's `SetType`."""
 
 
 @frozen
@@ -364,7 +364,7 @@ class Subsets(_Node):
 
 @frozen
 class Fill(_Node):
-    """The map of this node's type that has the same value at every key."""
+    """A constant map: it has the same value at every key of this node's map type."""
 
     value: Expr
 
@@ -458,7 +458,7 @@ class Support(_Node):
 
 @frozen
 class For:
-    """A qualifier that binds `name` to each item of a sequence or set, key of a map, or distinct member of a bag."""
+    """A comprehension clause that binds `name` to each item of a sequence or set, map key, or distinct bag member."""
 
     name: str
     domain: Expr
@@ -466,14 +466,14 @@ class For:
 
 @frozen
 class Where:
-    """A qualifier that skips the bindings for which `test` is false."""
+    """A comprehension clause that skips the iterations in which `test` is false."""
 
     test: Expr
 
 
 @frozen
 class With:
-    """A qualifier that binds `name` to `value` for the remaining qualifiers and the body."""
+    """A comprehension clause that binds `name` to `value` for the remaining clauses and the body."""
 
     name: str
     value: Expr
@@ -484,7 +484,7 @@ Qualifier = For | Where | With
 
 @frozen
 class Quantifier(_Node):
-    """True if the body holds for all, or for any, of the bindings that the qualifiers generate."""
+    """Python's `all` or `any`: true if the body holds in every iteration of the clauses, or in at least one."""
 
     kind: OneOf["all", "any"]
     qualifiers: tuple[Qualifier, ...]

@@ -49,7 +49,7 @@ def format_program(program: Program, *, coercions: bool = False) -> str:
 
 
 def format_definition(definition: Definition, *, coercions: bool = False, mark: Expr | None = None) -> str:
-    """Format one function, action, predicate or marking. The node `mark` is highlighted as `⟦…⟧`."""
+    """Format one function, action, predicate or step-labelling rule. The node `mark` is highlighted as `⟦…⟧`."""
     printer = Printer(coercions=coercions, mark=mark)
     lines = [_heading(definition, printer)]
     if isinstance(definition, Transition):
@@ -200,11 +200,11 @@ class Printer:
         return level, Group(tuple(parts))
 
     def qualifiers(self, qualifiers: tuple[Qualifier, ...]) -> Doc:
-        """Format a list of qualifiers, such as `a in S, where P, b in T`."""
+        """Format the clauses of a comprehension or quantifier, such as `a in S, where P, b in T`."""
         return join_docs([self.qualifier(q) for q in qualifiers])
 
     def qualifier(self, qualifier: Qualifier) -> Doc:
-        """Format a single qualifier."""
+        """Format one clause of a comprehension or quantifier."""
         if isinstance(qualifier, For):
             return (qualifier.name, " in ", self.operand(qualifier.domain, OR))
         if isinstance(qualifier, Where):

@@ -150,7 +150,7 @@ class Program:
     marks: int | None = None
 
     def conditions(self) -> Iterator[Expr]:
-        """Yield the root expression of every predicate and marking."""
+        """Yield the top-level expression of every predicate and step-labelling rule."""
         yield from (
             predicate.body for predicate in (*self.properties, *self.final, *self.boundary, *self.atoms)
         )
@@ -160,7 +160,7 @@ class Program:
                 yield marking.where
 
     def properties_of_kind(self, kind: PropertyKind) -> tuple[Predicate, ...]:
-        """Return the properties of one kind. Lemmas count as `always`."""
+        """Return the properties with the given `PropertyKind`. Lemmas count as `always`."""
         kinds = {kind, "lemma"} if kind == "always" else {kind}
         return tuple(predicate for predicate in self.properties if predicate.kind in kinds)
 

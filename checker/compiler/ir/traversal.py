@@ -21,7 +21,7 @@ _SLOTS: dict[type[Any], tuple[str, ...]] = {
 
 
 def operands(node: Expr | Qualifier) -> Iterator[Expr]:
-    """Yield a node's direct operands in evaluation order, including those inside its qualifiers."""
+    """Yield a node's direct operands in evaluation order, including those in its comprehension clauses."""
     for name in _SLOTS[type(node)]:
         yield from _operands_in(getattr(node, name))
 

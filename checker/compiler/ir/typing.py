@@ -28,7 +28,7 @@ def same_type(left: FiniteType, right: FiniteType) -> bool:
 
 
 def options(type_: FiniteType) -> tuple[FiniteType, ...]:
-    """Return the options of a union type. Any other type is its own single option."""
+    """Return the member types ("options") of a union. For any other type, return just that type."""
     return type_.options if isinstance(type_, UnionType) else (type_,)
 
 
@@ -62,7 +62,7 @@ def is_subtype(source: FiniteType, target: FiniteType) -> bool:
 
 
 def option_for(type_: FiniteType, target: FiniteType) -> FiniteType | None:
-    """Return the option of `target` that a non-union type coerces to, preferring an exact match, or None."""
+    """Return the member type of `target` that a non-union type coerces to, preferring an exact match, or None."""
     candidates = options(target)
     exact = next((option for option in candidates if same_type(type_, option)), None)
     return exact or next((option for option in candidates if is_subtype(type_, option)), None)
@@ -117,7 +117,7 @@ def _union(left: FiniteType, right: FiniteType) -> FiniteType:
 
 
 def _same_class(left: FiniteType, right: FiniteType) -> bool:
-    """True if two union options have the same Python class and differ only in their contents."""
+    """True if two member types of a union have the same Python class and differ only in their contents."""
     if type(left) is not type(right):
         return {type(left), type(right)} == {TupleType, SeqType}
     return getattr(left, "cls", None) is getattr(right, "cls", None)
@@ -156,7 +156,7 @@ def is_ordered(type_: FiniteType) -> bool:
 
 
 def holds_identity(value: Any) -> bool:
-    """True if a value is, or contains, an identity of a sort."""
+    """True if a value is, or contains, a member of a sort (such as a node identity)."""
     if isinstance(value, Sort):
         return True
     if isinstance(value, tuple | frozenset | Bag):

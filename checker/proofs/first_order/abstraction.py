@@ -38,7 +38,7 @@ MIN_DEPTH = 2
 CACHE_SIZE = 20_000
 
 Shape = tuple[Formula, tuple[Variable, ...], bool]
-"""A subformula with canonical variable names, its actual free variables, and its polarity."""
+"""A subformula in canonical form (with its variables renamed), its original free variables, and its polarity."""
 
 
 def abstract_repeated(formulas: Sequence[Formula], others: Sequence[Formula] = ()) -> list[Formula] | None:

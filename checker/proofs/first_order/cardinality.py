@@ -154,7 +154,7 @@ def _has_distinct(m: Evaluator, members: CollectionValue, count: int) -> Formula
 
 
 def _distinct_witnesses(m: Evaluator, members: CollectionValue, indices: Sequence[int]) -> Formula:
-    """Return the formula that the generators at the given indices produce distinct members."""
+    """Return the formula that a set has distinct members, one from each of its `generators` at `indices`."""
     generators: list[MemberGenerator] = [members.generators()[index] for index in indices]
     distinct = [neg(equal(m, one.value, other.value)) for one, other in combinations(generators, 2)]
     variables = [variable for generator in generators for variable in generator.variables]

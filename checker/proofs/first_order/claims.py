@@ -103,7 +103,8 @@ class Claims:
         return Claim(name, EVERY_STATE, self.pre_state[name].violation)
 
     def holds_out_of_bounds(self, name: str) -> Iterator[tuple[Claim, Claim]]:
-        """Yield two alternative claims per step: it exceeds no bound, or the conjunct holds when it does.
+        """Yield two proof obligations per step, either of which suffices: the step exceeds no bound, or the
+        conjunct holds in every successor that does.
 
         `holds_in_state` assumes the bounds of the state's types, but a search also checks successors that
         exceed them.

@@ -48,7 +48,7 @@ from checker.proofs.first_order.values import (
 
 
 def generators_of(m: Evaluator, collection: Value) -> Sequence[MemberGenerator]:
-    """Return the generators of the items that a loop over a collection visits."""
+    """Describe the items that a loop over a collection visits, as set-builder terms (`MemberGenerator`)."""
     match collection:
         case Items(items=items):
             return [MemberGenerator((), TRUE, item) for item in items]
@@ -81,7 +81,7 @@ def set_of(m: Evaluator, items: Sequence[Value]) -> CollectionValue:
 def from_generators(
     m: Evaluator, generators: Callable[[], Sequence[MemberGenerator]], counted: CollectionValue | None = None
 ) -> CollectionValue:
-    """Return the set of values that the generators produce, or the sequence of them if `counted` is given."""
+    """Build a set from set-builder terms (`MemberGenerator`), or a sequence if `counted` is given."""
 
     def has(value: Value) -> Formula:
         return disj(

@@ -124,7 +124,7 @@ def select(m: Evaluator, choices: Sequence[Choice]) -> Value:
 
 
 def _is_mergeable(value: Value) -> bool:
-    """True if a value can be merged with others that have its tag. Unions and sequences of unknown length cannot."""
+    """True if a value can be merged with others of the same type. Unions and sequences of unknown length cannot."""
     return not isinstance(value, Options) and not (
         isinstance(value, CollectionValue) and value.counted is not None
     )

@@ -27,7 +27,7 @@ SHORT, SOON, LATER, LAST = 100_000, 400_000, 1_000_000, 4_000_000
 """Step limits for Z3, worth about 0.1 s, 0.4 s, 1 s and 4 s."""
 
 QUICK = (Effort("repeated", SHORT), Effort("relations", SOON), Effort("relations", SOON, 1))
-"""The schedule for optional queries, and for the most promising set of assumptions."""
+"""The short schedule of solver attempts, for optional queries and for the most promising set of assumptions."""
 
 FIRST = (*QUICK, Effort("functions", SOON), Effort("relations", LATER, 2), Effort("relations", LATER, 3))
 """The default schedule. The hardest claim in the library takes 200,000 to 750,000 steps, depending on the seed."""

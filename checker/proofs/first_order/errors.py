@@ -30,4 +30,4 @@ class Unsupported(Exception):
 
 
 class AlwaysStuck(Exception):
-    """Raised when evaluating an expression is stuck for all values of its variables."""
+    """Raised when evaluating an expression fails for all values of its variables."""

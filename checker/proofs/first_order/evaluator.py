@@ -64,7 +64,7 @@ class Evaluator:
         return expect(Formula, self.value(node, env))
 
     def fail(self, condition: Formula) -> None:
-        """Record that evaluation is stuck when `condition` holds."""
+        """Record that evaluation fails (Python would raise) when `condition` holds."""
         self.stuck = disj((self.stuck, condition))
 
     def value_under(
@@ -103,9 +103,7 @@ class Evaluator:
 
     @contextmanager
     def reevaluating(self) -> Iterator[None]:
-        """Discard the stuck conditions of the block, which re-evaluates an expression whose conditions are
-        already recorded.
-        """
+        """Ignore evaluation failures inside the block, which re-evaluates an expression whose failures are recorded."""
         before = self.stuck
         try:
             yield

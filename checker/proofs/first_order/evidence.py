@@ -62,7 +62,7 @@ def recheck_conditions(
             name = f"{answer.solver} {answer.version}"
             if answer.status == "sat":
                 raise InternalError(
-                    f"Z3 proves `{claim.conjunct}` for any size, and {name} has a counterexample"
+                    f"Z3 proves `{claim.conjunct}` for any size, but {name} has a counterexample"
                 )
             if answer.status == "unknown":
                 unconfirmed.add((claim.conjunct, claim.action))

@@ -52,7 +52,7 @@ class FreeConstants:
     values: Mapping[str, Any] = field(factory=dict, eq=False)
     """The value of every constant in the given instance of the model."""
     unread: frozenset[str] = frozenset()
-    """Free bounds that prune no behaviour: a behaviour that exceeds one is a behaviour of a larger instance."""
+    """Free bounds that the spec never reads. A behaviour that exceeds one is a behaviour of a larger instance."""
 
     def __contains__(self, name: object) -> bool:
         return name in self.sizes or name in self.upper_bounds or name in self.quorums
@@ -166,7 +166,7 @@ def _conditions(model: Model[Any]) -> dict[str, str]:
 
 
 def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> QuorumFamily:
-    """Return the quorum family whose size is the constant `name`, over the sort that its condition mentions."""
+    """Return the family of quorums whose size is the constant `name`, over the sort in its `Provided` condition."""
     named = sorted(identifiers_in(condition) & set(sizes))
     if len(named) != 1:
         raise SpecError(

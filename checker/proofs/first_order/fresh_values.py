@@ -71,7 +71,7 @@ from checker.proofs.first_order.values import (
 )
 
 Shape = tuple[Label, tuple[Sort, ...]]
-"""The label and term sorts shared by the set members that one relation encodes."""
+"""The structure and argument sorts shared by the set members that one relation encodes."""
 
 MAX_ENUMERATED = 4
 """An integer type with at most this many values is encoded by cases, which allows adding it to other integers."""
@@ -222,8 +222,9 @@ class FreshValueBuilder:
         return CollectionValue(has, generators)
 
     def _relation(self, case: Decomposition, members: MemberGenerator) -> Symbol:
-        """Return the relation for set members of one shape, with an axiom that they are among the values of
-        `members`.
+        """Return the membership relation for set members of one structure, such as one message class.
+
+        An axiom restricts the relation to the values that `members` describes.
         """
         label, sorts = _shape(case)
         symbol = self._symbol(format_label(label), None, sorts, label)

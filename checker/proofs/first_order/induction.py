@@ -46,7 +46,7 @@ class InductionResult:
     derived: dict[str, list[ClaimProof]] = field(factory=dict)
     """The conjuncts that the others imply in every state, including successors that exceed a bound."""
     tried: set[str] = field(factory=set)
-    """The conjuncts that have been tested for being derived."""
+    """The conjuncts for which the prover has already checked whether the others imply them."""
     undecided: dict[str, str] = field(factory=dict)
     """The dropped conjuncts, each with the action and the reason."""
     proved: dict[ClaimKey, list[ClaimProof]] = field(factory=dict)
@@ -150,7 +150,7 @@ class InductionProver:
         return name in self.claims.pre_state and self.claims.predicates[name].kind == "always"
 
     def _check_conjunct(self, result: InductionResult, name: str) -> None:
-        """Prove that a conjunct is derived from the others, or else that it is inductive."""
+        """Prove that the other conjuncts imply a conjunct, or else that it is inductive."""
         if name in result.derived and not self._is_still_valid(result, result.derived[name]):
             del result.derived[name]
             result.tried.discard(name)
@@ -176,7 +176,9 @@ class InductionProver:
         return all(set(proof.condition.assumed) <= set(result.invariant) for proof in proved)
 
     def _try_to_derive(self, result: InductionResult, name: str) -> None:
-        """Try to derive a conjunct from the conjuncts that are not themselves derived."""
+        """Try to prove that a conjunct follows from the others, excluding those that were themselves proved
+        this way.
+        """
         conditions = partial(self._conditions, result, without=name)
         in_bounds = [conditions(self.claims.holds_in_state(name))]
         out_of_bounds = (
@@ -228,8 +230,8 @@ class InductionProver:
         self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
 
     def _queries(self, result: InductionResult, name: str, action: str) -> tuple[list[list[Condition]], str]:
-        """Return the alternative conditions for each claim of a conjunct and action, or the reason why there
-        are none.
+        """Return the alternative verification conditions for each obligation of a conjunct and action, or why
+        there are none.
         """
         try:
             return [self._conditions(result, claim) for claim in self._claims(name, action)], ""

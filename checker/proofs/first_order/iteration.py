@@ -62,7 +62,7 @@ class Binding:
 
 
 def bind_qualifiers(m: Evaluator, qualifiers: Sequence[Qualifier], env: Environment) -> list[Binding]:
-    """Return all symbolic bindings of the qualifiers."""
+    """Return all symbolic bindings of the variables in a list of comprehension clauses."""
     bindings = [Binding((), TRUE, env)]
     for qualifier in qualifiers:
         bindings = [
@@ -156,7 +156,7 @@ def _elements(m: Evaluator, node: nodes.Comprehension, env: Environment) -> list
 
 
 def _iteration_generator(binding: Binding) -> MemberGenerator:
-    """Return a generator of iterations instead of elements, so that equal elements are counted separately."""
+    """Describe a comprehension's iterations instead of its elements, so that equal elements are counted separately."""
     identity = binding.identity
     if identity is None:
         raise Unsupported("counting the items of a sequence that may contain duplicates")

@@ -113,7 +113,7 @@ class _Search:
 
     @property
     def is_ready(self) -> bool:
-        """True if another attempt can start."""
+        """True if another solver attempt at this claim can start."""
         may_start = self._started == self._finished or self._finished >= PARALLEL_AFTER
         return may_start and bool(self._schedule) and self._proved is None
 

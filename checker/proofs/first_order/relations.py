@@ -150,7 +150,9 @@ class _Rewriter:
         return forall((value,), implies(equals, self._atom(rest, bound.union((value,)))))
 
     def _compare_applications(self, atom: Atom, left: Term, right: Term) -> Formula:
-        """Compare two function applications through the values that are at most, or equal to, each of them."""
+        """Rewrite a comparison `f(a) <= g(b)` or `f(a) == g(b)` by quantifying over a value that is compared
+        with both.
+        """
         other = fresh(left.sort)
         if left.sort == INTEGER:
             below, above = self._at_most(other, left), self._at_most(other, right)

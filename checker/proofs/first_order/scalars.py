@@ -261,7 +261,7 @@ def _update(m: Evaluator, node: nodes.Update, env: Environment) -> Value:
 
 
 def _cases_of(m: Evaluator, union: Expr, option: FiniteType, env: Environment) -> list[tuple[Formula, Value]]:
-    """Return the cases in which a union value has the given option."""
+    """Return the guarded cases in which a union value has the given member type."""
     wanted = tag_of(option)
     if sum(tag_of(each) == wanted for each in options(union.type)) > 1:
         raise Unsupported(f"distinguishing the options of `{union.type}`")

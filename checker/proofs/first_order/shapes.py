@@ -77,7 +77,7 @@ def sort_of(type_: SortType) -> Sort:
 
 
 def every(m: Evaluator, type_: FiniteType) -> list[MemberGenerator]:
-    """Return generators for all values of a type, one per shape."""
+    """Describe all values of a type as set-builder terms, one per structure (such as one per message class)."""
     match type_:
         case SortType():
             element = fresh(sort_of(type_))
@@ -205,7 +205,7 @@ def require_same_keys(m: Evaluator, left: FiniteType, right: FiniteType) -> None
     if domain_of(m, left) != domain_of(m, right):
         raise Unsupported(
             f"a map with the keys `{right}` in place of one with the keys `{left}`",
-            "Use one type of keys for both maps.",
+            "Use the same key type for both maps.",
         )
 
 
@@ -218,8 +218,9 @@ def domain_of(m: Evaluator, type_: FiniteType) -> Any:
 
 
 def require_keys(m: Evaluator, type_: FiniteType, value: Value) -> None:
-    """Raise `Unsupported` unless each map in a value has the keys of its type: a missing key is an error, not
-    a bound.
+    """Raise `Unsupported` unless each map in a value has exactly the keys that its type requires.
+
+    A missing key is an error in the spec, so it cannot be treated as an exceeded bound.
     """
     for option in type_.options if isinstance(type_, UnionType) else (type_,):
         for _, inner in cases_with_tag(value, tag_of(option)) if contains(option, MapType) else ():
@@ -247,7 +248,7 @@ HOLE: Label = (...,)
 
 
 def format_label(label: Label) -> str:
-    """Format a label as the suffix of a symbol name."""
+    """Format a `Label` (the structure of a value) as the suffix of a symbol name."""
     words = [
         getattr(part, "name", None) or getattr(part, "__name__", str(part))
         for part in label
@@ -258,7 +259,7 @@ def format_label(label: Label) -> str:
 
 @frozen
 class Decomposition:
-    """One case of a decomposed value: when `condition` holds, the value has this label and these terms."""
+    """One case of a decomposed value: when `condition` holds, it has the structure `label`, filled in with `terms`."""
 
     condition: Formula
     label: Label
@@ -266,7 +267,7 @@ class Decomposition:
 
 
 def decompose(m: Evaluator, value: Value) -> list[Decomposition]:
-    """Decompose a value into its possible shapes. Exactly one of their conditions holds."""
+    """Split a value into one case per structure that it may have. Exactly one of their conditions holds."""
     return [case for case in _decompose(m, value) if case.condition != FALSE]
 
 

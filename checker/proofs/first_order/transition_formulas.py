@@ -102,7 +102,7 @@ class FormulaModel:
     def steps(self, transition: Transition, state: Value | None) -> Steps:
         """Encode an action from `state`, or an initialiser if `state` is None. Raises `Unsupported`."""
         if transition.guards:
-            raise InternalError(f"`{transition.name}` has guards, which only the passes make")
+            raise InternalError(f"`{transition.name}` has guards, which only the optimisation passes add")
         m = self.machine
         m.stuck = FALSE
         env: Environment = {} if transition.state is None else {transition.state: cast(Value, state)}

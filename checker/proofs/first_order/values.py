@@ -166,7 +166,7 @@ def constant_value(value: Value) -> int | None:
 
 
 def tag(value: Value) -> Any:
-    """Return the tag that identifies a value's option in a union. The value must not itself be a union."""
+    """Return the tag that identifies a value's type within a union. The value must not itself be a union."""
     match value:
         case Formula():
             return bool
@@ -210,7 +210,7 @@ def cases_with_tag(value: Value, wanted: Any) -> list[tuple[Formula, Value]]:
 
 
 def options(value: Value) -> tuple[tuple[Formula, Value], ...]:
-    """Return the guarded cases of a value, each with a single tag."""
+    """Return a value as (condition, value) cases, none of which is a union."""
     if not isinstance(value, Options):
         return ((TRUE, value),)
     return value.cases

@@ -67,9 +67,10 @@ class Guard:
 
 @frozen
 class Term:
-    """An expression, with the variables that it uses, words for naming lemmas, and a complexity weight.
+    """An expression that can appear in a candidate lemma.
 
-    The term is undefined when its `guard` holds.
+    It records the variables that it uses, words from which to name the lemma, and a complexity weight. The
+    term is undefined when its `guard` holds.
     """
 
     source: str

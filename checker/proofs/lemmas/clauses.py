@@ -45,7 +45,7 @@ MAX_CLAUSES = 400_000
 
 @frozen
 class FrameClause:
-    """A clause over the variables of a frame. `cost` is its number of literals, then its total weight."""
+    """A clause with its quantified variables (`frame`). `cost` is its number of literals, then their complexity."""
 
     cost: tuple[int, int]
     frame: Frame
@@ -123,7 +123,7 @@ def _random_states(instance: Instance) -> list[Any]:
 
 
 def _is_tautology(random_table: Table, clause: Clause) -> bool:
-    """True if the clause holds in all random states, although independent literals would often fail together."""
+    """True if a clause is probably a tautology: it holds in all random states, and that is unlikely to be chance."""
     if not random_table.columns or not random_table.holds(clause):
         return False
     return len(clause) == 1 or random_table.expected_failures(clause) >= MIN_EXPECTED_FAILURES

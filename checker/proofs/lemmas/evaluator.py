@@ -49,7 +49,7 @@ class Frame:
 
 
 def frames(scope: Scope) -> Iterator[Frame]:
-    """Yield all frames of at most two variables, smallest first."""
+    """Yield every set of at most two variables that a clause may quantify over, smallest first."""
     domains = scope.domains
     yield Frame(())
     yield from (Frame((domain.first,)) for domain in domains)

@@ -28,7 +28,7 @@ _ABBREVIATIONS: tuple[Callable[[Words], Words], ...] = (
     lambda words: words if len(words) < 3 else (words[0], words[-1]),
     lambda words: words[-1:],
 )
-"""Ways to abbreviate the words of an atom, from longest to shortest. They favour the first and last words."""
+"""Ways to shorten an atom's words in a lemma name, from longest to shortest. They favour the first and last words."""
 
 
 def premises_first(literals: Sequence[SignedAtom]) -> list[SignedAtom]:
@@ -37,7 +37,7 @@ def premises_first(literals: Sequence[SignedAtom]) -> list[SignedAtom]:
 
 
 def suggest_name(literals: Sequence[SignedAtom]) -> str:
-    """Derive a lemma name from the atoms' words, abbreviated to fit; empty if no valid name results."""
+    """Derive a lemma name from the words that describe its atoms, abbreviated to fit; empty if none is valid."""
     negated = [literal.atom.words for literal in literals if literal.is_premise]
     premises = [words for words in negated if words[0] not in _NEGATED_WORDS]
     conclusions = [literal.atom.words for literal in literals if not literal.is_premise]
@@ -54,7 +54,7 @@ def suggest_name(literals: Sequence[SignedAtom]) -> str:
 
 
 _NEGATED_WORDS = {"nowhere": "somewhere", "no": "some"}
-"""The replacement for an atom's first word when the atom is negated."""
+"""For lemma names: the word that replaces an atom's first word when the atom is negated."""
 
 
 def _join_words(premises: list[Words], conclusions: list[Words]) -> str:

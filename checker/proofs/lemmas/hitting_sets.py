@@ -14,7 +14,7 @@ Clause = tuple[int, ...]
 
 
 class Table:
-    """A truth table, indexed both by column (which literals hold) and by literal (which columns it misses)."""
+    """A truth table, indexed both by column (which literals hold) and by literal (the columns where it is false)."""
 
     def __init__(self, atoms: int, columns: Sequence[int], unused: Iterable[int] = ()) -> None:
         self.literals = 2 * atoms

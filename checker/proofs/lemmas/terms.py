@@ -29,7 +29,7 @@ from checker.proofs.lemmas.atoms import Guard, Term, Variable, as_type, constant
 from checker.proofs.lemmas.scope import Scope
 
 MAX_VALUES = 24
-"""A type that would give more value terms than this gives none."""
+"""Maximum number of terms for the values of one type. A type with more is skipped."""
 
 MAX_NUMBERS = 4
 """Integer types up to this size are enumerated. Larger ones contribute only their bounds, 0 and 1."""
@@ -106,14 +106,14 @@ class Terms:
             yield from (term for term in self._components(inside, 1) if not isinstance(term.type, UnionType))
 
     def _is_expressible(self, option: RecordType | IntType) -> bool:
-        """True if there are variables for every integer and sort in a union option."""
+        """True if quantified variables are available for every integer and sort in a member type of a union."""
         types = [option] if isinstance(option, IntType) else [type_ for _, type_ in option.fields]
         return all(
             self.variables_of(type_) for type_ in types if isinstance(type_, IntType | SortType)
         ) and not any(isinstance(type_, RecordType) for type_ in types)
 
     def _guard(self, part: Term, option: FiniteType, type_: UnionType) -> Guard | None:
-        """Return the test that a component is not the given option of its union type, if that can be written."""
+        """Return the test that a state component does not have the given member type of its union, if expressible."""
         none = next((member for member in type_.options if isinstance(member, NoneType)), None)
         if none is not None and len(type_.options) == 2:
             return Guard(f"{part.source} is None", Is(part.expr, none, type=BOOL))

@@ -31,11 +31,11 @@ class TruthTables:
         self._cells = {uses: evaluator.cells(group, sample) for uses, group in self._groups.items()}
 
     def atoms(self, frame: Frame) -> list[Atom]:
-        """Return the atoms that use only the frame's variables."""
+        """Return the atoms that use only the quantified variables in `frame`."""
         return [atom for uses, group in self._groups.items() if uses <= frame.names for atom in group]
 
     def columns(self, frame: Frame) -> list[int]:
-        """Return a bit mask of the frame's true atoms for each state and each binding of the frame's variables."""
+        """Return a bit mask of the true atoms for each state and each binding of the variables in `frame`."""
         names = [variable.name for variable in frame.variables]
         choices = list(product(*[self._values[name] for name in names]))
         masks = [0] * (self._states * len(choices))

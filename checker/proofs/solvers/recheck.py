@@ -98,7 +98,7 @@ def _parse_outcome(code: int, output: str, memory_mb: int) -> tuple[Status, str]
     if code == OUT_OF_MEMORY or "memory" in output or "bad_alloc" in output:
         return "unknown", f"memory: more than {memory_mb} MB"
     if code < 0:
-        return "unknown", f"the solver died of signal {-code}; it was allowed {memory_mb} MB"
+        return "unknown", f"the solver was killed by signal {-code}; it was allowed {memory_mb} MB"
     if code > 0:
         return "unknown", f"the solver ended with exit code {code}"
     first, _, rest = output.partition(" ")

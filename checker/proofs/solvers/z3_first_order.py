@@ -77,7 +77,7 @@ class FirstOrderQuery:
         """Wait for the answer, then close the query. Call this at most once."""
         z3, context, solver = self._z3, self._context, self._solver
         if not context:
-            raise InternalError("a query is used after it was closed")
+            raise InternalError("the query was used after it was closed")
         try:
             if self._refused is not None:
                 return self._refused

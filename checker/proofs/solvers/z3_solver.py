@@ -65,9 +65,9 @@ class Z3Solver:
         minimal.
         """
         if not self._context:
-            raise InternalError("a solver is used after it was closed")
+            raise InternalError("the solver was used after it was closed")
         if self._thread and self._thread.running:
-            raise InternalError("a solver is used while it runs")
+            raise InternalError("the solver was used while it was running")
         watch = Stopwatch(timeout_s, self._stopped)
         if FALSE in assumptions:
             return Answer("unsat", watch.seconds, core=(FALSE,))

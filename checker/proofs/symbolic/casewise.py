@@ -25,7 +25,7 @@ MAX_PAIRS = 4_096
 R = TypeVar("R", bound=Hashable)
 
 Rectangles = dict[frozenset[int], list[int]]
-"""A set of pairs of cases: maps each set of right values to the left values that pair with all of them."""
+"""A compact set of (left, right) value pairs: maps each set of right values to the left values paired with them all."""
 
 
 def from_cases(conditions: Mapping[int, Lit]) -> Cases:

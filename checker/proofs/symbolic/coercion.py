@@ -30,7 +30,7 @@ from checker.proofs.symbolic.values import (
 
 
 def option_index(type_: UnionType, option: FiniteType) -> int:
-    """Return the index of an option in a union type."""
+    """Return the index of a member type in a union type."""
     return type_.options.index(option)
 
 
@@ -76,7 +76,7 @@ def _to_union(c: Circuit, value: Value, source: FiniteType, target: UnionType) -
 
 
 def _matching_option(union: UnionType, option: FiniteType) -> int:
-    """Return the index of the union option that equals the given type, or else is compatible with it."""
+    """Return the index of the union's member type that equals the given type, or else is compatible with it."""
     if option in union.options:
         return union.options.index(option)
     return next(index for index, other in enumerate(union.options) if _is_compatible(option, other))

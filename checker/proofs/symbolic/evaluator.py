@@ -62,7 +62,7 @@ class Evaluator:
             self.path = before
 
     def fail(self, condition: Lit) -> None:
-        """Record that evaluation is stuck when both the path condition and `condition` hold."""
+        """Record that evaluation fails (Python would raise) when both the path condition and `condition` hold."""
         self.stuck = self.circuit.either(self.stuck, self.circuit.both(self.path, condition))
 
     def call(self, function: str, arguments: tuple[Value, ...]) -> Value:
@@ -81,7 +81,9 @@ class Evaluator:
         return result[0]
 
     def evaluate_isolated(self, node: Expr, env: Environment) -> tuple[Value, Lit]:
-        """Evaluate an expression under a true path condition. Return its value and its own stuck condition."""
+        """Evaluate an expression, ignoring the current path condition. Return its value and the condition
+        that it fails.
+        """
         path, stuck = self.path, self.stuck
         self.path, self.stuck = TRUE, FALSE
         try:

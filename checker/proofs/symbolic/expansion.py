@@ -50,7 +50,7 @@ def _bits(c: Circuit, type_: FiniteType, value: Bits, limit: int) -> Expansion |
 def _expand_parts(
     c: Circuit, parts: Iterable[tuple[FiniteType, Value]], limit: int
 ) -> list[tuple[tuple[Any, ...], Lit]] | None:
-    """Return every combination of the parts' possible values with its condition, or None if there are too many."""
+    """Return each combination of the components' possible values with its condition, or None if there are too many."""
     combinations: list[tuple[tuple[Any, ...], Lit]] = [((), TRUE)]
     for type_, part in parts:
         expanded = expand(c, type_, part, limit)

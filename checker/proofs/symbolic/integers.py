@@ -295,7 +295,7 @@ def select(c: Circuit, options: Sequence[tuple[Lit, Number]]) -> Number:
 
 
 def _case_conditions(number: Cases) -> Mapping[int, Lit]:
-    """Return the condition of each case, simplified to TRUE if there is only one."""
+    """Return the condition for each possible value of a number, simplified to TRUE if there is only one value."""
     return casewise.from_cases(number.cases).cases
 
 

@@ -80,7 +80,7 @@ def bindings(
 def bind_qualifiers(
     m: Evaluator, qualifiers: tuple[Qualifier, ...], env: Environment, condition: Lit = TRUE
 ) -> Generator[Lit, None, None]:
-    """Yield the condition of each binding of the qualifiers, after storing that binding in `env`.
+    """Unroll comprehension clauses: store each binding of their variables in `env`, then yield its condition.
 
     While the caller handles a binding, the evaluator's path condition includes the binding's condition.
     """
@@ -110,7 +110,7 @@ def bind_qualifiers(
 
 
 def _quantifier(m: Evaluator, node: nodes.Quantifier, env: Environment) -> Value:
-    """Evaluate `all` or `any` with short-circuiting: items after the deciding one cannot make evaluation stuck."""
+    """Evaluate `all` or `any` with short-circuiting: items after the one that decides the result cannot raise."""
     c, forall = m.circuit, node.kind == "all"
     undecided, stuck = TRUE, m.stuck
     m.stuck = FALSE

@@ -79,7 +79,7 @@ def _lift_option(type_: UnionType, value: Any) -> Value:
 
 
 def option_of(type_: UnionType, value: Any) -> int:
-    """Return the index of the union option that a value belongs to, ignoring bounds."""
+    """Return the index of the union's member type that a value belongs to, ignoring bounds."""
     for index, option in enumerate(type_.options):
         fault = option.fault(value)
         if fault is None or fault.bound:

@@ -32,7 +32,7 @@ Option = tuple[Lit, Value]
 """A condition, and the value that is selected when it holds."""
 
 Options = Sequence[tuple[Lit, Any]]
-"""Options whose values all have the same class."""
+"""A list of (condition, value) alternatives whose values all have the same class."""
 
 
 def select(c: Circuit, options: Iterable[Option]) -> Value:
@@ -104,7 +104,7 @@ def _select_union(c: Circuit, options: Options) -> Value:
 
 
 def _select_sequence(c: Circuit, options: Options) -> Value:
-    """Select entry by entry. The sequences need not be dense, because absent entries stay absent."""
+    """Select among symbolic sequences entry by entry. They need no compaction, because absent entries stay absent."""
     longest = max(len(value.entries) for _, value in options)
     entries: list[tuple[Lit, Value]] = []
     for index in range(longest):

@@ -141,7 +141,7 @@ class SymbolicModel:
         return passed
 
     def _fresh_choice(self, choice: ir.Choice, env: Environment, name: str) -> tuple[Value, Lit]:
-        """Return a fresh value for a parameter, and the condition that the value is in the parameter's domain."""
+        """Return a fresh value for an action parameter, and the condition that it is in the parameter's domain."""
         m, c = self.machine, self.circuit
         if choice.domain is None:
             return fresh(c, choice.type, name)

@@ -120,7 +120,7 @@ class BagOf:
 
 @frozen
 class Undefined:
-    """The value of an expression that is stuck on every path that evaluates it."""
+    """The value of an expression that fails on every path that evaluates it."""
 
 
 UNDEFINED = Undefined()

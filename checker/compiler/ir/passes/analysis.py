@@ -52,7 +52,7 @@ from checker.lang.types import FiniteType, MapType
 
 
 class Analysis:
-    """Memoised bounds and stuckness analyses for one program."""
+    """Memoised analyses of one program: whether an expression stays in bounds, and whether it may fail."""
 
     def __init__(self, program: Program) -> None:
         self._functions = {function.name: function for function in program.functions}
@@ -85,13 +85,13 @@ class Analysis:
         )
 
     def after_qualifiers(self, qualifiers: tuple[Qualifier, ...], facts: FactSet) -> FactSet:
-        """Return the facts that hold after a list of qualifiers."""
+        """Return the bounds and type-narrowing facts that hold after a list of comprehension clauses."""
         for qualifier in qualifiers:
             facts = self.after_qualifier(qualifier, facts)
         return facts
 
     def after_qualifier(self, qualifier: Qualifier, facts: FactSet) -> FactSet:
-        """Return the facts that hold after one qualifier."""
+        """Return the bounds and type-narrowing facts that hold after one comprehension clause."""
         match qualifier:
             case For(name=name, domain=domain) if isinstance(domain.type, MapType):
                 return facts | {name}  # map keys are always in bounds
@@ -113,7 +113,7 @@ class Analysis:
         return self._stuck[key]
 
     def operands_with_facts(self, node: Expr, facts: FactSet) -> Iterator[tuple[Expr, FactSet]]:
-        """Yield each operand with the facts that hold there. For a call, also yield the callee's body."""
+        """Yield each operand with the bounds and narrowing facts that hold there. For a call, also yield its body."""
         qualifiers: tuple[Qualifier, ...] = getattr(node, "qualifiers", ())
         match node:
             case Let(name=name, value=value, body=body):
@@ -147,13 +147,13 @@ class Analysis:
     def _short_circuit_operands(
         conditions: tuple[Expr, ...], facts: FactSet, narrow: Callable[[Expr], FactSet]
     ) -> Iterator[tuple[Expr, FactSet]]:
-        """Yield the operands of `And` or `Or`, each with the facts learned from not short-circuiting earlier."""
+        """Yield each operand of `And` or `Or` with the facts that hold if no earlier operand short-circuited."""
         for condition in conditions:
             yield condition, facts
             facts = facts | narrow(condition)
 
     def _may_fail(self, node: Expr, facts: FactSet) -> bool:
-        """True if the node's own operation may be stuck, even when its operands are not."""
+        """True if the node's own operation may fail, even when all its operands evaluate without error."""
         match node:
             case As():
                 return not is_safe_downcast(node, facts)

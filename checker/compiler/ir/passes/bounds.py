@@ -39,7 +39,7 @@ class BoundsQueries(Protocol):
         """Return the body of the called function, and the facts that hold inside it."""
 
     def after_qualifiers(self, qualifiers: tuple[Qualifier, ...], facts: FactSet) -> FactSet:
-        """Return the facts that hold after a list of qualifiers."""
+        """Return the bounds and type-narrowing facts that hold after a list of comprehension clauses."""
 
 
 _HAS_BOUNDS: dict[int, tuple[FiniteType, bool]] = {}

@@ -36,7 +36,7 @@ from checker.lang.types import MapType
 
 
 def filter_changed_keys(program: Program) -> Program:
-    """Add a changed-key filter to each existential quantifier in a function that tests for a map update."""
+    """Restrict each `any(...)` in a function that tests for a single-key map update to the keys that changed."""
     facts = Analysis(program)
 
     def change(node: Expr) -> Expr:
@@ -52,7 +52,7 @@ def filter_changed_keys(program: Program) -> Program:
 
 
 def _filtered_quantifiers(node: Quantifier) -> Iterator[Expr]:
-    """Yield the quantifier with a changed-key filter, once for each map comparison in its body that allows one."""
+    """Yield a copy of the quantifier restricted to changed keys, for each suitable map comparison in its body."""
     loops = {q.name: index for index, q in enumerate(node.qualifiers) if isinstance(q, For)}
     for test in conjuncts(node.body):
         match test:

@@ -21,7 +21,7 @@ from checker.compiler.ir.scopes import free_variables
 
 
 def reorder_choices(program: Program) -> Program:
-    """Reorder the choices of each transition so that domains are computed less often, then hoist guards again."""
+    """Reorder each action's parameters so that their domains are computed less often, then hoist guards again."""
     changed = evolve(
         program,
         initial=tuple(map(_reorder, program.initial)),
@@ -56,6 +56,6 @@ def _can_defer(transition: Transition, index: int, last: int) -> bool:
 
 
 def _guard_position(guard: Expr, before: tuple[Choice, ...], moved: list[Choice]) -> int:
-    """Return a guard's position among the reordered choices, keeping it after every domain that preceded it."""
+    """Return a guard's position among the reordered parameters, keeping it after every domain that preceded it."""
     needed = free_variables(guard) | {choice.name for choice in before if choice.domain is not None}
     return max((index + 1 for index, choice in enumerate(moved) if choice.name in needed), default=0)

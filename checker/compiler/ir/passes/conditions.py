@@ -41,7 +41,7 @@ from checker.compiler.ir.traversal import map_operands, operands
 
 
 def split_conditions(program: Program) -> Program:
-    """Split every condition under qualifiers into conjuncts, and move each as early as is safe."""
+    """Split the conditions in quantifiers and comprehensions into conjuncts, and test each as early as is safe."""
     analysis = Analysis(program)
 
     def change(node: Expr, facts: FactSet) -> Expr:
@@ -107,7 +107,7 @@ def all_of(conditions: tuple[Expr, ...], origin: Expr) -> Expr:
 def _push_down(
     qualifiers: tuple[Qualifier, ...], analysis: Analysis, facts: FactSet
 ) -> tuple[Qualifier, ...]:
-    """Split each `Where` qualifier into conjuncts, and move each one as early as is safe."""
+    """Split each `Where` clause into conjuncts, and move each one as early as is safe."""
     result: list[Qualifier] = []
     for qualifier in qualifiers:
         if not isinstance(qualifier, Where):
@@ -119,7 +119,7 @@ def _push_down(
 
 
 def _insertion_index(condition: Expr, before: list[Qualifier], analysis: Analysis, facts: FactSet) -> int:
-    """Return the index at which to insert a condition among the preceding qualifiers.
+    """Return the index at which to insert a condition among the preceding comprehension clauses.
 
     The condition stays after the binders of its variables, and only overtakes other conditions to get ahead
     of a binder.

@@ -45,7 +45,7 @@ class _Folder:
         )
 
     def is_total(self, node: Expr, facts: FactSet) -> bool:
-        """True if an expression cannot be stuck, and so may be removed."""
+        """True if evaluating an expression cannot fail, so it is safe to remove."""
         return not self.facts.may_be_stuck(node, facts)
 
 
@@ -135,7 +135,7 @@ def _connective(folder: _Folder, node: nodes.And | nodes.Or, facts: FactSet) -> 
 
 
 def _is(folder: _Folder, node: nodes.Is, facts: FactSet) -> Expr:
-    """Decide a type test on a value that was just coerced from a single option to the union."""
+    """Fold a type test on a value that was just upcast to the union, so that its type is known statically."""
     match node.value:
         case nodes.Coerce(value=inner) if not isinstance(inner.type, UnionType) and folder.is_total(
             inner, facts
@@ -183,7 +183,7 @@ def _item(folder: _Folder, node: nodes.Item, facts: FactSet) -> Expr:
 
 
 def _project(folder: _Folder, node: Expr, parts: tuple[Expr, ...], index: int, facts: FactSet) -> Expr:
-    """Fold a projection of a freshly built record or tuple, unless a discarded component may be stuck."""
+    """Fold a field or item access on a record or tuple constructor, unless a discarded component may fail."""
     others = [part for other, part in enumerate(parts) if other != index]
     exact = parts[index].type == node.type
     return parts[index] if exact and all(folder.is_total(other, facts) for other in others) else node
@@ -235,7 +235,7 @@ def _collection(node: Expr, values: list[Any]) -> Any:
 
 
 def _has_no_bindings(folder: _Folder, node: Any, facts: FactSet) -> bool | None:
-    """Return True if a node's qualifiers are known to generate no bindings, and None otherwise."""
+    """Return True if a comprehension or quantifier is known to have no iterations, and None otherwise."""
     qualifiers: tuple[Qualifier, ...] = node.qualifiers
     for index, qualifier in enumerate(qualifiers):
         inner = folder.facts.after_qualifiers(qualifiers[:index], facts)
@@ -251,7 +251,7 @@ def _has_no_bindings(folder: _Folder, node: Any, facts: FactSet) -> bool | None:
 
 
 def _drop_true_filters(node: Any) -> Any:
-    """Remove the `Where` qualifiers that are always true, unless no qualifier would remain."""
+    """Remove the `Where` clauses that are always true, unless no clause would remain."""
     kept = tuple(q for q in node.qualifiers if not (isinstance(q, Where) and is_literal(q.test, True)))
     return node if len(kept) in (0, len(node.qualifiers)) else evolve(node, qualifiers=kept)
 
@@ -360,7 +360,7 @@ def _evaluate_as(node: nodes.As) -> Any:
 
 
 def option_of(value: Any, type_: FiniteType) -> FiniteType:
-    """Return the option of a union that a value belongs to, ignoring bounds."""
+    """Return the member type of a union that a value belongs to, ignoring bounds."""
     for option in options(type_):
         fault = option.fault(value)
         if fault is None or fault.bound is not None:

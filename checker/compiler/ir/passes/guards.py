@@ -47,7 +47,7 @@ def _hoist(transition: Transition, analysis: Analysis) -> Transition:
     overtaken_safe = True
 
     def guard_position(condition: Expr) -> int:
-        """Return the number of choices after which to test a condition, or `last` to keep it in the body."""
+        """Return how many parameters to bind before testing a condition, or `last` to keep it in the body."""
         nonlocal overtaken_safe
         used = free_variables(condition)
         needed = max((names.index(name) + 1 for name in used if name in names), default=0)
@@ -91,7 +91,7 @@ def _any_false(conditions: list[Expr], origin: Expr) -> Expr:
 
 
 def _is_safe(choice: Choice, analysis: Analysis, facts: FactSet) -> bool:
-    """True if enumerating the values of a choice cannot raise."""
+    """True if enumerating the values of an action parameter cannot raise."""
     if choice.domain is None:
         return True
     type_ = choice.type.item if choice.subsets and isinstance(choice.type, SetType) else choice.type

@@ -36,13 +36,13 @@ def path_of(node: Expr) -> str | None:
 
 
 def _option_key(type_: FiniteType) -> str:
-    """Return a key that distinguishes an option from the other options of its union."""
+    """Return a key that distinguishes one member type of a union from the others."""
     cls = getattr(type_, "cls", type(type_))
     return f"{cls.__qualname__}@{id(cls)}"
 
 
 def when_true(condition: Expr) -> NarrowingFacts:
-    """Return the facts that hold if a condition is true."""
+    """Return the type-narrowing facts that hold if a condition is true."""
     match condition:
         case Is(value=value, option=option):
             path = path_of(value)
@@ -56,7 +56,7 @@ def when_true(condition: Expr) -> NarrowingFacts:
 
 
 def when_false(condition: Expr) -> NarrowingFacts:
-    """Return the facts that hold if a condition is false."""
+    """Return the type-narrowing facts that hold if a condition is false."""
     match condition:
         case Is(value=value, option=option):
             path = path_of(value)

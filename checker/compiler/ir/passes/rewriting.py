@@ -62,7 +62,7 @@ def _rewrite_transition(transition: Transition, change: Rewrite) -> Transition:
 
 
 def _rewrite_marking(marking: Marking, change: Rewrite) -> Marking:
-    """Rewrite the conditions of a marking. `where` only ever sees a post-state that is in bounds."""
+    """Rewrite the conditions of a step-labelling rule. Its `where` may assume that the post-state is in bounds."""
     facts = frozenset({marking.state, *(choice.name for choice in marking.choices)})
     fixed = change(marking.fixed, facts)
     if marking.where is None:
@@ -72,7 +72,7 @@ def _rewrite_marking(marking: Marking, change: Rewrite) -> Marking:
 
 
 def facts_before_choices(transition: Transition) -> list[FactSet]:
-    """Return the variables known to be in bounds before each choice, and after the last one."""
+    """Return the variables known to be in bounds before each action parameter is bound, and after the last one."""
     names = [] if transition.state is None else [transition.state]
     facts = [frozenset(names)]
     for choice in transition.choices:
@@ -81,7 +81,7 @@ def facts_before_choices(transition: Transition) -> list[FactSet]:
 
 
 def root_expressions(program: Program) -> Iterator[Expr]:
-    """Yield the root expressions of all transitions, predicates and markings."""
+    """Yield the top-level expressions of all transitions, predicates and step-labelling rules."""
     for transition in (*program.initial, *program.actions):
         yield transition.body
         yield from (guard for _, guard in transition.guards)
