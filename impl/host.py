@@ -127,7 +127,7 @@ class Host:
         self._may_send.clear()
 
     async def persist(self, records: Changes) -> None:
-        """Write records that belong to no step, and wait until they are durable."""
+        """Write records outside any protocol step, and wait until they are durable."""
         # Shielded: the caller has already updated its memory, so the write must survive cancellation.
         await asyncio.shield(self._loop.run_in_executor(self._writer, self._disk.write, records))
 

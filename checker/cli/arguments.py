@@ -1,8 +1,9 @@
 """Parses arguments that may start with a hyphen, such as negative amounts and arbitrary keys.
 
-A word in the position of an argument is that argument, unless it is an option of the command. Any other word
-is rejected. The first argument is the exception: two hyphens there are more likely a mistyped option, so such
-a name must follow `--`. If the first argument is optional, so must a name with one hyphen.
+Where a positional argument is expected, any word that is not an option of the command is taken as that
+argument. Unknown options elsewhere are rejected. The first argument is the exception: a word with two hyphens
+there is more likely a mistyped option, so it must follow `--`. If the first argument is optional, the same
+applies to a word with one hyphen.
 """
 
 from __future__ import annotations
@@ -72,7 +73,9 @@ class HyphenArgumentsCommand(Command):
         advice = f".  Is it {near[0]}?" if near else ""
         if place is not None:
             advice = advice or "."
-            advice += f"  If it is {place.make_metavar(ctx)}, write `--` before it, and options before that"
+            advice += (
+                f"  If it is {place.make_metavar(ctx)}, put `--` before it and all options before the `--`"
+            )
         return click.UsageError(f"there is no option `{name}` here{advice}", ctx)
 
     def _flags(self) -> Iterator[tuple[str, bool]]:

@@ -147,14 +147,14 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     if given["brief"] and given["verbose"]:
         raise click.UsageError("--brief and --verbose cannot be combined")
     if given["ray_workers"] and not given["ray"]:
-        raise click.UsageError("--ray-workers goes with --ray")
+        raise click.UsageError("--ray-workers requires --ray")
     if given["disk"] or given["resume"]:
         from checker.cli.disk_options import resolve_disk_options
 
         ctx.exit(run([resolve_disk_options(specs, given)]))
     for option in ("disk_limit", "keep_disk"):
         if given[option]:
-            raise click.UsageError(f"--{option.replace('_', '-')} goes with --disk or --resume")
+            raise click.UsageError(f"--{option.replace('_', '-')} requires --disk or --resume")
     asked = [(spec, given) for spec in specs] or requests(ctx, given)
     if not asked:
         raise click.MissingParameter(ctx=ctx, param=ctx.command.params[0])

@@ -49,7 +49,7 @@ def run(requests: Sequence[Request]) -> int:
     """Check the specs, write the reports and return the exit code."""
     _, options = requests[0]
     if len(requests) > 1 and options["trace_file"] is not None:
-        raise click.UsageError("--save-trace goes with one SPEC")
+        raise click.UsageError("--save-trace requires a single SPEC")
     destination = _destination(options)
     if len(requests) == 1 and not options["reports"]:
         with separate_modules() as dependencies:
@@ -177,7 +177,7 @@ def _load_and_check(
 def _add_harm(
     model: Any, result: Result, options: Mapping[str, Any], watch: Watch[Progress], elapsed_s: float
 ) -> Result:
-    """Search past a violation for a violated invariant, within what is left of the budget."""
+    """After a violation, use the remaining budget to search on for an invariant that it causes to fail."""
     from checker.checking.consequence import add_violated_invariant
     from checker.explore.budget import Budget
     from checker.explore.options import CheckOptions

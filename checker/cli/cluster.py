@@ -64,7 +64,7 @@ def init(
         _refuse_both(count)
     hosts = dict(_parse_node(text) for text in places)
     if len(hosts) < len(places):
-        raise click.UsageError("each node needs a name of its own")
+        raise click.UsageError("node names must be unique")
     nodes = [*hosts] or [f"n{number}" for number in range(1, count + 1)]
     check_service(service, len(nodes))
     if source is None:
@@ -83,7 +83,7 @@ def _refuse_both(count: int) -> NoReturn:
         "call/contradiction",
         "--nodes and --node do not go together",
         why="--nodes creates a number of local nodes, whereas --node names each node and its host.",
-        instead="Leave --nodes out, and give --node for each node; or leave out every --node.",
+        instead="Use either --nodes, or one --node for each node.",
         at=on_command_line(f"--nodes {count}"),
     )
 
@@ -115,7 +115,7 @@ def start(folder: Path, names: tuple[str, ...], foreground: bool) -> None:
     nodes = local.select_nodes(cluster, names)
     if foreground:
         if len(nodes) != 1:
-            raise click.UsageError("name the one node that is to run in the foreground")
+            raise click.UsageError("name exactly one node to run in the foreground")
         local.exec_node(folder, nodes[0])
     local.start(folder, cluster, nodes)
     refused = local.refusals(folder, nodes)

@@ -26,9 +26,7 @@ def certify(folder: Path, names: tuple[str, ...], begins: bool, ends: bool) -> N
     from impl.cluster.certificates import renew
 
     if begins + ends + bool(names) > 1:
-        raise click.UsageError(
-            "each step is a command of its own: give one of the options, or names of nodes"
-        )
+        raise click.UsageError("run each step as a separate command: give either one option or node names")
     cluster = settings.read(folder)
     if begins:
         authorities.add_authority(folder)

@@ -134,7 +134,7 @@ def check_importing(service: str) -> None:
         raise CallError(
             "call/contradiction",
             f"`{service}` cannot begin with an export",
-            why="An export has the state of a `store`.",
+            why="An export holds the state of a `store`.",
             instead="Leave --service out.",
             at=on_command_line(f"--service {service}"),
         )

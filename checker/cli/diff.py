@@ -76,7 +76,7 @@ def run(
     from checker.result.gaps import Gap, GapReason
 
     if len(versions) > 2:
-        raise click.UsageError(f"diff compares two versions, and {len(versions)} are given")
+        raise click.UsageError(f"diff compares two versions, but {len(versions)} were given")
     files = ReportFiles(form, output, reports)
     files.prepare()
     differences: list[Difference] = []
@@ -119,7 +119,8 @@ def run(
 def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:
     """Compare two versions, or one version with the model that it derives from.
 
-    The returned gaps explain why the comparison was impossible or may have missed a loss.
+    Also returns the gaps: reasons why the comparison was impossible or may have missed a newly violated
+    property.
     """
     from checker.changes.diff import compare_versions
     from checker.changes.revision_inputs import caveats

@@ -32,7 +32,7 @@ SAVED = (
 def resolve_disk_options(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
     """Return the spec and the options of a search on disk, with `disk` set to a `DiskOptions`."""
     if len(specs) > 1:
-        raise click.UsageError("--disk and --resume go with one SPEC: each search needs a folder of its own")
+        raise click.UsageError("--disk and --resume require a single SPEC: each search needs its own folder")
     if given["resume"] is None:
         return _new(specs, given)
     if given["disk"] is not None:
@@ -75,7 +75,7 @@ def resolve_disk_options(specs: Sequence[str], given: Mapping[str, Any]) -> tupl
 
 def _new(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
     if not specs:
-        raise click.UsageError("--disk goes with a SPEC")
+        raise click.UsageError("--disk requires a SPEC")
     if not given["disk"].strip():
         raise click.UsageError("--disk needs the name of a folder")
     partition_files.require_no_search(Path(given["disk"]))  # before the spec is compiled

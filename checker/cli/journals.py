@@ -73,7 +73,7 @@ def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]
     )
     if isinstance(result, Unexplained):
         return _format_mismatch(result, *sources[result.node]) + gaps, 1
-    unseen = f"; of {result.unseen:,} messages no journal records the sending" if result.unseen else ""
+    unseen = f"; {result.unseen:,} messages have no send event in any journal" if result.unseen else ""
     return f"what the nodes did is a behaviour of their protocol: {result.steps:,} steps{unseen}{gaps}", 0
 
 
@@ -90,14 +90,14 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
     if not journal_reader.same_cluster(headings):
         raise CallError(
             "journal/other-cluster",
-            "these journals are not of different nodes of one cluster",
-            instead="Name the journal.jsonl of each node of a cluster once.",
+            "these journals do not come from distinct nodes of one cluster",
+            instead="Pass each node's journal.jsonl exactly once, all from the same cluster.",
         )
     if len({heading.version for heading in headings}) > 1:
         raise CallError(
             "journal/other-cluster",
-            "these journals are of nodes of different versions, and each version has its own protocol",
-            instead="Name journals of one version. A node that is upgraded keeps its earlier one as journal.VERSION.jsonl.",
+            "these journals come from nodes of different versions, and each version has its own protocol",
+            instead="Pass journals from a single version. A node that is upgraded keeps its earlier one as journal.VERSION.jsonl.",
         )
     logs, sources = {}, {}
     for path, heading in zip(journals, headings, strict=True):
@@ -159,7 +159,7 @@ def _format_mismatch(mismatch: Any, path: Path, node: str) -> str:
     lines = [f"{path}:{mismatch.place + 2}: {_truncate(mismatch.why)}"]
     if isinstance(mismatch.logged, str):  # a digest
         lines.append(
-            f"  by the protocol it changes {_truncate(mismatch.expected or 'nothing')}, which has another digest"
+            f"  according to the protocol, the step changes {_truncate(mismatch.expected or 'nothing')}, which has another digest"
         )
     elif mismatch.logged is not None:
         lines += [

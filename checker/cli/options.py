@@ -17,7 +17,7 @@ POSITIVE = click.IntRange(min=1)
 
 
 LARGEST = 1e12
-"""The largest budget, in seconds or gigabytes, that is not assumed to be a typo."""
+"""The largest accepted budget, in seconds or gigabytes. A larger value is assumed to be a typo."""
 
 
 class Finite(click.FloatRange):

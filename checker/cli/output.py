@@ -56,7 +56,7 @@ class Destination:
         return self.finish([self.add(self.with_exit_code(result))])
 
     def add(self, outcome: Outcome) -> Outcome:
-        """Write what is known after one spec, so that a long run shows its results as they come."""
+        """Print the result of one spec immediately, so that a run over several specs reports incrementally."""
         from checker.report.checks import Checked
 
         if self._prints_text:
@@ -141,7 +141,7 @@ class Destination:
 
 def explain_strict_exit(code: int) -> str:
     """Explain why the exit code is not 0 although every property holds."""
-    return f"everything holds, but the exit code is {code}: --strict rejects warnings, --strict-bounds reached bounds"
+    return f"everything holds, but the exit code is {code}: --strict rejects warnings, and --strict-bounds rejects reached bounds"
 
 
 def prepare_folder(option: str, folder: str) -> None:

@@ -96,9 +96,7 @@ def run(
 
     drawn = show and form in ("mermaid", "svg")
     if show and not drawn and (form != "text" or output is not None):
-        raise click.UsageError(
-            "--show goes with a text report on standard output, or with --format mermaid or svg"
-        )
+        raise click.UsageError("--show requires a text report on standard output, or --format mermaid or svg")
     if show and engine == "native":
         raise click.UsageError("--show needs the reference engine: leave --engine native out")
     if ray is not None and (show or workers is not None or engine == "python"):

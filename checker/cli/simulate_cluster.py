@@ -150,7 +150,7 @@ def run_batch(
 
 
 def load_checked_subject(name: str) -> tuple[Subject, Callable[[Run], str | None]]:
-    """Return the subject with this name, and a function that returns the violation in a run, or None."""
+    """Return the named service or spec to simulate, and a function that returns a run's violation or None."""
     from checker.traces.nodes import Unexplained, validate
 
     subject, protocol, model = _subject(name)
@@ -165,7 +165,9 @@ def load_checked_subject(name: str) -> tuple[Subject, Callable[[Run], str | None
 
 
 def _subject(name: str) -> tuple[Subject, Any, str]:
-    """Return the subject with this name, the protocol to check its nodes against, and its consistency model."""
+    """Return the named service or spec to simulate, the protocol that its nodes must follow, and its
+    consistency model.
+    """
     from impl.simulation.subjects import SUBJECTS, WITHOUT_CLIENTS, load_subject
 
     if name in SUBJECTS:
@@ -182,7 +184,7 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
             "sim/no-users",
             f"the service `{name}` has no clients to simulate",
             why="Its nodes answer no requests, so there is no history to check.",
-            instead=f"Take the protocol of its nodes: quorate cluster simulate {WITHOUT_CLIENTS[name]}",
+            instead=f"Simulate the protocol of its nodes instead: quorate cluster simulate {WITHOUT_CLIENTS[name]}",
         )
     try:
         cls = find(name)
@@ -195,7 +197,7 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
         raise CallError(
             "call/unknown-spec",
             f"there is no service and no spec `{name}`",
-            why="`quorate cluster simulate` runs a service, or a spec of nodes, also a broken variant. `quorate list` shows the specs.",
+            why="`quorate cluster simulate` runs a service, or a node spec, including broken variants. `quorate list` shows the specs.",
             instead=suggestion(name, [*SUBJECTS, *protocols]),
             at=error.problem.at,
         ) from error
@@ -203,7 +205,7 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
         raise CallError(
             "sim/no-nodes",
             f"`{name}` is a model of a whole system, without nodes that can run alone",
-            instead=f"Take a service ({', '.join(SUBJECTS)}), or a spec whose class derives from a NodeProtocol, like raft.",
+            instead=f"Use a service ({', '.join(SUBJECTS)}), or a spec whose class derives from a NodeProtocol, like raft.",
         )
     protocol = with_large_bounds(cls)
     original = variant_of(cls) or cls

@@ -93,7 +93,7 @@ def txn(
         raise click.UsageError("the transaction is empty: add --put KEY VALUE, --delete KEY or --get KEY")
     if duplicates := [key for index, (key, _) in enumerate(put) if key in [*dict(put[:index]), *delete]]:
         raise click.UsageError(
-            f"`{quote_name(duplicates[0])}` is written twice: a transaction writes a key once"
+            f"`{quote_name(duplicates[0])}` is written twice: a transaction may write each key only once"
         )
     values = {key: os.fsencode(value) for key, value in put}
     response = call_store(

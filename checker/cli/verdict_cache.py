@@ -47,7 +47,9 @@ BY_PATH = re.compile(r"quorate_spec_\d+_")
 
 
 class VerdictCache:
-    """The entry for one request.  Create it once the spec is loaded, while `dependencies` is still being recorded."""
+    """The cache entry for one check. Create it once the spec is loaded, while `dependencies` is still being
+    recorded.
+    """
 
     def __init__(
         self, spec: str, model: Model[Any], options: Mapping[str, Any], dependencies: Dependencies

@@ -30,7 +30,7 @@ P = TypeVar("P")
 R = TypeVar("R")
 
 READING_GRACE_S = 1.0
-"""How long reading may continue once the time is up, so that a small file always gets a report."""
+"""Seconds for which input may still be read after the timeout, so that a small file always gets a report."""
 
 
 @define

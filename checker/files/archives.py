@@ -22,15 +22,15 @@ _COMPRESSED: tuple[tuple[bytes, Callable[[BytesIO], gzip.GzipFile | bz2.BZ2File 
 
 _BINARY_FORMATS = (
     (b"%PDF-", "a PDF document"),
-    (b"{\\rtf", "a document of a word processor (RTF). Save it as plain text"),
-    (b"\xd0\xcf\x11\xe0", "a document of an old Office version. Save its content as text, a table as CSV"),
+    (b"{\\rtf", "a word processor document (RTF). Save it as plain text"),
+    (b"\xd0\xcf\x11\xe0", "a legacy Office document. Save it as plain text, or as CSV if it is a table"),
     (b"\x28\xb5\x2f\xfd", "compressed with Zstandard. Unpack it first: zstd -d FILE"),
     (b"\x04\x22\x4d\x18", "compressed with LZ4. Unpack it first: lz4 -d FILE"),
     (b"7z\xbc\xaf\x27\x1c", "a 7-Zip archive. Unpack it first"),
     (b"Rar!", "a RAR archive. Unpack it first"),
     (b"SQLite format 3\x00", "a database of SQLite"),
     (b"PAR1", "a Parquet table"),
-    (b"JEPSEN\x00", "a test as Jepsen stores it. The folder has its history as text too: `history.edn`"),
+    (b"JEPSEN\x00", "a binary Jepsen test file. The same folder has its history as text: `history.edn`"),
     (b"\x89PNG", "a picture"),
     (b"\xff\xd8\xff", "a picture"),
     (b"GIF8", "a picture"),
@@ -131,6 +131,6 @@ def _find_only_file(names: list[str]) -> str:
         raise ValueError(
             f"it is an archive of {len(files)} files: {listing}. Unpack it, and give one of them"
             if files
-            else "it is an archive without any file"
+            else "it is an empty archive"
         )
     return files[0]

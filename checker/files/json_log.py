@@ -83,7 +83,7 @@ class JsonLog:
             offset = self._skip(self._decode(offset)[1])
 
     def read_mixed(self, marker: re.Pattern[str]) -> Iterator[tuple[dict[str, Any] | str, int]]:
-        """Yield the objects of a log that other programs also write to, and as strings the lines that have no object.
+        """Parse a log that other programs also write to. Yield each JSON object, and each other line as a string.
 
         `marker` matches text that only occurs in events. A line that matches it is never treated as foreign output.
         """

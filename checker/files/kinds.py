@@ -9,13 +9,13 @@ import re
 from collections.abc import Sequence
 from typing import Any
 
-TABLE = "a table, as spreadsheets save it"
+TABLE = "a table exported from a spreadsheet"
 WEB_PAGE = "a web page"
-POINTER = "a pointer of Git LFS, in place of the file"
+POINTER = "a Git LFS pointer instead of the file itself"
 YAML = "YAML"
 PAIRS = "lines of `name=value`"
 JEPSEN_LOG = "a log of Jepsen"
-"""Formats for which a caller may give specific advice."""
+"""Descriptions of the formats for which a caller may give specific advice."""
 
 _TEXT_FORMATS: Sequence[tuple[str, str]] = (
     (r"\s*\Z", "an empty file"),
@@ -25,7 +25,7 @@ _TEXT_FORMATS: Sequence[tuple[str, str]] = (
     (r"version https://git-lfs", POINTER),
     (
         r".*?(^@!@!@STARTMSG|^TLC2 Version|^State \d+: <|^\d+: <Initial predicate>)",
-        "the output of TLC, the checker of TLA+",
+        "the output of TLC, the TLA+ model checker",
     ),
     (r"\s*-{4,} ?MODULE\b", "a TLA+ module"),
     (r"\s*(//[^\n]*\n\s*)*module \w+ *\{", "a Quint module"),

@@ -25,7 +25,9 @@ CELLS = ("register", "cas-register", "kv")
 def explain_anomaly(
     spec: SequentialObject, core: Sequence[Operation], operations: Sequence[Operation]
 ) -> tuple[str, ...]:
-    """Explain why `core` is not linearizable. `operations` is the whole history of its key."""
+    """Explain why the contradictory operations `core` are not linearizable. `operations` is their key's whole
+    history.
+    """
     anomaly = spec.find_anomaly(operations)
     if anomaly is not None and all(any(op is one for one in anomaly[1]) for op in core):
         return (anomaly[0],)
@@ -62,7 +64,9 @@ def explain_with_object(
     order: Callable[[SearchProblem], Order],
     meter: Meter,
 ) -> tuple[tuple[str, ...], list[Operation]]:
-    """Return the object's own explanation, if any, and the completed operations with those involved first."""
+    """Return the sequential specification's explanation of a violation, if any, and the completed operations,
+    reordered so that those involved come first.
+    """
     problem = build_problem(spec, completed, pending)
     try:
         with meter.at_most(EXPLAINING_S):
@@ -141,7 +145,7 @@ def _describe_false_empty(
 
 
 def _may_have_taken(dequeue: Operation, ahead: Operation, out: Operation) -> bool:
-    """True if `dequeue` may have removed the value of `ahead` before `out` returned."""
+    """True if `dequeue` may have removed the value that `ahead` enqueued before the operation `out` returned."""
     if dequeue.f != "dequeue" or dequeue.outcome is Outcome.FAIL or dequeue.called > out.until:
         return False
     return not dequeue.known or same(dequeue.result) == same(ahead.value)
@@ -181,6 +185,6 @@ def _describe_double_acquire(
                 for op in operations
             ):
                 return (
-                    f"process {first.process} had it, and had not released it when process {second.process} got it",
+                    f"process {first.process} held the lock, and had not released it when process {second.process} acquired it",
                 )
     return None

@@ -157,7 +157,7 @@ class _Dependencies:
             wrote = self.touched[writer][key].wrote
             if longest[end : end + len(wrote)] != wrote:
                 raise _Anomaly(
-                    f"{format_value(key)} was read with a part of what one transaction appended",
+                    f"{format_value(key)} was read with only some of the values that one transaction appended",
                     witness,
                     writer,
                 )
@@ -178,7 +178,8 @@ class _Dependencies:
                 observed: Any = touch.found
                 if len(observed) not in ends:
                     raise _Anomaly(
-                        f"{format_value(key)} was read with a part of what one transaction appended", index
+                        f"{format_value(key)} was read with only some of the values that one transaction appended",
+                        index,
                     )
                 source = ends[len(observed)]
                 if source >= 0:
@@ -344,7 +345,11 @@ class _Search:
         return followers
 
     def _implied_edges(self, order: Sequence[int], edges: Sequence[Edge]) -> list[Edge]:
-        """Implied edges: a write after a read's source follows the read; a write before the read precedes its source."""
+        """Infer edges from each read and the write that it saw (its source).
+
+        Another write to the key that follows the source must follow the read, and one that precedes the read
+        must precede the source.
+        """
         after = self._reachable(order[::-1], self._followers(edges))
         before = self._reachable(order, self._followers((other, one) for one, other in edges))
         implied = []
@@ -369,7 +374,7 @@ class _Search:
         return reached
 
     def _find_conflicts(self, order: Sequence[int]) -> list[_Conflict]:
-        """Return a conflict for each write that `order` puts between a read and its source."""
+        """Return a conflict for each write that `order` puts between a read and the write that it saw."""
         reads: defaultdict[int, list[_Read]] = defaultdict(list)
         for read in self._known.reads:
             reads[read.index].append(read)
@@ -391,7 +396,9 @@ class _Search:
     def _resolve_greedily(
         self, order: list[int] | None, edges: Sequence[Edge], choices: Sequence[_Conflict]
     ) -> list[int] | None:
-        """Resolve all conflicts greedily by the shorter move. Return None if that yields no valid order."""
+        """Resolve each conflict by moving its writer the shorter distance. Return None if that yields no
+        valid order.
+        """
         for _ in range(MAX_GUESSES):
             if order is None or not choices:
                 return order
@@ -417,7 +424,10 @@ def _bits(number: int) -> Iterator[int]:
 def explain(
     spec: Database, problem: SearchProblem, order: Order, meter: Meter
 ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
-    """Describe the anomaly and return its transactions, or None if the reads and `order` do not show one directly."""
+    """Describe a serializability anomaly and return the transactions involved.
+
+    Return None if the reads and `order` do not show an anomaly without a search.
+    """
     transactions = (*problem.completed, *problem.pending)
     try:
         graph = _Dependencies(spec, transactions, meter)

@@ -62,7 +62,7 @@ def _values(drain: Operation) -> Sequence[Any]:
         raise refused(
             drain,
             f"gives {format_value(values)}",
-            "Its answer must be the list of all values that came out.",
+            "Its response must be the list of all dequeued values.",
             '"value": [1, 2]',
         )
     return values

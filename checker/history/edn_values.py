@@ -142,7 +142,7 @@ def parse_tagged(tag: str, value: Any, at: int) -> Any:
     """Convert a tagged form: a record to its map, a namespaced map to qualified keys, and anything else to text."""
     if tag.startswith("#:"):
         if not isinstance(value, dict):
-            raise BadEdn(f"`{tag}` is for the names in a map", at)
+            raise BadEdn(f"`{tag}` must be followed by a map", at)
         if len(tag) > MAX_NAMESPACE:
             raise BadEdn(f"a namespace has more than {MAX_NAMESPACE} characters", at)
         return {_qualify(name, tag.lstrip("#:")): item for name, item in value.items()}

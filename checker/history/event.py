@@ -65,7 +65,7 @@ class Event:
 def parse_event(raw: Any, at: Location, *, strict: bool) -> Event:
     """Build an event from a parsed line. With `strict`, reject one whose value may be under an unknown field name."""
     if not isinstance(raw, dict):
-        raise event_error("an event is an object with names and values", at)
+        raise event_error("an event must be an object with named fields", at)
     try:
         fields = resolve_fields(tuple(raw))
     except Misnamed as error:
@@ -111,7 +111,7 @@ def _suggest_unwrapping(raw: dict[Any, Any]) -> str | None:
         with suppress(ValueError):
             inner, command = unwrap_field(str(name), data, "FILE")
             if isinstance(inner, dict) and {"process", "type"} <= {str(each).lower() for each in inner}:
-                return f"The event is in `{name}`. Take it out: {command}"
+                return f"The event is in `{name}`. Extract it with: {command}"
     return None
 
 

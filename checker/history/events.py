@@ -45,11 +45,11 @@ def pair_events(events: Iterable[Event], notation: str = "json") -> History:
     if len(clients) < len(all_events):
         notes.append(f"events of the nemesis were left out: {len(all_events) - len(clients)}")
     if (line := _find_time_regression(all_events)) is not None:
-        notes.append(f"time runs backwards at line {line}: what counts is the order of the lines")
+        notes.append(f"time runs backwards at line {line}: the order of the lines is used instead")
     clients = _strip_prefilled_results(_fill_in_names(clients))
     if _has_keys_in_values(clients):
         clients = [_split(item) for item in clients]
-        notes.append("the values are pairs of a key and a value, as jepsen.independent makes them")
+        notes.append("the values are pairs of a key and a value, as produced by jepsen.independent")
     pairing = _Pairing({item.process for item in clients})
     for position, item in enumerate(clients):
         pairing.take(position, item)
@@ -92,8 +92,8 @@ class _Pairing:
             raise event_error(
                 f"process {process} invokes an operation before its previous one has returned",
                 event.at,
-                "A process does one thing at a time; the order of its operations counts.",
-                "Give each thread a process of its own. Where a call got no answer, write an event of type `info` for it.",
+                "A process runs one operation at a time, and the order of its operations matters.",
+                "Give each thread its own process id. If a call got no response, write an event of type `info` for it.",
             )
         if process in self._crashed:
             if event.f in OWNED:
@@ -123,16 +123,17 @@ class _Pairing:
             raise event_error(
                 f"process {event.process} gets a response without an invocation",
                 event.at,
-                "After `info` nothing more is known of a call."
+                "An `info` event ends a call, so no response may follow it."
                 if event.process in self._crashed
                 else "The invocation determines which operations precede this one.",
-                "Leave `info` out where an answer comes late."
+                "Omit the `info` event if the response arrives late."
                 if event.process in self._crashed
                 else "Write an event of type `invoke` before it.",
             )
         if event.f != call.f or (event.key is not None and event.key != call.key):
             raise event_error(
-                f"process {event.process} called `{call.f}`, and gets an answer to another call", event.at
+                f"process {event.process} called `{call.f}`, but the response is for a different call",
+                event.at,
             )
         if event.type == "info":
             self._crashed.add(event.process)

@@ -29,7 +29,10 @@ def with_failure(
     impossible: Impossible,
     meter: Meter,
 ) -> Violation:
-    """Attach to the violation a failed operation that would explain it. `others` are the operations outside it."""
+    """Attach a failed operation that would explain the violation had it taken effect.
+
+    `others` are the operations that are not part of the violation.
+    """
     as_pending = [freed(op) for op in failed]
     suspects = {
         id(candidate): op

@@ -78,10 +78,10 @@ def _describe_non_event(names: set[str]) -> str:
     if "type" in names:
         return ""
     if "valid?" in names:
-        return "These are results of Jepsen. The events are in `history.edn`, in the same folder."
+        return "These are Jepsen's analysis results. The events are in `history.edn`, in the same folder."
     if names & {"call", "start", "called", "begin"} and names & {"return", "end", "returned", "finish"}:
         return (
-            "These are whole operations. Write two events for each, `invoke` and `ok`, in the time order, or check them "
+            "These are whole operations. Write two events for each, `invoke` and `ok`, in chronological order, or check them "
             "from Python: `Operation(called=..., returned=...)`."
         )
     return ""

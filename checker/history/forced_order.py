@@ -53,7 +53,9 @@ class _Reads:
 
 @frozen
 class _Nodes:
-    """Chains of operations, and each operation's chain number and position."""
+    """The nodes of the precedence graph: one chain of operations per process, and each operation's chain and
+    position.
+    """
 
     chains: list[Sequence[int]]
     where: dict[int, tuple[int, int]]

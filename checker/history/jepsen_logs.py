@@ -60,7 +60,7 @@ def edn_error(error: BadEdn, at: Location) -> CallError:
     return CallError(
         "history/syntax",
         f"this is not EDN: {error}",
-        why="The file looks like a history of Jepsen, which is written in EDN.",
+        why="The file looks like a Jepsen history, which is written in EDN.",
         instead="{:process 0, :type :invoke, :f :write, :value 1}",
         at=at,
     )

@@ -107,7 +107,7 @@ def check_history(
 
 
 judge = check_history
-"""A released name of `check_history`."""
+"""An alias of `check_history`, kept for backward compatibility."""
 
 NOTHING_CERTAIN = "no operation took effect for certain, so nothing was checked"
 NOTHING_ASKED = "no read completed, so nothing was checked"
@@ -159,7 +159,11 @@ def _require_well_formed(operations: Sequence[Operation]) -> None:
     latest: dict[int | str, Operation] = {}
     for op in sorted(operations, key=lambda op: op.called):
         if op.known and op.returned is None:
-            raise refused(op, "took effect, and never returned", "Only an answer can say that it did.")
+            raise refused(
+                op,
+                "took effect, and never returned",
+                "Only a response can show that an operation took effect.",
+            )
         if op.returned is not None and op.returned < op.called:
             raise refused(op, "returned before it was called")
         before = latest.get(op.process)
@@ -167,7 +171,7 @@ def _require_well_formed(operations: Sequence[Operation]) -> None:
             raise refused(
                 op,
                 "was called before the last operation of its process had returned",
-                "A process does one thing at a time.",
+                "A process runs one operation at a time.",
                 "Give it its own process.",
             )
         latest[op.process] = op
@@ -203,7 +207,7 @@ class _Case:
         return self._check_non_local(meter)
 
     def with_failure(self, anomaly: Violation, meter: Meter) -> Violation:
-        """Attach to the violation a failed operation that would explain it, if there is one."""
+        """Attach a failed operation that would explain the violation had it taken effect, if there is one."""
         subset = {id(op) for op in anomaly.operations}
         operations, failed = self.operations, self.failed
         if self.model in IN_REAL_TIME and self.name not in COUPLED:
@@ -308,7 +312,7 @@ class _Case:
         with meter.at_most(SHRINKING_S):
             _, completed = explain_with_object(product, completed, pending, order, meter)
             core = shrink(completed, pending, impossible, meter, product.freed)
-        kept = "keeps that of each process" if self.model == "sequential" else "there can be"
+        kept = "respects process order" if self.model == "sequential" else "there can be"
         why = f"in every order that {kept}, one of these {len(core.operations):,} gets another answer"
         others = find_helpers(product, core.operations, self.operations)
         explanation, _ = explain_with_object(
@@ -317,7 +321,9 @@ class _Case:
         return Violation(core.operations, explanation or (why,), core.minimal, others)
 
     def _shrink(self, anomaly: Violation, product: ProductObject, meter: Meter) -> Violation:
-        """Shrink a violation of a weaker model by dropping the operations that only that model needs."""
+        """Shrink a violation found under a weaker consistency model, dropping operations that the requested
+        model does not need for a contradiction.
+        """
         in_core = {id(op) for op in anomaly.operations}
         pending = [op if not op.known else freed(op) for op in self.operations if id(op) not in in_core]
         with meter.at_most(SHRINKING_S):
@@ -333,7 +339,7 @@ class _Case:
                 f"causal consistency cannot be checked for {these} {self.name}",
                 why="It is defined for operations that either read or write: `read` and `write`, or `get`, `put` "
                 "and `delete`, without versions.",
-                instead=f"Ask for --consistency {', '.join(others)} or {last}.",
+                instead=f"Use --consistency {', '.join(others)} or {last}.",
             )
         return find_causal_violation(self.operations, self._initial_values(), meter)
 

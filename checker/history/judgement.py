@@ -108,7 +108,7 @@ class Judgement(InNotebook):
 
     @property
     def words(self) -> str:
-        """The verdict in words."""
+        """The verdict as human-readable text."""
         word = WORDS[self.model]
         if self.verdict is Verdict.UNKNOWN:
             return f"unknown: {self.unknown}"

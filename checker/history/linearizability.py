@@ -25,7 +25,7 @@ from checker.history.shrink import SHRINKING_S, Core, find_helpers, shrink, try_
 from checker.history.window import find_window
 
 FIRST_SUSPECTS = 16
-"""Number of suspect operations in which to look for a contradiction first."""
+"""Number of the most suspicious operations that are searched for a contradiction before the rest."""
 
 NOT_FOUND = "time ran out before the first non-linearizable response was found"
 
@@ -128,7 +128,9 @@ def build_violation(refuted: Sequence[Sequence[Operation]], make: Make, meter: M
 
 
 def _core(spec: SequentialObject, cut: _Cut, meter: Meter) -> tuple[Core, float]:
-    """Return a small set of contradictory operations, and the start of its window (-inf for the whole history)."""
+    """Return a small set of contradictory operations, and the start time of the suffix of the history in
+    which they were found (-inf for the whole history).
+    """
 
     def impossible(some: Sequence[Operation], others: Sequence[Operation]) -> bool:
         return find_linearization(spec, some, others, meter) is None
@@ -155,9 +157,10 @@ def _core(spec: SequentialObject, cut: _Cut, meter: Meter) -> tuple[Core, float]
 def rank_suspects(
     spec: SequentialObject, culprit: Operation, operations: Sequence[Operation]
 ) -> list[Operation]:
-    """Sort operations by suspicion: the culprit, then related operations, then the rest by closeness of return time.
+    """Sort operations by how likely they are to be part of the violation.
 
-    An operation that returned false carries little information, so it sorts late.
+    The operation that could not be linearized comes first, then related operations, then the rest by
+    closeness of return time. An operation that returned false carries little information, so it sorts late.
     """
 
     def order(operation: Operation) -> tuple[bool, bool, bool, float]:

@@ -19,7 +19,10 @@ from checker.lang.errors import counted
 
 
 def classify_values(spec: Set, operations: Sequence[Operation], meter: Meter) -> tuple[str, ...]:
-    """Return notes that count the values in each class. Return none if the set has removals or time runs out."""
+    """Return notes that count the lost, stale and never-read values.
+
+    There are no notes if the set has removals or time runs out.
+    """
     if not spec.grows:
         return ()
     reads = sorted((op for op in operations if op.f == "read" and op.known), key=lambda op: op.called)

@@ -40,7 +40,7 @@ def _syntax_error(what: str, instead: str, at: Location) -> CallError:
     return CallError(
         "history/syntax",
         what,
-        why="A history is in JSON, in the EDN of Jepsen, in one of its logs, or a table.",
+        why="A history must be JSON, Jepsen's EDN, a Jepsen log or a table.",
         instead=instead,
         at=at,
     )

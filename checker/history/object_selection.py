@@ -74,7 +74,7 @@ def select_object(operations: Sequence[Operation], named: str | None) -> str:
         raise _no_object_error(operations, used)
     raise CallError(
         "history/which-object",
-        f"the history has {_format_counts(operations)}, and several objects have that",
+        f"the history has {_format_counts(operations)}, and several objects support these operations",
         why="They could give different verdicts.",
         instead="Name one: " + " or ".join(f"--object {name}" for name in candidates),
     )

@@ -108,7 +108,7 @@ def _versions(operations: Sequence[Operation]) -> Conversion | None:
     for candidates in (operations, _under_keys(operations)):
         if candidates and all(map(_has_version, candidates)) and any(map(_shows_version, candidates)):
             return [_as_store(op) for op in candidates], (
-                "the values are pairs of a version and a value, as in the tests of etcd: a key-value store with versions"
+                "the values are pairs of a version and a value, as in the etcd tests: checked as a key-value store with versions"
             )
     return None
 
@@ -171,4 +171,4 @@ def _rows(operations: Sequence[Operation]) -> Conversion | None:
     if any(same(answer) in writes for answer in reads) or (values and not values & writes):
         return None
     converted = [_rename(op, "add" if op.f == "write" else "read") for op in operations]
-    return converted, "reads answer with several of the values written: a set, to which `write` adds"
+    return converted, "reads return several of the written values: checked as a set, to which `write` adds"

@@ -19,7 +19,11 @@ from checker.history.objects import SearchProblem
 from checker.history.operations import Operation
 
 Taken = tuple[int, int, int]
-"""The first unordered operation, a bit set of later ordered ones by slot, and a bit set of ordered pending ones."""
+"""The set of operations linearized so far.
+
+It holds the index of the first operation not yet linearized, a bit set of the later ones that are (indexed as
+in `_slots`), and a bit set of the linearized pending operations.
+"""
 
 
 class _PendingOperations:
@@ -34,7 +38,10 @@ class _PendingOperations:
             last[group] = index
 
     def left(self, taken: int, upto: int, among: Sequence[int] | None) -> list[int]:
-        """Return the indices below `upto` that may come next, optionally only from the sorted indices `among`."""
+        """Return the indices below `upto` of the pending operations that may come next.
+
+        `among`, if given, is a sorted list of the only indices to consider.
+        """
         return [
             index
             for index in (range(upto) if among is None else among[: bisect_left(among, upto)])
@@ -72,7 +79,7 @@ class RealTime:
             yield from ((earlier, index) for earlier in range(first, before))
 
     def next_completed(self, done: Taken) -> list[int]:
-        """Return the unordered operations that are concurrent with the first unordered one."""
+        """Return the operations that may be linearized next: the first remaining one and those concurrent with it."""
         first, bits, _ = done
         slots = self._slots
         if self._parts:
@@ -80,7 +87,9 @@ class RealTime:
         return [index for index in self._windows[first] if not bits >> slots[index] & 1]
 
     def _with_parts(self, done: Taken) -> list[int]:
-        """Return the next completed operations, taking only the first unordered part of each multi-part call."""
+        """Return the completed operations that may come next, keeping the sub-operations of one call (such as
+        a `drain`) in order.
+        """
         ready: list[int] = []
         for index in self._windows[done[0]]:
             parts = self._parts.get(index, (index,))
@@ -89,7 +98,7 @@ class RealTime:
         return sorted(ready)
 
     def next_pending(self, done: Taken, among: Sequence[int] | None = None) -> list[int]:
-        """Return the pending operations invoked before the first unordered operation returned."""
+        """Return the pending operations invoked before the first operation not yet linearized returned."""
         return self._pending.left(done[2], self._upto[done[0]], among)
 
     def after(self, done: Taken, index: int) -> Taken:
@@ -136,7 +145,7 @@ def _slots(completed: Sequence[Operation]) -> list[int]:
 
 
 def _parts(completed: Sequence[Operation]) -> dict[int, list[int]]:
-    """Group the operations that are parts of one call, keyed by the index of the first."""
+    """Group the sub-operations of each call that was split up (such as a `drain`), keyed by the index of the first."""
     by_call: dict[Hashable, list[int]] = {}
     for index, op in enumerate(completed):
         if op.part is not None:
@@ -281,11 +290,11 @@ class AnyOrder:
         self.start = (0, 0)
 
     def links(self) -> Iterator[tuple[int, int]]:
-        """Yield an edge from each part of a call to the next part."""
+        """Yield an edge from each sub-operation of a split call (such as a `drain`) to the next."""
         return iter(self._parts)
 
     def next_completed(self, done: tuple[int, int]) -> list[int]:
-        """Return the unordered completed operations, skipping those equivalent to an earlier unordered one."""
+        """Return the completed operations not yet ordered, keeping only the first of several equivalent ones."""
         taken = done[0]
         return [
             index
@@ -294,7 +303,7 @@ class AnyOrder:
         ]
 
     def next_pending(self, done: tuple[int, int], among: Sequence[int] | None = None) -> list[int]:
-        """Return the unordered pending operations."""
+        """Return the pending operations not yet ordered."""
         return self._pending.left(done[1], len(self._pending.before), among)
 
     def after(self, done: tuple[int, int], index: int) -> tuple[int, int]:

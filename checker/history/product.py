@@ -72,11 +72,11 @@ class ProductObject(SequentialObject):
         ]
 
     def overwrites(self, one: Operation, other: Operation) -> bool:
-        """Delegate to the object if there is only one key; otherwise return False."""
+        """True if there is only one key and, for its object, `other` erases every effect of `one`."""
         return self._only is not None and self._only.overwrites(one, other)
 
     def swaps(self, one: Operation, other: Operation) -> bool:
-        """Delegate to the object if there is only one key; otherwise return False."""
+        """True if there is only one key and, for its object, `one` can be moved after `other`."""
         return self._only is not None and self._only.swaps(one, other)
 
     def _key(self, operation: Operation) -> Hashable:
@@ -86,14 +86,14 @@ class ProductObject(SequentialObject):
     def arrange(
         self, problem: SearchProblem, order: Order, meter: Meter
     ) -> tuple[Operation, ...] | Undecided | None:
-        """Delegate to the object if there is only one key; otherwise a search must decide."""
+        """With only one key, use its object's specialised ordering algorithm; otherwise a search must decide."""
         only = self._only
         return UNDECIDED if only is None else only.arrange(problem, order, meter)
 
     def explain(
         self, problem: SearchProblem, order: Order, meter: Meter
     ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
-        """Delegate to the object if there is only one key; otherwise return None."""
+        """With only one key, return its object's explanation of the violation; otherwise return None."""
         return None if self._only is None else self._only.explain(problem, order, meter)
 
     def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:

@@ -44,7 +44,10 @@ def read_history(path: str | PathLike[str]) -> History:
     """Read a history from a file, or from standard input for `-`. Raise CallError if it is not a valid history."""
     name = str(path)
     text = read_text(
-        path, "history/no-file", "Give a file of events: docs/histories.md shows its form.", limit=MAX_BYTES
+        path,
+        "history/no-file",
+        "Give a file of events: docs/histories.md describes the format.",
+        limit=MAX_BYTES,
     )
     notation, events = _events(text, name)
     history = pair_events(events, notation)

@@ -39,7 +39,7 @@ def build_problem(
     """Build a search problem, with completed operations sorted by return and pending ones by invocation."""
     ordered = sorted(completed, key=lambda op: (op.until, op.part or 0))
     steps = [step for op in ordered if (step := spec.step(op)) is not None]
-    assert len(steps) == len(ordered), "an operation with an answer has a step"
+    assert len(steps) == len(ordered), "a completed operation must have a step"
     useful = spec.relevant_pending([op for op in pending if spec.step(op) is not None], ordered)
     late = sorted(useful, key=lambda op: op.called)
     return SearchProblem(
@@ -143,7 +143,7 @@ class _Moves:
                 yield from self._just_in_time(done, state, blocked + settling)
 
     def _not_ruled_out(self, state: State) -> list[int]:
-        """Return the pending operations whose required fact, if any, holds in `state`.
+        """Return the pending operations whose precondition, if any, holds in `state`.
 
         This filter matters because pending operations that never took effect accumulate over a long history.
         """

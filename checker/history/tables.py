@@ -90,7 +90,7 @@ def _cells(names: list[str], row: list[str], at: Location) -> dict[str, Any]:
             raise _table_error(
                 f"a spreadsheet has rounded this number to `{cell.strip()}`",
                 at,
-                "Show the column as text or as whole numbers there, and save the table again.",
+                "Format the column as text or as whole numbers in the spreadsheet, and save the table again.",
             )
     return {name: _value(cell.strip() if name.lower() == "f" else cell) for name, cell in cells.items()}
 

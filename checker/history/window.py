@@ -23,8 +23,10 @@ from checker.history.shrink import Impossible
 
 @frozen
 class Window:
-    """The operations invoked from `moment` on, those that may have taken effect since, and the predicate to
-    check them.
+    """A suffix of a history, starting at time `moment`.
+
+    It holds the operations invoked from then on, the pending ones that may have taken effect since, and a
+    predicate that is true if they have no valid order.
     """
 
     completed: Sequence[Operation]
@@ -56,7 +58,7 @@ def window_from(
     moment: float,
     meter: Meter,
 ) -> Window:
-    """Return the window that starts at `moment`."""
+    """Return the suffix of the history that starts at time `moment`."""
     inside = [op for op in completed if op.called >= moment]
     in_flight = [spec.freed(op) for op in completed if op.called < moment <= op.until]
 

@@ -39,7 +39,9 @@ class _Group:
     called: float = -inf
 
     def add(self, operation: Operation, returned: float) -> None:
-        """Extend the zone by an operation. `returned` is infinite for a pending one."""
+        """Add an operation to the group, extending its time interval (zone). `returned` is infinite for a
+        pending one.
+        """
         if returned < self.returned:
             self.first, self.returned = operation, returned
         if operation.called > self.called:
@@ -47,7 +49,7 @@ class _Group:
 
     @property
     def shown_by(self) -> list[Operation]:
-        """The operations that delimit the group's zone."""
+        """The operations that delimit the group's time interval (zone)."""
         return [each for each in (self.first, self.last) if each is not None]
 
 

@@ -178,7 +178,7 @@ def renew(folder: Path, name: str) -> datetime:
         raise CallError(
             "cluster/cannot-certify",
             f"cannot renew the certificate of `{name}`: {error}",
-            why="It is signed with `authority.key`, and names the hosts that the old one names.",
+            why="The new certificate is signed with `authority.key`, and copies its host names from the old one.",
             instead=f"Put that key into `{folder}` for as long as this command needs it, or copy the node's folder to where the key is.",
         ) from error
     return certificate.not_valid_after_utc

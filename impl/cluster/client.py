@@ -138,9 +138,6 @@ class Client:
         older versions lack, so their 404 causes a failover. With `stream`, the caller must read and close a
         successful response.
 
-        Without `again`, the request is not repeated if it may have been done already. Earlier versions do not know the path of a `newer`
-        one, and then it goes to another node. With `stream`, the caller reads the content of a success, and closes the answer.
-
         Raises:
             Unanswered: if no node has answered in time, or if the outcome is unknown.
         """
@@ -274,7 +271,7 @@ class Client:
 
 
 def note_refusal(refused: dict[str, float], url: str, error: httpx.TransportError) -> bool:
-    """Track since when a node has been refusing connections. Returns True if `error` is such a refusal."""
+    """Record when a node started refusing connections. Returns True if `error` is a refused connection."""
     refuses = os.strerror(ECONNREFUSED) in str(error)
     if refuses:
         refused.setdefault(url, time.monotonic())

@@ -124,7 +124,7 @@ def check(folder: Path, cluster: Settings, name: str) -> None:
             "cluster/no-folder",
             f"there is no folder for the node `{name}` in {folder}",
             why="It has the node's certificate, which names the node.",
-            instead=f"If it is lost, {REPLACE_ADVICE.replace('NODE', name)}. On several machines each has the folder of its own node: name that node.",
+            instead=f"If it is lost, {REPLACE_ADVICE.replace('NODE', name)}. In a multi-machine cluster, each machine has only its own node's folder: name that node.",
         )
     read_token(folder)
     if not cluster.tls:

@@ -65,7 +65,7 @@ def union(some: tuple[str, ...], others: tuple[str, ...]) -> tuple[str, ...]:
 
 @frozen
 class Introduction:
-    """What a node says about itself and its peers before its first message."""
+    """The handshake message in which a node sends its own incarnation id and those that it knows for its peers."""
 
     name: str
     cluster: str = ""  # the identity of the cluster's authority; empty if there is none
@@ -204,7 +204,10 @@ class Identities:
     # -- for operators --
 
     def unguarded(self, nodes: Collection[str]) -> dict[str, str]:
-        """Return the nodes whose data loss would go undetected, or that would miss a peer's, each with the reason."""
+        """Return the nodes not yet covered by data loss detection, each with the reason.
+
+        Either such a node's own data loss would go undetected, or it would fail to detect a peer's.
+        """
         gaps = {}
         for name in nodes:
             known = self.known.get(name)
@@ -221,7 +224,11 @@ class Identities:
         return gaps
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
-        """Return the refused and unguarded nodes for `quorate cluster status`, keyed by name rather than by label."""
+        """Return the nodes that lost their data (`refused`) or are not yet covered by data loss detection
+        (`unguarded`).
+
+        The result is for `quorate cluster status`, and is keyed by name rather than by label.
+        """
         if self.has_lost_data():
             return {"role": "refused", "refused": {name_in(self.me): self._refusal(self.me).why}}
         problems = {

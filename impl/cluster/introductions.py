@@ -41,7 +41,7 @@ class Introductions:
         return self._identities.introduction(nodes).packed()
 
     async def meet(self, name: str, introduction: bytes) -> bool:
-        """Check a peer's introduction and persist anything new. Returns True if there was something.
+        """Check a peer's introduction and persist any new identities. Returns True if there were any.
 
         Raises:
             Malformed: if the peer must be refused.
@@ -65,7 +65,7 @@ class Introductions:
         return bool(news)
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
-        """Return which of the nodes are refused or unguarded, for the status."""
+        """Report which of the nodes lost their data or are not yet covered by data loss detection."""
         return self._identities.status(nodes)
 
     def check(self, name: str) -> None:

@@ -121,7 +121,7 @@ def _cannot_write(folder: Path, error: OSError) -> CallError:
         "cluster/cannot-write",
         f"the node `{folder.name}` does not start: {explain_file_error(error, path)}",
         why=f"`{path}` cannot be written, and a node needs a log and a disk.",
-        instead="Nodes that have started before it go on: `quorate cluster status` shows them.",
+        instead="Nodes that have already started keep running: `quorate cluster status` shows them.",
     )
 
 

@@ -103,7 +103,7 @@ class Operator(Client):
         """Send an idempotent membership request to the leader, and return the response body.
 
         Raises:
-            ChangeRejected: if it refuses.
+            ChangeRejected: if the leader rejects the request.
             Unanswered: if there is no leader.
         """
         response = self.persist(method, path, **request)
@@ -130,7 +130,7 @@ def add(folder: Path, name: str, host: str | None, say: Say, *, tied: bool = Fal
     """Add a node, on this machine unless `host` is given. With `tied`, a local node dies with the calling thread.
 
     Raises:
-        Unchanged, Unanswered: if that cannot be done now.
+        ChangeRejected, Unanswered: if the change cannot be made now.
         CallError: if the key of the authority is missing, or the node does not start.
     """
     with Operator(folder) as operator:
@@ -150,7 +150,7 @@ def replace(folder: Path, name: str, say: Say, *, tied: bool = False) -> None:
     """Replace a node with a new, empty one under the same name. `tied` is as in `add`.
 
     Raises:
-        Unchanged, Unanswered: if that cannot be done now.
+        ChangeRejected, Unanswered: if the change cannot be made now.
         CallError: if there is no such node, the key of the authority is missing, or the new node does not start.
     """
     with Operator(folder) as operator:
@@ -165,7 +165,7 @@ def remove(folder: Path, name: str, say: Say) -> None:
     """Remove a node.
 
     Raises:
-        Unchanged, Unanswered: if that cannot be done now.
+        ChangeRejected, Unanswered: if the change cannot be made now.
         CallError: if there was never such a node.
     """
     with Operator(folder) as operator:

@@ -48,12 +48,13 @@ def port_range() -> range:
 
 @contextmanager
 def reserved(count: int, folder: Path | None = None) -> Iterator[list[int]]:
-    """Reserve some free ports.
+    """Reserve `count` free ports.
 
-    They stay reserved while `cluster.toml` in that folder names them; without that file, while this process runs.
+    The reservation lasts as long as `cluster.toml` in `folder` lists the ports, or without a folder, until
+    this process exits.
 
     Raises:
-        CallError: if there are not enough.
+        CallError: if there are not enough free ports.
     """
     holder = str(os.getpid() if folder is None else folder.resolve())
     with _open_registry() as file:
@@ -165,7 +166,7 @@ def explain_bind_errors(name: str, setting: str, address: Address) -> Iterator[N
                 f"port {port} is in use by another program{describe_listener(port)}",
                 "Stop that program",
             ),
-            errno.EADDRNOTAVAIL: (f"{address.host} is not an address of this machine", "Name one that is"),
+            errno.EADDRNOTAVAIL: (f"{address.host} is not an address of this machine", "Use a local address"),
             errno.EACCES: (f"port {port} is privileged", "Use a port above 1023"),
         }.get(error.errno or 0, (error.strerror or str(error), "Name an address of this machine"))
         raise CallError(

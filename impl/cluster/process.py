@@ -207,8 +207,10 @@ async def run(node: RunningNode, folder: Path, log: Log) -> None:
 def resolve_addresses(
     members: Mapping[str, str | None], known: Mapping[str, Address], routes: Mapping[str, Address]
 ) -> dict[str, Address]:
-    """Resolve the members' peer addresses. `routes` override those of later members; `known` has those of the
-    initial nodes.
+    """Resolve the members' peer addresses.
+
+    `known` has the addresses of the initial nodes. `routes` overrides the addresses of nodes that joined
+    later.
     """
     resolved = {
         label: known[label] for label, address in members.items() if address is None and label in known

@@ -139,19 +139,19 @@ def check_nodes(nodes: dict[str, NodeSettings]) -> None:
     addresses = Counter(str(address) for node in nodes.values() for address in (node.peers, node.clients))
     if duplicates := [address for address, count in addresses.items() if count > 1]:
         raise ValueError(
-            f"{', '.join(duplicates)} given more than once: each node has two addresses of its own."
+            f"{', '.join(duplicates)} given more than once: each node needs two unique addresses."
         )
 
 
 def check_name(name: str) -> None:
-    """Check a node name. It is also used as a folder name, next to the file `token`.
+    """Check that a node name is valid. It is also used as a folder name, so it must not clash with the file `token`.
 
     Raises:
         ValueError: if not.
     """
     if not re.fullmatch(r"[A-Za-z0-9-]{1,40}", name) or name == "token":
         raise ValueError(
-            f"No node can be called `{name}`: take up to 40 letters, digits and hyphens, and not `token`."
+            f"No node can be called `{name}`: use up to 40 letters, digits and hyphens; `token` is reserved."
         )
 
 
@@ -231,7 +231,7 @@ def _parse_count(value: Any, _: Any) -> int:
 
 
 def write(folder: Path, cluster: Settings) -> None:
-    """Write the settings of a cluster, without those that have their default values."""
+    """Write `cluster.toml`, omitting settings that have their default values."""
     (folder / FILE).write_text(to_toml(cluster), encoding="utf-8")
 
 

@@ -13,7 +13,7 @@ VARIABLE = "NOTIFY_SOCKET"
 
 
 def notify(state: str) -> None:
-    """Send a state such as `READY=1`. Without such a supervisor nothing happens."""
+    """Send systemd a state such as `READY=1`. Does nothing if the process does not run under systemd."""
     address = os.environ.get(VARIABLE)
     if not address:
         return

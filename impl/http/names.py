@@ -45,5 +45,5 @@ def name_too_long(name: str) -> CallError:
         "store/name",
         f"a name of {len(name.encode()):,} bytes is too long",
         why=f"Names are sent in URLs: {TOO_LONG}.",
-        instead="Take a shorter one; up to 20,000 bytes always fit.",
+        instead="Use a shorter name; up to 20,000 bytes always fit.",
     )

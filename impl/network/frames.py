@@ -138,7 +138,7 @@ class FrameWriter:
         self._writer.writelines([header(2 * HEADER, FrameType.END), end_payload(length, checksum)])
 
     def announce(self) -> None:
-        """Send a keepalive that announces a slow message."""
+        """Send a keepalive to tell the peer that a large message is on its way."""
         self._writer.write(bytes(HEADER))
 
     def end_cooldown(self, heard_since: float) -> None:

@@ -146,7 +146,7 @@ class Links:
         return self._frame_writers[name].progress if name in self._frame_writers else (0, 0)
 
     def identity_status(self) -> dict[str, Any]:
-        """Return the status of data loss detection: which nodes are refused or unguarded."""
+        """Report which nodes lost their data or are not yet covered by data loss detection."""
         return self._guard.status(self._peers)
 
     # -- sending --

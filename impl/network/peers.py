@@ -31,7 +31,7 @@ class Guard(Protocol):
         """
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
-        """Return which of the nodes are refused or unguarded, for the status."""
+        """Report which of the nodes lost their data or are not yet covered by data loss detection."""
 
     def check(self, name: str) -> None:
         """Check that a peer's messages may still be accepted.

@@ -78,7 +78,7 @@ class ClientRequest:
 
 
 class ProtocolSubject:
-    """A simulation subject that runs a protocol without a service.
+    """Simulates a protocol on its own, without a service on top.
 
     Its disks store whole states, and `recover` decides what survives a crash, because a broken protocol may
     rely on fields that it has not declared durable.

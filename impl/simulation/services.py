@@ -24,10 +24,10 @@ TIMING = Timing(heartbeat=(0.04, 0.05), patience=(0.15, 0.3))
 
 
 class ServiceSubject:
-    """A simulation subject that runs a service with clients of a given class."""
+    """Simulates a service together with clients of a given class."""
 
     def __init__(self, service: str, user: type[User], spec: type[Any] | None = None) -> None:
-        """With `spec`, the service runs on that protocol in place of the usual one."""
+        """If `spec` is given, the service runs on that protocol instead of its default one."""
         self.model = user.model
         self._service = service
         self._user = user

@@ -13,13 +13,13 @@ SUBJECTS = {
     "two-phase-bank": "impl.services.bank.simulated:two_phase_bank",
     "three-phase-bank": "impl.services.bank.simulated:three_phase_bank",
 }
-"""The import path of the subject factory for each service name in `cluster.toml`."""
+"""For each service name in `cluster.toml`, the import path of the function that builds its simulation."""
 WITHOUT_CLIENTS = {"failure-detector": "heartbeat-nodes"}
 """Services that take no requests, each with the node spec to simulate instead."""
 
 
 def load_subject(service: str) -> ServiceSubject:
-    """Create the simulation subject for a service."""
+    """Build the simulation of the named service and its clients."""
     module, _, name = SUBJECTS[service].partition(":")
     subject: ServiceSubject = getattr(import_module(module), name)()
     return subject

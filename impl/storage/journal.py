@@ -46,7 +46,7 @@ from impl.storage.file_errors import explain_file_error
 FILE = "journal.jsonl"
 FORMAT = "quorate-journal"
 VERSION = 5
-"""The format is the same in all versions. They differ in the store's protocol."""
+"""The current journal version. All versions share one file format, and differ only in the store's protocol."""
 EARLIER = 2
 """The oldest supported version, whose store has no pre-vote and no membership changes."""
 PROBING = 4

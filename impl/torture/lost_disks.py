@@ -27,11 +27,11 @@ class LostDisks:
         self._folder = folder
 
     def lose(self, name: str) -> None:
-        """Restart a node on an empty disk, record whether it is refused, and restore its data.
+        """Restart a node on an empty disk, record whether its peers refuse it, and restore its data.
 
         Raises:
-            NoRecovery: if a node stays unguarded, so detection is not guaranteed, or an earlier refusal is
-                still reported.
+            NoRecovery: if data loss detection does not yet cover every node, or an earlier refusal is still
+                reported.
         """
         if not self._wait(lambda rows: not any(kind in row for row in rows for kind in PROBLEM_PREFIXES)):
             raise NoRecovery(f"for {DETECTION_TIMEOUT_S:.0f} s a node has been unguarded or refused")

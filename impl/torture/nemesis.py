@@ -71,8 +71,8 @@ class Nemesis:
     def adds_one_and_removes(self, name: str) -> None:
         """Add a node, then remove the node `name`.
 
-        The new node takes the free name that already has proxies. Otherwise there would eventually be no link
-        left to cut.
+        The new node takes an unused name for which proxies already exist. Otherwise the cluster would
+        eventually have no proxied link left to cut.
         """
         new = min({sender for sender, _ in self._proxies.ways} - self._cluster.nodes.keys())
         self._change(partial(membership.add, self._folder, new, None, tied=True))

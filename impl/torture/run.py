@@ -68,7 +68,7 @@ def torture(
             "torture/system",
             "`quorate cluster torture` cannot run on this system",
             why="It fills the disk of a running node with `prlimit`, which only Linux has.",
-            instead="Run it on Linux, also in a container. `quorate cluster simulate store` injects faults in simulated time on every system.",
+            instead="Run it on Linux, for example in a container. `quorate cluster simulate store` injects faults in simulated time on every system.",
         )
     names = [f"n{number}" for number in range(1, nodes + 1)]
     make(folder, names, "store")

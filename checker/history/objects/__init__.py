@@ -176,19 +176,21 @@ class SequentialObject(ABC):
         return freed(operation)
 
     def overwrites(self, one: Operation, other: Operation) -> bool:
-        """True if `other`, which is legal without `one`, erases every effect of `one`."""
+        """True if operation `other` erases every effect of operation `one`. `other` is known to be legal
+        without `one`.
+        """
         return False
 
     def swaps(self, one: Operation, other: Operation) -> bool:
-        """True if `one` could equally come after `other`, which is legal without it."""
+        """True if operation `one` can be moved after operation `other`, which is known to be legal without `one`."""
         return False
 
     def needs(self, operation: Operation) -> Hashable:
-        """Return one of the `facts` that a pending operation requires in order to take effect, or None."""
+        """Return a precondition of a pending operation, as one of the values that `facts` yields, or None."""
         return None
 
     def facts(self, state: State) -> Iterable[Hashable]:
-        """Return, without duplicates, the facts of a state that `needs` can refer to."""
+        """Return the preconditions that a state satisfies, without duplicates, for matching against `needs`."""
         return ()
 
     def related(self, one: Operation, other: Operation) -> bool:
@@ -210,7 +212,7 @@ class SequentialObject(ABC):
     def linearize(
         self, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
     ) -> tuple[Operation, ...] | Contradiction | Undecided:
-        """Return a linearization or a contradiction without searching, or UNDECIDED if the object cannot."""
+        """Return a linearization or a contradiction without searching, or UNDECIDED if a search is needed."""
         return UNDECIDED
 
     def real_time_pruning(
@@ -228,7 +230,7 @@ class SequentialObject(ABC):
     def explain(
         self, problem: SearchProblem, order: Order, meter: Meter
     ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
-        """Explain why no order exists and return the operations involved, or None if the object cannot."""
+        """Explain why no order exists and return the operations involved, or None if there is no simple explanation."""
         return None
 
     def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
@@ -273,5 +275,5 @@ def require_unversioned(operation: Operation) -> None:
             operation,
             "has a version",
             "Only the keys of a `kv` have versions.",
-            "Leave it out, or take `kv`.",
+            "Omit the version, or use the object `kv`.",
         )

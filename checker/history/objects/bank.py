@@ -122,7 +122,7 @@ class Bank(SequentialObject):
             if first is None:
                 first = (total, op)
             elif total != first[0]:
-                why = f"transfers keep the total, and one read shows {first[0]} in all, another {total}"
+                why = f"transfers preserve the total, but one read shows {first[0]} in all, another {total}"
                 return why, (first[1], op)
         return None
 
@@ -173,7 +173,7 @@ def parse_transfer(operation: Operation) -> tuple[str, str, int]:
     if amount < 0:
         raise refused(
             operation,
-            "has an amount below zero",
+            "has a negative amount",
             "Swap the accounts to transfer in the other direction.",
             TRANSFER,
         )

@@ -88,7 +88,7 @@ def _nothing(_: Any) -> str | None:
 
 
 def _list(value: Any) -> str | None:
-    return None if isinstance(value, list | tuple) else "It begins with a list of values."
+    return None if isinstance(value, list | tuple) else "Its initial value must be a list."
 
 
 def _words(value: Any) -> str | None:
@@ -96,20 +96,24 @@ def _words(value: Any) -> str | None:
 
 
 def _number(value: Any) -> str | None:
-    return None if type(value) is int else "A counter begins with a whole number."
+    return None if type(value) is int else "The initial value of a counter must be a whole number."
 
 
 def _table(value: Any) -> str | None:
     return (
         None
         if isinstance(value, dict)
-        else "Transactions begin with an object that has a value for each key."
+        else "The initial value for transactions must be an object with a value for each key."
     )
 
 
 def _balances(value: Any) -> str | None:
     fine = isinstance(value, dict) and all(type(amount) is int for amount in value.values())
-    return None if fine else "A bank begins with the balance of each account, in whole numbers."
+    return (
+        None
+        if fine
+        else "The initial value of a bank must give the balance of each account as a whole number."
+    )
 
 
 def validate_keys(operations: Sequence[Operation], name: str) -> None:
@@ -132,5 +136,5 @@ def validate_keys(operations: Sequence[Operation], name: str) -> None:
                 op,
                 "has no key, and others have one" if op.key is None else "has a key, and others have none",
                 "Without a key its object is unknown.",
-                'Write `"key"` for all or for none.',
+                'Give a `"key"` to all operations or to none.',
             )

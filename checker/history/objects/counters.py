@@ -38,7 +38,7 @@ class Counter(SequentialObject):
                 return None
             number = require_integer(operation, operation.result, "its answer")
             return Step(lambda state: state if state == number else NO, pure=True)
-        delta = require_integer(operation, operation.value, "what is to be added")
+        delta = require_integer(operation, operation.value, "the amount to add")
         if operation.f == "add" or not operation.known:
             if operation.f == "add":
                 require_acknowledgement(operation)

@@ -54,7 +54,7 @@ class Cell(SequentialObject):
             require_none(operation, operation.expects, "version at its call")
             return _read(operation) if operation.known else None
         if operation.f == "put" and operation.value is None:
-            raise refused(operation, "puts nothing", "A key that holds null is not there.", "Write `delete`.")
+            raise refused(operation, "puts nothing", "Null represents an absent key.", "Write `delete`.")
         if operation.f == "cas":
             return _swap(operation)
         return _write(operation)
@@ -206,7 +206,7 @@ def _write(operation: Operation) -> Step:
         if operation.value is False:
             raise refused(
                 operation,
-                "writes `false` on a condition, and answers `false`",
+                "conditionally writes `false`, and answers `false`",
                 "It is unclear whether that is the value written or a failed condition.",
                 "Return `true` if it took effect, or write a value other than `false`.",
             )
@@ -226,7 +226,10 @@ def _swap(operation: Operation) -> Step:
         )
     if operation.expects is not None:
         raise refused(
-            operation, "expects a value and a version", "It may expect only one of them.", "Use `put`."
+            operation,
+            "expects a value and a version",
+            "It may expect a value or a version, but not both.",
+            "Use `put`.",
         )
     old, new = same(pair[0]), same(pair[1])
     if is_rejected(operation):

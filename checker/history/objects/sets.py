@@ -170,7 +170,7 @@ def _describe_incomparable(one: Operation, other: Operation, first: Members, sec
     )
     return (
         f"a read of process {one.process} found {only_first} and not {only_second}, and one of process {other.process} found {only_second} "
-        f"and not {only_first}: nothing is ever taken out, so neither can have come first"
+        f"and not {only_first}: nothing is ever removed, so neither can have come first"
     )
 
 
@@ -200,18 +200,20 @@ Link = tuple[Any, Operation, Iterable[Any]]
 """An operation's identifier, the operation, and the identifiers of its predecessors."""
 
 Reached = dict[Any, tuple[int, Operation]]
-"""For each operation, the lowest possible rank at which it took effect, and the operation that proves this."""
+"""For each operation, a lower bound on its position (rank) in the set's growth order, and the operation that
+forces that bound.
+"""
 
 
 @frozen
 class Growth:
-    """The order in which reads saw a set grow. Values have even ranks and reads have odd ranks."""
+    """The order in which reads saw a set grow. A rank is a position in that order: even for values, odd for reads."""
 
     spec: Set
     ranks: Mapping[Hashable, int]
-    """The rank of each value that was read."""
+    """The position in the growth order of each value that was read."""
     reads: Sequence[Operation]
-    """One read for each odd rank."""
+    """One representative read for each distinct result, in growth order."""
     sizes: Sequence[int]
     """The number of members in each of `reads`."""
 
@@ -286,7 +288,8 @@ class Growth:
 
 
 def _in_real_time(operations: Iterable[Operation], reached: Reached) -> Iterator[Link]:
-    """Yield each operation with its highest-ranked real-time predecessor, which subsumes the others.
+    """Yield each operation with the real-time predecessor that is latest in the growth order, which subsumes
+    the others.
 
     The caller fills in `reached` during the iteration.
     """

@@ -84,7 +84,7 @@ class Store(SequentialObject):
         return Step(_compose([*steps, *writes], name), pure=not writes)
 
     def _at(self, key: Any, operation: Operation, f: str, **fields: Any) -> Part:
-        """Build the part of a transaction that performs the single-key operation `f`."""
+        """Build the effect of the single-key operation `f` on `key`, as one component of a transaction."""
         bare = evolve(operation, f=f, key=key, value=None, result=None, version=None)
         known = evolve(bare, **fields)
         step = self._one.step(known)
@@ -178,7 +178,7 @@ class Part:
 
 
 def _compose(parts: Sequence[Part], name: Hashable) -> Apply:
-    """Compose parts into one atomic step. Their writes share a version, even if it is unknown."""
+    """Compose single-key effects into one atomic step. Their writes share a version, even if it is unknown."""
     written = [part.index for part in parts if not part.read_only]
 
     def apply(state: State) -> State:
@@ -234,7 +234,7 @@ def _keys_of(operation: Operation, value: Any) -> list[Any]:
     """Return all keys of a transaction. Raise CallError if it is malformed."""
 
     def wrong(what: str) -> Exception:
-        return refused(operation, what, "A transaction says what it does to which keys.", FORM)
+        return refused(operation, what, "A transaction must list its keys and what it does to each.", FORM)
 
     if not isinstance(value, dict) or not value or not set(value) <= set(NAMES):
         raise wrong(f"has the value {format_value(value)}")
@@ -248,7 +248,9 @@ def _keys_of(operation: Operation, value: Any) -> list[Any]:
         named = {*each} - {"key"} if isinstance(each, dict) and "key" in each else set()
         version, exists = (each.get("version", 0), each.get("exists", True)) if named else (0, True)
         if len(named) != 1 or not named <= {"value", "version", "exists"}:
-            raise wrong(f"has the condition {format_value(each)}, which names no key, or no single fact")
+            raise wrong(
+                f"has the condition {format_value(each)}, which lacks a key or does not test exactly one of value, version and exists"
+            )
         if type(version) is not int or version < 0 or type(exists) is not bool:
             raise wrong(f"has the condition {format_value(each)}")
     written = [*puts, *lists[1]]

@@ -91,8 +91,8 @@ class Transactions(SequentialObject):
         ):
             raise refused(
                 operation,
-                "gets an answer to other steps",
-                "The answer is the same list of steps, with what was read.",
+                "has a response with different micro-operations",
+                "The response must repeat the micro-operations, with the reads filled in.",
                 FORM,
             )
         return [self._read(operation, *step) for step in answered]
@@ -104,7 +104,7 @@ class Transactions(SequentialObject):
         if key in self.lists and not (value is None or isinstance(value, list | tuple)):
             raise refused(
                 operation,
-                f"reads {format_value(value)}, and others append there",
+                f"reads {format_value(value)} from a key to which others append",
                 "Such a read must answer with a list.",
             )
         if key not in self.lists and value == []:
@@ -213,6 +213,8 @@ def _steps(operation: Operation, value: Any) -> list[tuple[str, Any, Any]]:
             )
         f = step[0].removeprefix(":")
         if f not in ("r", "w", "append"):
-            raise refused(operation, f"has a step `{f}`", "There are `r`, `w` and `append`.", FORM)
+            raise refused(
+                operation, f"has a step `{f}`", "The micro-operations are `r`, `w` and `append`.", FORM
+            )
         steps.append((f, step[1], step[2]))
     return steps

@@ -47,7 +47,9 @@ class QueuePruning:
         self._skip = self._all_before(len(completed))
 
     def _all_before(self, count: int) -> list[int]:
-        """For each index, count the leading deadlines that belong to earlier operations."""
+        """For each operation index, count the leading entries of `_deadlines` that belong to earlier
+        operations and can be skipped.
+        """
         skip, at = [], 0
         for index in range(count + 1):
             while at < len(self._deadlines) and self._deadlines[at][1] < index:
@@ -56,11 +58,11 @@ class QueuePruning:
         return skip
 
     def is_dead_end(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
-        """True if an unordered operation must finish before this operation's value can be dequeued."""
+        """True if an operation not yet linearized must finish before this operation's value can be dequeued."""
         return self._early(order, done, self._from[index], index, -1)
 
     def is_dead_end_pending(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
-        """True if an unordered operation must finish before this pending operation's value can be dequeued."""
+        """True if an operation not yet linearized must finish before this pending operation's value can be dequeued."""
         return self._early(order, done, self._from_pending[index], -1, index)
 
     def _early(self, order: Any, done: Any, begins: float, index: int, pending_index: int) -> bool:

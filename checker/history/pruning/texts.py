@@ -25,10 +25,10 @@ class TextPruning:
         writes = [op.value for op in (*completed, *pending) if op.f != "get"]
         written = Counter([*writes, initial] if initial else writes)
         self._clear: list[tuple[int, str, frozenset[int]]] = []
-        """The answers whose writes are unambiguous, and where each write ended."""
+        """The reads whose result splits uniquely into written values, with the offset at which each value ends."""
         self._left: dict[str, set[str]] = {}
-        """For each value in those reads, the strings that its write must have produced. More than one is a
-        contradiction.
+        """For each value in a uniquely split read, the strings that its write must have produced. More than
+        one is a contradiction.
         """
         for index, text in self._answers:
             values = split_uniquely(text, written)

@@ -97,7 +97,9 @@ class Forgetting:
         return instance in self._undecided or instance in self._decided
 
     def _update_rejected(self, instance: Instance) -> None:
-        """Reject the transactions that an end marker would delete, unless it aborts."""
+        """Update the cutoff up to which transactions are rejected, so that it covers every end marker that
+        has not aborted.
+        """
         if marker_cutoff(instance):
             ends = (date for name, date in self._undecided.items() if marker_cutoff(name))
             self._rejected_through = max(self._forgotten_through, *ends, "")

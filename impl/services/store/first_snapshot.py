@@ -39,7 +39,9 @@ FIRST_TERM = 1
 MIN_GAP = 1 << 32
 """Minimum number of revisions to skip, since the old cluster may have kept running after the export."""
 LAP = 1 << 42
-"""Microseconds (51 days) that are added to the time, repeatedly, until it is far enough ahead of the revision."""
+"""The increment, in microseconds (51 days), that is added to the clock-derived revision until it is far
+enough ahead of the export's revision.
+"""
 MAX_TIME_US = 1 << 52
 """Cap on the clock-derived revision, because some languages round integers above 2^53."""
 

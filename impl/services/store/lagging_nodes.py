@@ -52,7 +52,7 @@ class Probing(Rules):
 
 
 class SparingLearners(Probing):
-    """Also limits the batch size for learners, and sends them no leadership confirmations for reads."""
+    """Extends `Probing`: limits the batch size for learners, and does not ask them to confirm leadership for reads."""
 
     def last_to_send(self, leader: StoreState, peer: Node) -> int:
         """Return the index of the last entry to send. A responsive learner gets one batch."""

@@ -66,8 +66,10 @@ def with_store_log(
             return (Entry(leader.current_term, cast(Any, NO_OP)),)
 
         def follower_of(self, follower: StoreState, leader: Node) -> StoreState:
-            """Become a follower. Fast path: a default server that hears a leader is unchanged, unless the
-            membership changed.
+            """Become a follower of `leader`.
+
+            Fast path for `StoreServer`: a follower that is already in contact with a leader keeps its state,
+            unless the membership changed.
             """
             if (
                 server is StoreServer

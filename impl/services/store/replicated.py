@@ -111,8 +111,10 @@ class Replicated(Service):
         return early_steps(batch)
 
     def during_write(self, batch: Batch) -> None:
-        """Reply to committed requests during the write. If the batch is sent early, those entries are already
-        durable here.
+        """Reply to committed requests while the batch is being written.
+
+        This happens only if the batch's messages are sent before the write, in which case the committed
+        entries are already durable on this node.
         """
         if batch.early:
             self._apply(server_of(self._node))

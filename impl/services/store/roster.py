@@ -75,7 +75,7 @@ class Roster:
             self.follow(members, is_settled=False)
 
     def meet(self, label: str, address: str) -> None:
-        """Add a node that connected before the log named it."""
+        """Add a node that connected before it appeared in this node's log."""
         self.names[Node(number_in(label))] = label
         self._early_peers[label] = self._addresses[label] = address
         if self._callback is not None:

@@ -143,7 +143,7 @@ def read_best(folders: Sequence[Path]) -> Survivors:
             raise CallError(
                 "export/no-node",
                 f"`{folder}` belongs to another cluster than `{folders[0]}`",
-                instead="Name folders of one cluster.",
+                instead="Pass only folders from the same cluster.",
             )
         for label, born in stopped.memories.items():
             born_ids[label] = born_ids.get(label, frozenset()) | born
@@ -182,7 +182,7 @@ def _lock_folder(folder: Path) -> Iterator[None]:
         raise CallError(
             "export/runs",
             f"the node in `{folder}` is running",
-            why="Its files change all the time.",
+            why="Its files may change while they are being read.",
             instead="Omit --from-folder if a majority is running, or stop this node first: `quorate cluster stop`.",
         ) from error
     finally:

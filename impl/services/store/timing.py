@@ -60,13 +60,17 @@ def is_better_candidate(step: Step, node: Node, leader: NodeId | None) -> bool:
 
 
 def heartbeats(server: StoreState, sent: int) -> list[Input]:
-    """Return an immediate heartbeat if the leader has unsent entries and everything up to `sent` is committed."""
+    """Return a heartbeat timeout to fire now if the leader has unsent entries and its log is committed up to
+    index `sent`.
+    """
     should_send = server.role is Role.LEADER and len(server.log) > sent <= server.commit_index
     return [Input("", Timeout(Timer.HEARTBEAT))] if should_send else []
 
 
 def is_still_batching(steps: Sequence[Step], sent: int) -> bool:
-    """True if a small batch only appends requests to the log of a leader that is still waiting for `sent` to commit."""
+    """True if the leader can keep batching: the batch is small, only appends requests, and index `sent` is
+    not yet committed.
+    """
     return (
         0 < len(steps) < MAX_BATCH
         and steps[-1].after.commit_index < sent
