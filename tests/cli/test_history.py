@@ -94,7 +94,7 @@ def test_a_picture_escapes_what_a_history_says(quorate, tmp_path, name) -> None:
 def test_ten_thousand_operations_on_ten_keys_take_few_steps(quorate, tmp_path, monkeypatch) -> None:
     """However long a step takes."""
     steps = []
-    monkeypatch.setattr(Meter, "look", lambda meter: steps.append(meter._steps))
+    monkeypatch.setattr(Meter, "check_limits", lambda meter: steps.append(meter._steps))
     for stale in (False, True):
         (tmp_path / "h.jsonl").write_text(lines(Load(stale=stale)))
         done = quorate("history", "check", tmp_path / "h.jsonl", "--timeout", 10_000)
