@@ -70,7 +70,7 @@ def search_warnings(
         warnings.append(Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text))
     warnings += all_with_code(WarningCode.ACTION_NOT_TAKEN, _never_taken(exploration))
     if not results:
-        text = "no property was checked at all: this run counted states, and shows nothing else."
+        text = "no property was checked at all: this run only counted states."
         warnings.append(Diagnostic(WarningCode.NO_PROPERTIES, text))
     elif not _checks_progress(results) and not _declares_progress(declaration):
         warnings.append(Diagnostic(WarningCode.NO_SOMETIMES, NO_SOMETIMES))

@@ -1,4 +1,4 @@
-"""Shows the harm that a violation leads to.
+"""Searches past a first violation for the invariant violation that it leads to.
 
 A refinement, lemma or step property usually fails a few steps before anything visibly goes wrong, and the search ends
 there. A second search looks for the violated invariant that follows, such as two chosen values in Paxos. Its budget
@@ -20,10 +20,10 @@ from checker.lang.model import Model
 from checker.result.result import Evidence, Result
 
 MAX_STATES = 100_000
-"""The second search ends with the level in which it has stored this many states."""
+"""State limit of the search past a violation. The BFS level that reaches it is still completed."""
 
 EARLY_KINDS = ("refinement", "lemma", "step")
-"""The kinds of property whose violation is typically a cause rather than the harm itself."""
+"""The kinds of property that typically fail a few steps before an invariant does."""
 
 
 def add_violated_invariant(model: Model[Any] | Declaration, result: Result, options: CheckOptions) -> Result:

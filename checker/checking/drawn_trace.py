@@ -1,4 +1,4 @@
-"""Turns a behaviour from a search into a trace for reports, with a label and the lane states for each step.
+"""Converts a behaviour found by a search into a trace for reports, with the data for its space-time diagram.
 
 The model's drawing hooks are user code and may fail. The trace is then built without them and records the
 reason.
@@ -79,6 +79,6 @@ class _DrawingHints:
 
 
 def format_label(label: Label) -> str:
-    """Format the label of a step in a lane diagram, showing values as reports do elsewhere."""
+    """Format the label of a step in a space-time diagram, showing values as reports do elsewhere."""
     parts = label if isinstance(label, tuple) else (label,)
     return "".join(part if isinstance(part, str) else show(part) for part in parts)

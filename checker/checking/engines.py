@@ -24,7 +24,7 @@ TRIAL_STATES = 500
 """With `auto`, a model with at most this many states is never compiled."""
 
 TRIAL_S = 1.5
-"""Maximum CPU time of the trial in CPython, in seconds."""
+"""Maximum CPU time, in seconds, that `auto` spends in CPython before it switches to native code."""
 
 TRIAL_STEPS = 50_000
 """With `auto`, a simulation with at most this many steps in total runs in CPython."""

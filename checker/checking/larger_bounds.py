@@ -36,10 +36,10 @@ from checker.result.larger import Outcome, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
 
 MULTIPLE = 4
-"""The state budget of all further searches, as a multiple of the states of the first."""
+"""The state budget of all searches with larger bounds, as a multiple of the original search's state count."""
 
 MIN_STATES = 100_000
-"""Minimum state budget of the further searches."""
+"""Minimum state budget of the searches with larger bounds."""
 
 ROUNDS = 4
 """Maximum number of rounds. Each round raises the bounds by one."""
@@ -103,7 +103,7 @@ def _is_size(cls: type[Model[Any]], name: str) -> bool:
 
 
 def larger_models(model: Model[Any], free: bool | Collection[str]) -> Iterator[Model[Any]]:
-    """Yield the model with each set of constants from the first round."""
+    """Yield a copy of the model for each set of larger constants that is tried first."""
     for larger in _first_round(model, bounds_among(model, _free(model, free))):
         raised = _raised(model, larger)
         if raised is not None and _declared(raised) is not None:
@@ -248,7 +248,7 @@ class _LargerBoundsSearch:
         return lambda progress: sink(evolve(progress, about=about))
 
     def _seconds(self) -> float | None:
-        """Return the time left for the whole check, or None without a timeout."""
+        """Return the time left for the whole check, or None if there is no timeout."""
         return None if self.until == inf else max(0.001, self.until - time.monotonic())
 
     def _is_exhausted(self) -> bool:

@@ -1,4 +1,4 @@
-"""Finds the step that sent each message that a later step receives.
+"""Matches each received message in a trace with the step that sent it.
 
 A cluster's state holds the messages in flight but not their age, so this module tracks them along a
 behaviour. Identical messages are assumed to arrive in the order in which they were sent.

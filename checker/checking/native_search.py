@@ -28,7 +28,7 @@ from checker.temporal.graph import Source, StateGraph
 
 NOT_READY = Diagnostic(
     NoteCode.NATIVE_UNAVAILABLE,
-    "time ran out while the spec was being compiled for the native engine. Allow more --timeout once; the next "
+    "time ran out while the spec was being compiled for the native engine. Raise --timeout once; the next "
     "run finds the code in the cache.",
 )
 
@@ -75,7 +75,7 @@ def search_by_native_code(task: Task) -> Explored:
             "native/initial-states",
             f"the initial states of `{task.declaration.name}` cannot be computed by generated code",
             why="One of them needs a value that does not fit its storage, or raises an exception.",
-            instead="Run with --engine python, which shows where.",
+            instead="Run with --engine python to see where.",
         ) from None
     return Explored(exploration, "native", reduction.sorts if reduction else (), notes)
 

@@ -54,7 +54,7 @@ class RandomBehaviours:
         return cls(task, chosen, refined, warnings)
 
     def walk(self) -> Explored:
-        """Run all behaviours in this process."""
+        """Run all random walks of the simulation in this process."""
         return explore(self.task)
 
     def build_result(self, explored: Explored) -> Result:

@@ -101,7 +101,7 @@ def only_safety(chosen: Selection, names: Sequence[str] | None, why: str) -> Sel
     return evolve(chosen, temporal=(), notes=(note,))
 
 
-NOT_ASKED = "temporal properties were not asked for"
+NOT_ASKED = "temporal properties are turned off"
 """The reason given when the caller turns temporal properties off."""
 
 

@@ -163,13 +163,13 @@ class _VerdictBuilder:
         return bool(self.exploration.violations) and not self.exploration.complete
 
     def _describe_evidence(self) -> str:
-        """Describe the evidence in words."""
+        """Summarise what the search covered, such as "all 288 states, depth 11", or why it stopped."""
         exploration = self.exploration
         number = exploration.distinct if exploration.represented is None else exploration.represented
         orbits = "" if exploration.represented is None else f" in {counted(exploration.distinct, 'orbit')}"
         seen = f"{counted(number, 'state')}{orbits}, depth {exploration.depth}"
         if exploration.compaction is not None:
-            seen += f"; one was missed with a probability of at most {exploration.compaction.missed:.1g}"
+            seen += f"; the probability of a missed state is at most {exploration.compaction.missed:.1g}"
         if self.mode == "simulate":
             return (
                 exploration.stopped
@@ -211,7 +211,7 @@ class _VerdictBuilder:
         return self._violated(name, "refinement", doc, why, evolve(trace, beside=abstract))
 
     def _abstract_fairness(self, mapping: Mapping) -> PropertyResult:
-        """Return the result of a refinement whose steps all passed, which now depends on the abstract fairness."""
+        """Return the result of a refinement whose safety part holds: it depends on the abstract model's fairness."""
         name, doc = mapping.name, mapping.refinement.doc
         finding = self.findings.get(name)
         if finding is None and mapping.refinement.steps_only:

@@ -160,7 +160,7 @@ class Meter:
 
     @contextmanager
     def reserving_half(self) -> Iterator[None]:
-        """Limit the block to half of the remaining time, reserving the rest for the next phase."""
+        """Limit the `with` block to half of the remaining time, reserving the rest for the next phase."""
         timeout = self.budget.timeout_s
         self._kept_s = 0.0 if timeout is None else max(0.0, timeout - self.seconds) / 2
         try:

@@ -79,7 +79,7 @@ class BoundReached:
     first: str
     first_depth: int
     hides: tuple[str, ...] = ()
-    """Always empty, and kept for existing callers: a property that is false beyond the bound is a violation."""
+    """Always empty; kept for compatibility. A property that is false out of bounds is reported as a violation."""
     path: str = field(default="", eq=False)
     """The field that has the bound, such as `nodes[].term`; empty for the boundary."""
 

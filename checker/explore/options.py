@@ -111,15 +111,15 @@ class CheckOptions:
             raise CallError(
                 "call/contradiction",
                 "a depth-first search keeps its states in the memory of one process",
-                why="Workers exchange states and save checkpoints between levels, and it has no levels.",
-                instead="Search breadth first, or leave --disk and --ray out.",
+                why="Workers exchange states and save checkpoints between levels, and a depth-first search has none.",
+                instead="Search breadth first, or omit --disk and --ray.",
             )
         if self.search == "dfs" and self.compact_bits:
             raise CallError(
                 "call/contradiction",
                 "a depth-first search cannot keep fingerprints instead of states",
-                why="It goes back to states that it has left, and needs them in full.",
-                instead="Search breadth first, or leave --compact out.",
+                why="It backtracks to earlier states, so it must store them in full.",
+                instead="Search breadth first, or omit --compact.",
             )
         native_only = {
             "compact": self.compact_bits,
@@ -150,7 +150,7 @@ def require_number(option: str, value: object, least: float) -> None:
 
 
 def require_integer(option: str, value: object, least: float = -inf, most: float = inf) -> None:
-    """Raise CallError unless the value is None or an integer in the range."""
+    """Raise CallError unless the value is None or an integer within the given limits."""
     if value is not None and not (isinstance(value, Integral) and least <= int(value) <= most):
         limits = (f" from {least}" if least > -inf else "") + (f" to {most}" if most < inf else "")
         raise _invalid(option, value, f"Give an integer{limits}.")

@@ -71,7 +71,7 @@ def _start_local() -> None:
         disconnect()
         raise _exposed_error(
             f"Ray {ray.__version__} listened on {', '.join(sorted(opened))}, and was stopped.",
-            "Install another version of Ray, or leave --ray out.",
+            "Install another version of Ray, or omit --ray.",
         )
 
 
@@ -149,7 +149,7 @@ def _unreachable_error(address: str, why: str) -> CallError:
         "ray/unreachable",
         f"there is no Ray at {address}",
         why=why,
-        instead="Start it with `ray start --head`, and name its address, such as 10.0.0.1:6379; or write --ray local.",
+        instead="Start it with `ray start --head`, and pass its address, such as 10.0.0.1:6379; or use --ray local.",
     )
 
 

@@ -18,7 +18,7 @@ from checker.explore.exploration import Move, Stuttering
 from checker.explore.system import OutOfBudget, System
 
 MAX_COUNT = 2**64 - 1
-"""The state count saturates at this value."""
+"""The count of hidden deadlocks saturates at this value."""
 
 MAX_STEPS_SHOWN = 6
 """Maximum length of a trace shown in the warning. For a longer one, only the depth is given."""

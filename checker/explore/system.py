@@ -32,15 +32,15 @@ class Predicate:
     is_refinement: bool = False
 
 
-NO_MEMORY = Diagnostic(StopReason.OUT_OF_MEMORY, "the system gave this process no more memory")
-"""The stop reason when the system refuses memory that the budget allows."""
+NO_MEMORY = Diagnostic(StopReason.OUT_OF_MEMORY, "the operating system refused to allocate more memory")
+"""The stop reason when an allocation fails although the memory budget has not been reached."""
 
 
 class OutOfBudget(BaseException):
     """Raised when a budget runs out in the middle of a step, such as while enumerating an action's arguments."""
 
     not_native: Diagnostic | None = None
-    """Why the native engine was wanted but had not run by then."""
+    """Why the native engine had not started when the budget ran out, if it was requested."""
 
     def __init__(self, reason: str) -> None:
         super().__init__(reason)
@@ -73,7 +73,7 @@ class System(Protocol):
         """Return the first type or bound error in a state, or None. `before` is a state known to be valid."""
 
     def inside(self, state: State) -> bool:
-        """True if a state is within the boundary."""
+        """True if a state satisfies the model's boundary (TLC's state constraint)."""
 
     def final(self, state: State) -> bool:
         """True if a behaviour may end in this state."""
@@ -120,10 +120,10 @@ class Symmetry(Protocol):
         """Return the orbit of a state that is within its type bounds."""
 
     def begun(self) -> None:
-        """Called after all initial states have been stored. May raise an error."""
+        """Hook that the search calls after storing all initial states. May raise if they are not symmetric."""
 
     def expanded(self, state: State) -> None:
-        """Called after a canonical form has been expanded. May raise an error."""
+        """Hook that the search calls after expanding a canonical form. May raise if the model is not symmetric."""
 
     def lost(self, form: State, state: State) -> Exception:
         """Return the error for a step from a canonical form that has no counterpart from another state of its orbit."""

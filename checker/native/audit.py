@@ -66,7 +66,7 @@ class Audit:
         return True
 
     def _next(self) -> Words | None:
-        """Walk on to a state that has not been audited yet. Return None if none is found."""
+        """Continue the random walk to a state that has not been audited yet. Return None if none is found."""
         for _ in range(MAX_WALK_LENGTH):
             words = self._step()
             if words is None or words not in self._seen:
@@ -153,5 +153,5 @@ class Audit:
 
 
 def _comparable_words(bound: int, words: Words, host: Host) -> Words:
-    """Return a successor's words, or zeros if it is out of bounds and so has no packed form."""
+    """Return a successor's packed state, or zeros if it is out of bounds and so cannot be packed."""
     return words if bound in (0, host.library.facts.bounds + 1) else (0,) * len(words)

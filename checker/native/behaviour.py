@@ -96,7 +96,9 @@ class TraceBuilder:
         follower = TraceFollower(self.host.library, stored, self.symmetry is not None)
         follower.extend()
         if follower.length == 0:
-            raise InternalError(f"the search began with {self._decode(stored[0])!r}, no initial state")
+            raise InternalError(
+                f"the search began with {self._decode(stored[0])!r}, which is not an initial state"
+            )
         moves = [Move(self._decode(follower.at(0)[0]))]
         with gc_paused():
             self._append_steps(stored, follower, moves)

@@ -175,9 +175,9 @@ def require_compiler() -> Compiler:
     if sys.platform == "win32":
         raise CallError(
             "native/no-system",
-            "the native engine does not run on Windows itself",
+            "the native engine does not run directly on Windows",
             why="It needs the threads and the memory of a POSIX system.",
-            instead="Run Quorate in WSL, the Linux of Windows, where all of it works; or with --engine python.",
+            instead="Run Quorate in WSL, where everything works, or use --engine python.",
         )
     compiler = find_compiler()
     if compiler is None:
@@ -191,7 +191,7 @@ def require_compiler() -> Compiler:
 
 
 def _processor() -> str:
-    """What tells this processor from one that lacks some of its instructions."""
+    """Return the CPU's feature flags, which distinguish processors with different instruction sets."""
     try:
         lines = Path("/proc/cpuinfo").read_text(encoding="utf-8", errors="replace").splitlines()
     except OSError:

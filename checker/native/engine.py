@@ -84,7 +84,7 @@ class NativeSearch:
         return True
 
     def finalise(self, exploration: Exploration) -> Exploration:
-        """Finalise the search, and return its exploration with the folder to resume from, if there is one."""
+        """Return the final exploration. Subclasses that save a search add the folder to resume from."""
         return exploration
 
     def run(self) -> Exploration:
@@ -227,7 +227,7 @@ class NativeSearch:
     def _require_initial_state(self) -> None:
         """Raise SpecError if there is no initial state, because every property would hold vacuously."""
         for state in self.system.initial():
-            raise InternalError(f"generated code does not know the initial state {state!r}")
+            raise InternalError(f"generated code does not produce the initial state {state!r}")
 
     def _stopped(self, reason: Reason, stopped: Diagnostic | None) -> Diagnostic | None:
         """Translate the C runtime's `Reason` to a stop reason; `stopped` is why Python asked it to stop."""
@@ -244,7 +244,7 @@ class NativeSearch:
             case Reason.MEMORY | Reason.FAILED:
                 return out_of_memory(self.meter.limit_bytes)
             case _:
-                raise InternalError(f"a native search finished for no reason ({reason.name})")
+                raise InternalError(f"a native search ended with an unexpected reason ({reason.name})")
 
     def _compaction(self, counts: Counts) -> Compaction | None:
         """Bound the probability that hash compaction missed a state. `table.c` derives the formula."""

@@ -14,7 +14,7 @@ from checker.temporal.steps import steps_from
 
 @frozen(eq=False)
 class FinishedSearch:
-    """A finished but still open search, with the atoms and marks that label its graph."""
+    """A finished search whose states are still in memory, with the predicates that label its graph."""
 
     running: SearchHandle
     host: Host
@@ -29,7 +29,7 @@ class FinishedSearch:
         return self.host.library
 
     def steps_of(self, state: State) -> list[tuple[Words | None, int]]:
-        """Compute with CPython the successor and the marks of each step that changes `state`.
+        """Compute in CPython the successor and the label of each step that changes `state`.
 
         The successor is None if it exceeds a bound or the boundary.
         """

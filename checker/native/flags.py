@@ -65,7 +65,7 @@ def split_variable(variable: str) -> tuple[str, ...]:
     except ValueError as error:
         raise CallError(
             "native/unclosed-quote",
-            f"the environment variable {variable} is `{text}`, which no shell reads: {str(error).lower()}",
+            f"the environment variable {variable} is `{text}`, which is not valid shell syntax: {str(error).lower()}",
             instead=f"Close the quotation mark, or unset {variable}.",
         ) from error
 

@@ -71,7 +71,7 @@ STATIC_ASSERTS = static_asserts({"GraphView": GraphView}, {"GRAPH_": BuildStatus
 
 @frozen
 class Widths:
-    """Number of 64-bit words for the atoms and for the marks of a label."""
+    """Number of 64-bit words in a label, for its state predicates (atoms) and for its step classes (marks)."""
 
     atom_words: int
     mark_words: int
@@ -143,7 +143,7 @@ class NativeGraph:
             loaded.declare(f"graph_{name}", result, arguments)
         self._graph = loaded.call("graph_new", self.search.running.handle, self.search.workers)
         if not self._graph:
-            raise MemoryError("there is not enough memory to begin a graph")
+            raise MemoryError("there is not enough memory to build the state graph")
 
     def call(self, name: str, *arguments: Any) -> Any:
         """Call a C function on this graph."""
@@ -193,7 +193,7 @@ class NativeGraph:
                 text = f"a graph of more than {MAX_STATES} states or labels is too large"
                 raise OutOfBudget(Diagnostic(StopReason.TOO_LARGE, text))
             case _:
-                raise InternalError(f"making the graph ended for no reason ({ended.name})")
+                raise InternalError(f"building the graph ended with an unexpected status ({ended.name})")
 
     def close(self) -> None:
         """Free the graph's memory."""
@@ -238,19 +238,19 @@ class NativeGraph:
         return self.search.host.codec.decode(self.words(number))
 
     def letter(self, number: int) -> tuple[int, int]:
-        """Return the atoms that are true in a state and the marks that are enabled in it, as bit sets."""
+        """Return a state's label as two bit sets: the atoms that are true, and the step classes that are enabled."""
         view, width = self.view, self.view.atom_words + self.view.mark_words
         offset = view.state_label[number] * width
         row = view.state_bits[offset : offset + width]
         return bits_of(row[: view.atom_words]), bits_of(row[view.atom_words :])
 
     def steps(self, number: int) -> list[tuple[int, int]]:
-        """Return the target and marks of each edge from a state, omitting out-of-bounds steps."""
+        """Return the target and label of each edge from a state, omitting out-of-bounds steps."""
         beyond = 1 << self.search.letters.beyond
         return [(target, marks) for target, marks in self.all_steps(number) if not marks & beyond]
 
     def all_steps(self, number: int) -> list[tuple[int, int]]:
-        """Return the target and marks of each edge from a state. Out-of-bounds steps appear as self-loops."""
+        """Return the target and label of each edge from a state. Out-of-bounds steps appear as self-loops."""
         view, edges = self.view, []
         for edge in range(view.offsets[number], view.offsets[number + 1]):
             row = view.step_label[edge] * view.mark_words

@@ -14,12 +14,12 @@ from checker.native.library import Words
 
 SAMPLES = 40
 SAMPLES_S = 0.25
-"""Time limit for auditing the `SAMPLES` states."""
+"""Time limit for comparing the sampled states of a graph with CPython."""
 
 
 @frozen
 class StateSample:
-    """A state as generated code sees it: its label, and the stored successor and marks of each step.
+    """A state as generated code sees it: its label, and the stored successor and label of each step.
 
     An out-of-bounds step is a self-loop. `complete` is False if the search was incomplete, so that steps may be
     missing.

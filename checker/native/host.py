@@ -67,7 +67,9 @@ class Host:
     """Number of times that each action ran in CPython instead of generated code."""
 
     def answer(self, running: SearchHandle) -> None:
-        """Resolve all pending escapes and queries of a search. Raises SpecError for an error in the spec."""
+        """Evaluate in CPython all actions and predicates that a search has handed back. Raises SpecError for
+        spec errors.
+        """
         for number, (words, action) in enumerate(running.escapes()):
             running.offer(number, action, self.steps(words, action, running))
         for number, (kind, prop, states) in enumerate(running.queries()):
@@ -92,7 +94,7 @@ class Host:
         )
 
     def steps(self, words: Words, action: int, running: SearchHandle | None = None) -> Iterator[Offer]:
-        """Run an escaped action in CPython, yield its transitions, and count the escape."""
+        """Run in CPython an action that generated code could not, yield its transitions, and count the fallback."""
         state = self.codec.decode(words)
         for arguments, successor in self.system.transitions(action, state):
             bound, packed = self.classify_successor(successor, state, action, arguments)
@@ -135,7 +137,7 @@ class Host:
                 raise self.system.not_in_type(fault, successor, state, action, arguments)
             return self.number_of(fault), (0,) * self.library.facts.words
         words = self.codec.encode(successor)
-        assert words is not None, "a state without fault has a packed form"
+        assert words is not None, "a valid state must have a packed form"
         inside = self.system.inside(successor)
         return (0 if inside else self.library.facts.bounds + 1), words
 

@@ -130,7 +130,7 @@ class NativeTransition:
 
 @frozen
 class Offer:
-    """A transition that CPython computed for an escaped action. `bound` is as in `NativeTransition`.
+    """A transition that CPython computed because generated code could not. `bound` is as in `NativeTransition`.
 
     A successor that exceeds a type's bound has no packed form, so `violated` lists the properties that it
     violates.
@@ -239,7 +239,7 @@ class Library:
         return self._list_transitions("initials", 64)
 
     def successors(self, words: Words) -> list[NativeTransition]:
-        """Return every transition from a state. An escaped action appears as a single entry."""
+        """Return every transition from a state. An action that generated code cannot run appears as a single entry."""
         return self._list_transitions("successors", 256, self.packed(words))
 
     def _list_transitions(self, name: str, capacity: int, *arguments: Any) -> list[NativeTransition]:
@@ -261,11 +261,13 @@ class Library:
         return transitions
 
     def evaluate(self, kind: Kind, number: int, words: Words, after: Words | None = None) -> bool | None:
-        """Evaluate a predicate in generated code. Return None if it escapes."""
+        """Evaluate a predicate in generated code. Return None if only CPython can evaluate it."""
         second = None if after is None else self.packed(after)
         answer = int(self.call("ask", kind, number, self.packed(words), second))
         if answer < 0:
-            raise InternalError(f"the runtime cannot ask predicate {number} of kind {kind.name}: {answer}")
+            raise InternalError(
+                f"the runtime cannot evaluate predicate {number} of kind {kind.name}: {answer}"
+            )
         return None if answer == 2 else answer == 1
 
     def canonical(self, words: Words) -> tuple[Words, int]:
@@ -285,7 +287,7 @@ class SearchHandle:
         if not self._search:
             if error.value == -1:
                 raise MemoryError("there is not enough memory to begin a search")
-            raise InternalError(f"the runtime refuses its options ({error.value})")
+            raise InternalError(f"the runtime rejected its options ({error.value})")
 
     def close(self) -> None:
         """Stop the search and free its memory."""
@@ -327,7 +329,7 @@ class SearchHandle:
         return counts
 
     def actions(self) -> list[tuple[int, int]]:
-        """Return (times taken, states added) for each action, and last for the initial states."""
+        """Return (times taken, states added) for each action. The last entry is for the initial states."""
         count = self.library.facts.actions + 1
         taken, added = (c_uint64 * count)(), (c_uint64 * count)()
         self.call("actions", taken, added)
@@ -346,7 +348,7 @@ class SearchHandle:
         return states, [number for number, loops in enumerate(actions) if loops]
 
     def bound(self, number: int) -> BoundHit | None:
-        """Return how a bound was exceeded, or None if it never was."""
+        """Return how often and where a bound was first exceeded, or None if it never was."""
         depth, action, parent = c_uint64(), c_int64(), self.library.allocate()
         times = int(self.call("bound", number, byref(depth), byref(action), parent))
         if times == 0:
@@ -376,7 +378,7 @@ class SearchHandle:
         if length == _TIME:
             return None
         if length < 0:
-            raise InternalError(f"no trace to a state at depth {depth} was found again ({length})")
+            raise InternalError(f"no trace to a state at depth {depth} could be rebuilt ({length})")
         return self.library.split(buffer, length)
 
     def states(self, at_once: int = 65536) -> Iterator[Words]:
@@ -401,7 +403,7 @@ class SearchHandle:
         return escapes
 
     def offer(self, number: int, action: int, steps: Iterable[Offer]) -> None:
-        """Resolve an escape by passing the action's transitions to the runtime."""
+        """Pass to the runtime the transitions that CPython computed for an action that generated code could not run."""
         self.call_checked("answering", number)
         for step in steps:
             self.call_checked("offer", action, self.library.packed(step.words), step.bound)

@@ -28,6 +28,6 @@ def load(path: Path) -> ctypes.CDLL:
             "native/cannot-load",
             "this machine does not load the library that the C compiler has made",
             why=str(error),
-            instead=f"If no program may run from {path.parent}, name another folder in QUORATE_CACHE. If the library is for "
-            f"another processor, set CC to a compiler for {platform.machine()}, as this Python is. Or run with --engine python.",
+            instead=f"If {path.parent} forbids execution, set QUORATE_CACHE to another folder. If the library is for "
+            f"another processor, set CC to a compiler for {platform.machine()}, to match this Python. Or run with --engine python.",
         ) from error

@@ -85,7 +85,7 @@ class Outcome:
                 first = self.system.describe(hit.action, arguments)
                 path = "" if fault is None else general_path(fault.path)
                 return BoundReached(kind, bound, hit.times, first, hit.depth, path=path)
-        raise InternalError(f"no step of action {hit.action} meets the bound {text} from {before!r}")
+        raise InternalError(f"no step of action {hit.action} exceeds the bound {text} from {before!r}")
 
     # -- traces --
 

@@ -62,8 +62,8 @@ def remedy(failed: tuple[str, ...], works: Callable[[tuple[str, ...]], Compiles]
     compiles, user_flags = works(failed), flags.cflags()
     if compiles(HEADERS + PROBE_SOURCE, flags.REQUIRED):
         if user_flags and not compiles(HEADERS + PROBE_SOURCE, (*flags.REQUIRED, *user_flags)):
-            return f"CFLAGS is `{shlex.join(user_flags)}`, and with that not even a small program compiles: unset or correct it."
-        return f"{_suggest_other_compiler(failed, works)} Small programs compile here, so please report this one."
+            return f"CFLAGS is `{shlex.join(user_flags)}`, with which even a trivial program fails to compile: unset or correct it."
+        return f"{_suggest_other_compiler(failed, works)} Small programs compile here, so please report this failure."
     if compiles(PROBE_SOURCE, flags.REQUIRED):
         return f"The headers of the C library are missing. Install them: {format_install_hint()}."
     return f"It compiles no program at all. {_suggest_other_compiler(failed, works)}"
@@ -75,7 +75,7 @@ def _suggest_other_compiler(failed: tuple[str, ...], works: Callable[[tuple[str,
         if shutil.which(command[0]) != shutil.which(failed[0]) and works(command)(
             HEADERS + PROBE_SOURCE, flags.REQUIRED
         ):
-            return f"Use the other compiler of this machine: set CC to `{shlex.join(command)}`. Or run with --engine python."
+            return f"Use another installed compiler: set CC to `{shlex.join(command)}`. Or run with --engine python."
     if "ziglang" in failed:
         return f"Install another: {format_install_hint()}. Or run with --engine python."
     return f"Install another, `{install_command('compiler')}`, and set CC to `{shlex.join(ZIG_COMMAND)}`. Or run with --engine python."

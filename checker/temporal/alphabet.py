@@ -30,18 +30,21 @@ from checker.lang.temporal import Pattern, Taken
 from checker.temporal.titles import predicate_title, steps_title, whole_title
 
 MAX_MARKS = 4096
-"""Maximum number of marks in a model. Each one is evaluated on every step."""
+"""Maximum number of step classes (marks) in a model. Each one is evaluated on every step."""
 
 
 @define(eq=False)
 class Letters:
-    """The numbered atoms and marks of one check. The first marks correspond to the actions, in order."""
+    """The numbered state predicates (atoms) and step classes (marks) of one check.
+
+    The first marks correspond to the actions, in order.
+    """
 
     declaration: Declaration
     atoms: list[Atom] = field(factory=list)
     marks: list[Mark] = field(factory=list)
     asker: Callable[[str], str] = lambda title: f"`{title}`"
-    """Given the title of a new atom or mark, describes the property or assumption that needs it."""
+    """A function from the title of a new atom or step class to the property or assumption that needs it, as text."""
     _known: dict[Any, int] = field(factory=dict)
     _by_action: list[list[tuple[int, StepSelector, str]]] = field(factory=list)
     _indexed: int = -1
@@ -80,7 +83,9 @@ class Letters:
         key = ("mark", tuple(identity_of_steps(pattern) for pattern in steps.patterns))
         if key not in self._known:
             if self._complete:
-                raise InternalError(f"steps are asked for after the graph was made: {steps_title(steps)}")
+                raise InternalError(
+                    f"a set of steps was registered after the graph was built: {steps_title(steps)}"
+                )
             chosen = tuple(match for pattern in steps.patterns for match in self._resolve_pattern(pattern))
             self._known[key] = len(self.marks)
             title = steps_title(steps)
@@ -136,10 +141,10 @@ class Letters:
     def step(
         self, before: State, action: int, arguments: Arguments, after: State, *, inside: bool = True
     ) -> int:
-        """Return the marks that one action gives a step. Unless `inside`, conditions on the successor are not
-        evaluated.
+        """Return the bit set of the step classes (marks) that a step of one action belongs to.
 
-        `checker.temporal.steps` combines the marks of all actions that produce the same step.
+        Unless `inside`, conditions on the successor are not evaluated. `checker.temporal.steps` combines the
+        marks of all actions that produce the same step.
         """
         marks = 0
         for bit, chosen, title in self._patterns_of(action):
@@ -148,7 +153,7 @@ class Letters:
         return marks
 
     def _patterns_of(self, action: int) -> list[tuple[int, StepSelector, str]]:
-        """Return the patterns that steps of an action may match, each with its mark's bit."""
+        """Return the `taken(...)` patterns that steps of an action may match, each with the bit that it sets."""
         if len(self.marks) != self._indexed:
             self._indexed = len(self.marks)
             self._by_action = [
@@ -215,7 +220,7 @@ def _require_state_predicate(predicate: Callable[..., bool]) -> None:
             "temporal/predicate",
             f"`{whole_title(predicate)}` does not take one state",
             why="The predicates of a temporal formula are evaluated on one state at a time.",
-            instead="Write lambda s: ..., and name whatever else it needs inside; for steps, taken(...).",
+            instead="Write lambda s: ..., and capture any other values; for steps, use taken(...).",
             at=source.at_function(predicate),
         )
 
@@ -253,7 +258,7 @@ def _arguments(action: Action, pattern: Pattern) -> tuple[tuple[int, Any], ...]:
                 "temporal/outside-type",
                 f"`{names[position]}` of `{action.name}` is never {fault.value!r}",
                 why=f"It ranges over {action.parameters[position].type}, so no such step can be taken.",
-                instead="Give one of its values, or leave the argument out: then it is any of them.",
+                instead="Pass one of those values, or omit the argument to match any value.",
             )
     return tuple(sorted(fixed.items(), key=lambda pair: pair[0]))
 
@@ -274,7 +279,7 @@ def _where_parameters(
             f"`where` filters steps of {'any action' if any_ else f'`{action.name}`'}, and {problem}",
             why="It takes the state before the step and, by their names, parameters of the action, or `after`: "
             "the state after the step.",
-            instead=f"After the state, name some of: {', '.join(allowed)}.",
+            instead=f"The parameters after the state must be among: {', '.join(allowed)}.",
             at=source.at_function(where),
         )
     return tuple(

@@ -19,7 +19,7 @@ from checker.temporal.alphabet import Letters
 
 
 def find_asymmetric_sorts(letters: Letters) -> dict[type[Sort], str]:
-    """Return the sorts whose members an atom or mark names, each with a description of the first cause."""
+    """Return the sorts of which a formula or fairness condition names a member, each with the first such use."""
     naming = MemberUseFinder.of(letters.declaration)
     causes: dict[type[Sort], str] = {}
     for atom in letters.atoms:
@@ -32,7 +32,7 @@ def find_asymmetric_sorts(letters: Letters) -> dict[type[Sort], str]:
 
 
 def sorts_of_mark(mark: Mark, declaration: Declaration | None = None) -> Iterator[type[Sort]]:
-    """Yield the sorts whose members a mark names. `declaration` is the model that the steps belong to."""
+    """Yield the sorts of which a step class (mark) names a member. `declaration` is the model of the steps."""
     naming = MemberUseFinder() if declaration is None else MemberUseFinder.of(declaration)
     _inspect_mark(naming, mark)
     yield from naming.found
@@ -47,7 +47,7 @@ def _inspect_mark(naming: MemberUseFinder, mark: Mark) -> None:
 
 
 def _record_causes(naming: MemberUseFinder, asker: str, causes: dict[type[Sort], str]) -> None:
-    """Record a description for each sort found since the last call."""
+    """Record why each sort found since the last call is asymmetric."""
     for sort, named in naming.found.items():
         if sort not in causes:
             causes[sort] = _describe_cause(asker, named)

@@ -98,7 +98,7 @@ def automaton_of(formula: Normal) -> Automaton:
                 f"the automaton of this formula has more than {MAX_STATES} states",
                 why="Each state of the model is explored together with each state of the automaton.",
                 instead="Split the property into several; give fairness with weakly_fair and strongly_fair at "
-                "the top, which costs no states.",
+                "the top level, where it adds no states.",
             )
     untils = _untils(moves)
     return Automaton(

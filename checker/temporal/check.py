@@ -40,7 +40,7 @@ MIN_HINT_S = 2.0
 
 @frozen(eq=False)
 class Liveness:
-    """The temporal claims of one check, and the atoms and marks that they use."""
+    """The temporal claims of one check, and the state predicates and step classes that they use."""
 
     letters: Letters
     claims: tuple[Claim, ...]
@@ -118,7 +118,7 @@ def _undecided(name: str, reason: Diagnostic) -> TemporalOutcome:
 
 @frozen
 class _PropertyChecker:
-    """Checks the claims of one property in turn."""
+    """Checks the claims of one temporal property (one per conjunct and parameter value) in turn."""
 
     liveness: Liveness
     graph: StateGraph
@@ -206,7 +206,9 @@ class _PropertyChecker:
         return "no fair behaviour stays within the bounds: it would hold vacuously"
 
     def _find_vacuous(self, claim: Claim) -> list[VacuousClaim]:
-        """Return the claim if it is vacuous. Vacuity cannot be decided on a partial graph."""
+        """Return a one-item list if the claim holds vacuously, else an empty one. A partial graph cannot show
+        vacuity.
+        """
         if not self.whole:
             return []
         premise = None if claim.premise is None else automaton_of(claim.premise)

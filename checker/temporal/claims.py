@@ -145,7 +145,7 @@ def _assumption(fair: Fair[Any], letters: Letters) -> Assumption:
 def claims_of(
     declaration: Declaration, prop: Temporal, letters: Letters, fairness: Sequence[Assumption]
 ) -> list[Claim]:
-    """Split a property into claims. Raises SpecError for an invalid formula."""
+    """Split a property into claims, one per parameter value and conjunct. Raises SpecError for an invalid formula."""
     all_claims = []
     for values in product(*(list(parameter.type.members()) for parameter in prop.parameters)):
         names = [parameter.name for parameter in prop.parameters]
@@ -161,7 +161,7 @@ def claims_of(
 def claims(
     name: str, instance: str, formula: Formula[Any], letters: Letters, fairness: Sequence[Assumption]
 ) -> list[Claim]:
-    """Split a formula into claims."""
+    """Split a formula into its conjuncts, as claims that are checked separately."""
     return [_claim(name, instance, part, letters, fairness) for part in _split_conjuncts(formula)]
 
 
@@ -212,7 +212,7 @@ def _claim(
 
 
 def _make_describer(name: str, kept: AbstractFairness | None) -> Callable[[str], str]:
-    """Return a function that, given a letter's title, describes the property or assumption that needs it."""
+    """Return a function that describes the property or assumption that needs an atom or step class, given its title."""
     if kept is None:
         return lambda title: f"the temporal property `{name}`, by `{title}`,"
     description = f"the refinement `{name}`, by {kept.title},"

@@ -38,7 +38,7 @@ class _Counter:
         raise TypeError(f"the value of `{self.field}` is unknown")
 
     def _minus(self, other: object) -> int:
-        """Two values of one counter can be compared, because the unknown part cancels."""
+        """Subtract two values of the same counter, which is allowed because the unknown part cancels."""
         if isinstance(other, _Counter) and other.field == self.field:
             return self.offset - other.offset
         return self._read()

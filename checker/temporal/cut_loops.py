@@ -32,10 +32,10 @@ from checker.temporal.steps import Step
 from checker.temporal.unrolling import Unrolling
 
 MAX_STATES = 5_000
-"""Maximum number of states of a model to unroll."""
+"""Maximum number of states of a model that is explored beyond its bounds (unrolled)."""
 
 MAX_STEPS = 60_000
-"""Maximum number of steps that CPython computes in one unrolling."""
+"""Maximum number of steps that CPython computes in one exploration beyond the bounds."""
 
 MAX_CLUSTER_STEPS = 5_000
 """Replaces `MAX_STEPS` for a cluster, whose steps are far more expensive and whose network rarely stops growing."""
@@ -48,16 +48,16 @@ def _bound_warning(code: WarningCode, name: str, details: str) -> Diagnostic:
 
 @frozen(eq=False, slots=False)
 class CutLoops:
-    """Examines the claims that hold on the complete graph of a search that reached `bounds`."""
+    """Checks whether claims that hold on a complete state graph do so only because `bounds` pruned the search."""
 
     graph: StateGraph
     source: Source
     bounds: Sequence[BoundReached]
     fair: int
-    """A bit for each mark that some claim assumes fairness of."""
+    """Bit set of the step classes (marks) for which some claim assumes fairness."""
 
     def warning(self, claim: Claim) -> Diagnostic | None:
-        """The warning for a claim, or None if the bounds are shown to hide no violation of it."""
+        """Return a warning if the bounds may hide a violation of the claim; None if they are shown not to."""
         bounds = [bound for bound in self.bounds if not self._is_assumption(bound)]
         if not bounds:
             return None

@@ -60,7 +60,7 @@ class Evaluation:
     # -- building blocks for the handlers --
 
     def bits(self, words: Callable[[int], int], bit: int) -> Truth:
-        """Return, for each position, whether a bit is set in its word."""
+        """Return, for each position of the lasso, whether a given bit is set in that position's label."""
         return tuple(bool(words(position) >> bit & 1) for position in range(self.lasso.positions))
 
     def each(self, truth: Callable[[int], bool]) -> Truth:

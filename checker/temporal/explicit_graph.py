@@ -27,7 +27,7 @@ Node = tuple[int, int]
 """A node of the product: a state number and an automaton state."""
 
 Arc = tuple[Node, int, int, Node]
-"""An edge of the product: source, marks, acceptance sets and target."""
+"""An edge of the product: source, step label, acceptance sets and target."""
 
 
 @define
@@ -39,9 +39,9 @@ class ExplicitGraph:
     atoms: list[int] = field(factory=list)
     enabled: list[int] = field(factory=list)
     steps: list[tuple[tuple[int, int], ...]] = field(factory=list)
-    """For each state, its outgoing edges as (target state number, marks)."""
+    """For each state, its outgoing edges as (target state number, step label)."""
     leaving: dict[int, tuple[int, ...]] = field(factory=dict)
-    """The marks of out-of-bounds steps, by source state number."""
+    """The labels of out-of-bounds steps, by source state number."""
 
     @property
     def states(self) -> int:
@@ -141,7 +141,7 @@ class _Product:
                     yield node, marks, edge.accepts, (target, edge.target)
 
     def _reads(self, bits: Iterable[Bit], number: int, marks: int) -> bool:
-        """True if a state, with an outgoing step that has these marks, satisfies all the literals."""
+        """True if a state and the label of an outgoing step satisfy all the literals of an automaton edge."""
         words = {"atom": self.graph.atoms[number], "enabled": self.graph.enabled[number], "taken": marks}
         return all((words[bit.kind] >> bit.number & 1) == bit.true for bit in bits)
 

@@ -23,7 +23,7 @@ from checker.temporal.titles import formula_title
 
 
 def first_state_warning(claim: Claim, source: Source) -> Diagnostic | None:
-    """A warning if a claim reads something only at the start of a behaviour.
+    """Return a warning if a claim evaluates a subformula only at the start of a behaviour.
 
     A predicate that selects some of the initial states for a temporal formula is deliberate, as in
     `implies(all_vote_yes, eventually(commits))`.
@@ -58,7 +58,7 @@ def _operands(formula: Formula[Any]) -> Iterator[Formula[Any]]:
 
 
 def _is_local(formula: Formula[Any]) -> bool:
-    """True if a fixed number of steps decides the formula."""
+    """True if a formula depends only on a fixed number of steps at the start of a behaviour."""
     if isinstance(formula, NextState):
         return all(map(_is_local, _operands(formula.operand)))
     return isinstance(formula, Now | Enabled | Taken)

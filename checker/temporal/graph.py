@@ -21,7 +21,7 @@ from checker.temporal.automaton import Automaton
 
 @frozen
 class Constraint:
-    """Weak or strong fairness of the steps with a given mark."""
+    """A weak or strong fairness constraint on one class of steps, identified by its number (`mark`)."""
 
     strength: Strength
     mark: int
@@ -29,7 +29,7 @@ class Constraint:
 
 @frozen
 class Path:
-    """A lasso in a graph: its state numbers, and the marks of each step (one fewer than the states).
+    """A lasso in a graph: its state numbers, and the label of each step (one fewer than the states).
 
     `loop` is the index at which the loop starts. If that is the last index, the behaviour stutters there
     forever; otherwise the last state repeats the state at `loop`.
@@ -54,7 +54,7 @@ class StateGraph(Protocol):
 
     @property
     def edges(self) -> int:
-        """The number of edges. Edges with the same endpoints and marks count once; out-of-bounds steps do not count."""
+        """The number of edges. Edges with the same endpoints and label count once; out-of-bounds steps do not count."""
 
     def state(self, number: int) -> State:
         """Return the stored state with this number; with symmetry reduction, a canonical form."""

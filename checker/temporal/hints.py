@@ -28,7 +28,7 @@ MAX_VALUES = 8
 """Maximum number of values of a parameter for which per-value fairness is tried."""
 
 MAX_HINT_MARKS = 64
-"""Maximum number of marks added for hints."""
+"""Maximum number of step classes (marks) added to the graph's labels in order to suggest fairness assumptions."""
 
 MAX_HINTS = 3
 
@@ -40,7 +40,7 @@ STRENGTHS: tuple[Strength, Strength] = ("weak", "strong")
 
 @frozen
 class Candidate:
-    """A candidate for a fairness assumption: one mark, or one mark per value of a parameter."""
+    """A fairness assumption to suggest: for a whole action, or separately for each value of one parameter."""
 
     action: str
     title: str
@@ -56,7 +56,7 @@ class Candidate:
 def candidates(
     declaration: Declaration, letters: Letters, apart: Collection[type[Sort]] | None
 ) -> tuple[Candidate, ...]:
-    """Return the candidates for hints, registering their marks in `letters`.
+    """Return the fairness assumptions that a hint may suggest, registering their step classes in `letters`.
 
     Per-member fairness is offered only for the sorts in `apart`, which are asymmetric anyway. None means all
     sorts.

@@ -38,7 +38,7 @@ class Lasso:
 
     @property
     def positions(self) -> int:
-        """The number of distinct positions."""
+        """The number of positions in the stem and one pass through the loop."""
         return len(self.atoms)
 
     def after(self, position: int) -> int:
@@ -51,7 +51,7 @@ class Lasso:
         return range(self.loop, self.positions)
 
     def taken(self, position: int) -> int:
-        """Return the marks of the step from a position; 0 if the behaviour stutters there."""
+        """Return the label of the step from a position, as a bit set; 0 if the behaviour stutters there."""
         return 0 if self.stops and position == self.loop else self.marks[position]
 
 
@@ -62,7 +62,7 @@ def replay_lasso(source: Source, path: Path, forms: Sequence[State]) -> Lasso:
     """
     first = next((s for s in source.system.initial() if _has_stored_form(source, s, forms[0])), None)
     if first is None:
-        raise InternalError(f"a lasso begins with {forms[0]!r}, no initial state")
+        raise InternalError(f"a lasso begins with {forms[0]!r}, which is not an initial state")
     moves, marks = [Move(first)], list(path.marks)
     for position, mark in enumerate(path.marks):
         moves.append(_step(source, moves[-1].state, mark, forms[position + 1], forms[position]))
@@ -80,7 +80,7 @@ def replay_lasso(source: Source, path: Path, forms: Sequence[State]) -> Lasso:
 
 
 def _step(source: Source, before: State, marks: int, form: State, stored: State) -> Move:
-    """Find a real step with these marks from `before` to a state whose stored form is `form`."""
+    """Find a real step with the given label from `before` to a state whose stored form is `form`."""
     for step in steps_from(source.system, source.letters, before):
         if step.marks == marks and _has_stored_form(source, step.after, form):
             return Move(step.after, step.action, step.arguments)

@@ -35,7 +35,9 @@ Kind = Literal["atom", "enabled", "taken"]
 
 @frozen(cache_hash=True)
 class Bit:
-    """A literal: an atom is true, a mark is enabled, or the next step has a mark. Negated if `true` is False."""
+    """A literal: an atom is true, a class of steps is enabled, or the next step is in a class. Negated unless
+    `true`.
+    """
 
     kind: Kind
     number: int
@@ -130,7 +132,7 @@ def _has_complementary_literals(parts: set[Normal]) -> bool:
 
 
 def normal(formula: Formula[Any], letters: Letters, *, negated: bool = False) -> Normal:
-    """Convert a formula, or its negation, to negation normal form, registering its atoms and marks in `letters`."""
+    """Convert a formula, or its negation, to negation normal form, registering its predicates in `letters`."""
     handler = _HANDLERS.get(type(formula))
     if handler is None:
         raise InternalError(f"a formula of an unknown kind: {formula!r}")

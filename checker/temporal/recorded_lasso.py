@@ -59,7 +59,7 @@ def _evaluation(system: System, letters: Letters, moves: Sequence[Move], loop: i
 
 
 def _marks(system: System, letters: Letters, before: State, after: State) -> int:
-    """Return the marks of a step, from all actions that produce it; 0 if the model no longer allows the step."""
+    """Return the label of a step, from all actions that produce it; 0 if the model no longer allows the step."""
     return next((step.marks for step in steps_from(system, letters, before) if step.after == after), 0)
 
 

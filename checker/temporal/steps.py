@@ -1,4 +1,4 @@
-"""Enumerates the steps from a state, with their marks.
+"""Enumerates the steps from a state, each labelled with the step classes (marks) that it belongs to.
 
 A step is a pair of states. If several actions, or several argument tuples, produce the same step, it belongs
 to all of them (as with <<A>>_v in TLA+) and carries all their marks.

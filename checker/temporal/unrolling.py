@@ -30,16 +30,17 @@ COMPARISONS_PER_STEP = 20
 """Number of state comparisons that count as one step of the budget."""
 
 LOOKAHEAD_STATES = 200
-"""Maximum number of states that a lookahead explores although they could be folded."""
+"""Maximum number of out-of-bounds states that a lookahead explores instead of merging them with earlier states."""
 
 LOOKAHEAD_GROWTH = 50
-"""Maximum amount by which a lookahead state's magnitude may exceed the in-bounds states'. A log may double at
-each step.
+"""Maximum amount by which a lookahead state's `magnitude` may exceed that of the largest in-bounds state.
+
+The limit is needed because a log may double at each step.
 """
 
 
 class _Incomplete(Exception):
-    """The budget ran out, or the spec is not defined for a state out of bounds."""
+    """Raised if the budget runs out, or the spec is not defined for an out-of-bounds state."""
 
 
 @frozen
@@ -55,7 +56,7 @@ class Unrolling:
     """The graph of the states within the bounds, and of what follows them beyond the bounds.
 
     Exploration starts at `roots`.  `is_complete` is false if it ended early.
-    `fair` has a bit for each mark that fairness is assumed of.  With `lookahead`, the states nearest to the bounds are
+    `fair` has a bit for each step class with assumed fairness.  With `lookahead`, the states nearest to the bounds are
     not folded, which exposes a guard that changes only further out, such as `tries < 10` with a bound of 3.
     """
 
@@ -74,7 +75,7 @@ class Unrolling:
         self._nodes: list[_Node] = []
         self._numbers: dict[State, int] = {}
         self._similar: defaultdict[tuple[int, int], list[tuple[int, int]]] = defaultdict(list)
-        """By atoms and enabled marks: the magnitude and number of each node."""
+        """The magnitude and number of each node, grouped by state label (true atoms and enabled steps)."""
         self._folds: list[tuple[State, State]] = []
         self.is_complete = True
         try:
@@ -85,12 +86,12 @@ class Unrolling:
 
     @cached_property
     def is_exact(self) -> bool:
-        """True if exploration finished, and no state was folded onto one that may have a different future."""
+        """True if exploration finished, and no state was merged with one that may have a different future."""
         states = (node.state for node in self._nodes)
         return self.is_complete and differ_only_in_counters(self._source, self._folds, states)
 
     def exit_of(self, path: Path) -> tuple[int, State, Step] | None:
-        """The last step of a lasso that leaves the bounds, with its position and the state before it."""
+        """Return the lasso's last step out of the bounds, as (position, source state, step); None if it has none."""
         nodes = [self._nodes[number] for number in path.states]
         exits = [
             (position, node.state, step)
@@ -137,7 +138,10 @@ class Unrolling:
         self._nodes.append(node)
 
     def _grown_from(self, node: _Node) -> int | None:
-        """The largest state that a node has grown from: folding onto a smaller one would undo real progress."""
+        """Return the largest known node that differs from `node` only by smaller numbers or collections, or None.
+
+        Merging with a smaller one would undo real progress.
+        """
         size, similar = magnitude(node.state), self._similar[node.atoms, node.enabled]
         similar.sort()
         for other_size, number in reversed(similar):
@@ -173,7 +177,7 @@ class Unrolling:
             raise _Incomplete from error
 
     def _is_assumed_away(self, after: State, marks: int) -> bool:
-        """A cluster assumes finitely many crashes, and finitely many requests unless fairness demands more."""
+        """True if a step exceeds a cluster's assumed number of crashes, or of requests unless fairness demands more."""
         model = self._source.letters.declaration.model
         if not (isinstance(model, Cluster) and isinstance(after, World)):
             return False

@@ -38,7 +38,10 @@ def no_premise(claim: Claim) -> VacuousClaim:
 
 
 def no_cause(claim: Claim, letters: Letters, some: int) -> VacuousClaim | None:
-    """Mark a claim as vacuous if its trigger is not in `some`, the atoms true in some state; otherwise return None."""
+    """Mark a claim as vacuous if its trigger (the `p` of `leads_to(p, q)`) is never true; otherwise return None.
+
+    `some` is the bit set of the atoms that are true in some state.
+    """
     cause = _cause(claim)
     if cause is None or some >> letters.atom(cause.predicate) & 1:
         return None

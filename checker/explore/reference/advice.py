@@ -24,7 +24,7 @@ _INSTEAD_OF_METHOD = {
     (
         "frozenset",
         "pop",
-    ): "A set has no first member: let a parameter of the action range over it, by one_of.",
+    ): "A set has no first member: let a parameter of the action range over it with one_of.",
     ("tuple", "append"): "A sequence is immutable: write (*s.items, x).",
     ("tuple", "add"): "A sequence is immutable: write (*s.items, x).",
     ("tuple", "extend"): "A sequence is immutable: write s.items + others.",
@@ -36,7 +36,7 @@ _INSTEAD_OF_METHOD = {
         "pop",
     ): "A map keeps its keys: give the key a value that means absent, as in s.table.set(key, None).",
     ("Map", "setdefault"): "A map has a value for each key from the start: read s.table[key].",
-    ("Bag", "append"): "Write bag.add(x), which gives another bag.",
+    ("Bag", "append"): "Write bag.add(x), which returns a new bag.",
 }
 
 _INSTEAD_OF_ASSIGNMENT = {

@@ -27,13 +27,13 @@ from checker.lang.model import Model
 from checker.lang.values import Bag, Map, Sort
 
 TRACE_S = 1.0
-"""Maximum duration of one attempt."""
+"""Maximum time, in seconds, for which a call is traced to detect an infinite loop."""
 
 MAX_VALUES = 100_000
-"""Maximum number of values in one snapshot."""
+"""Maximum number of values in one snapshot of a loop's variables."""
 
 _STEP = "line" if sys.version_info >= (3, 12) else "opcode"
-"""The trace event that shows every iteration: Python 3.11 has no line event for `while True: pass`."""
+"""The trace event that fires on every loop iteration. Python 3.11 has no line event for `while True: pass`."""
 
 _GLOBAL_OPS = ("LOAD_GLOBAL", "LOAD_NAME")
 _ATTRIBUTE_OPS = ("LOAD_ATTR", "LOAD_METHOD", "LOAD_SUPER_ATTR", "STORE_ATTR", "IMPORT_FROM")
@@ -57,7 +57,7 @@ class EndlessLoop:
 
 
 class _Opaque(Exception):
-    """A value has state that a snapshot cannot capture."""
+    """Raised for a value with internal state that a snapshot cannot capture."""
 
 
 @define
@@ -260,7 +260,7 @@ def _names(code: CodeType, opcodes: tuple[str, ...]) -> tuple[str, ...]:
 
 @cache
 def _iterator_offsets(code: CodeType) -> dict[int | None, int]:
-    """For each line with a `for`, the offset from which its instructions advance an iterator."""
+    """Map each line with a `for` to the bytecode offset of the instruction that advances its iterator."""
     offsets: dict[int | None, int] = {}
     for op in dis.get_instructions(code):
         if op.opname in ("FOR_ITER", "GET_ANEXT") and op.positions is not None:

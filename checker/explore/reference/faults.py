@@ -109,7 +109,9 @@ _HANDLER_OF_EVENT: dict[type[Any], str] = {Firing: "timeout", Starting: "start",
 
 
 def _handler(declaration: Declaration, action: Action, arguments: Arguments) -> Callable[..., Any]:
-    """Return the node protocol handler that an environment action runs; `boot` if the spec does not define it."""
+    """Return the node's handler that a cluster action calls, such as `receive`; `boot` if the spec does not
+    define it.
+    """
     default = next(
         (_HANDLER_OF_EVENT[type(value)] for value in arguments if type(value) in _HANDLER_OF_EVENT), "receive"
     )
@@ -139,7 +141,7 @@ def _bad_step(
 def _find_producer(
     declaration: Declaration, action: Action | None, field: str, arguments: Arguments
 ) -> Callable[..., Any] | None:
-    """Return the spec method that produced the value which the environment stored in a field.
+    """Return the spec method whose result a built-in cluster action stored in a state field.
 
     None if the spec assigned the field directly.
     """

@@ -66,7 +66,7 @@ class Interrupter:
             sys.settrace(self._tracer)
 
     def _trace_opcodes(self) -> None:
-        """Python 3.11 has no line event for `while True: pass`, an instruction that jumps to itself."""
+        """Enable per-opcode tracing, because Python 3.11 has no line event for `while True: pass`."""
         top_frame = partial(_c_function("PyThreadState_GetFrame", ctypes.py_object), self._state)
         # No bytecode runs between these calls and no collection starts, so this thread keeps the GIL throughout.
         calls: tuple[Callable[[], Any], ...] = (
@@ -79,7 +79,7 @@ class Interrupter:
 
 
 def _dispatch(*_: object) -> None:
-    """Serve the requests for the current thread."""
+    """Run the callbacks of the pending interrupt requests for the current thread."""
     thread = threading.get_ident()
     requests = [request for request in tuple(_pending) if request._thread == thread]
     for request in requests:
@@ -100,7 +100,9 @@ class _Dispatcher:
         return False
 
     def __call__(self, *_: object) -> None:
-        """Code that saves and restores `sys.gettrace()` may install this object as a Python trace function."""
+        """Act as a Python trace function, since code that saves and restores `sys.gettrace()` may install
+        this object.
+        """
         _dispatch()
 
 

@@ -191,7 +191,7 @@ class ReferenceSystem:
         return [Predicate(name, self._wrap_predicate(properties[name])) for name in names]
 
     def inside(self, state: State) -> bool:
-        """True if a state is within the boundary."""
+        """True if a state satisfies the model's boundary (TLC's state constraint)."""
         return all(holds(state) for holds in self._boundary)
 
     def final(self, state: State) -> bool:

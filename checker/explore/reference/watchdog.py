@@ -47,7 +47,7 @@ CALL_S = 1.0
 """Maximum duration of one call of a spec function after the time limit."""
 
 AGAIN_S = 0.25
-"""Replaces `CALL_S` once a call has had to be aborted."""
+"""The time limit that replaces `CALL_S` after one call of a spec function has been aborted."""
 
 REST_S = 30.0
 """Default grace period after the time limit for work outside the spec, such as reporting the results."""
@@ -208,12 +208,12 @@ class Watchdog:
             self._base = None
 
     def _enter(self, work: Callable[[], R]) -> R:
-        """`Overdue` is raised only while this frame is on the stack, so it never reaches the cleanup or the caller."""
+        """Call `work`. `Overdue` is raised only below this frame, so it never interrupts the cleanup or the caller."""
         self._base = sys._getframe()
         return work()
 
     def _tick(self, interrupter: Interrupter) -> None:
-        """The timer thread.  It reads no frames and calls no function of the user's."""
+        """Run the timer thread, which never inspects frames or calls user code."""
         listeners = alive if self._until is not None else []
         try:
             while not self._finished.wait(LOOK_EVERY_S):

@@ -32,7 +32,7 @@ class InterruptedCall:
 
     @property
     def where(self) -> str:
-        """The file and the line."""
+        """The file name and line number at which the call was interrupted."""
         return f"{Path(self.at.file).name}, line {self.at.line}"
 
     @property
@@ -57,7 +57,7 @@ def unfinished(why: str, call: InterruptedCall | None) -> SpecError:
     return SpecError(
         "run/unfinished",
         f"stopped without a result: {why}",
-        instead="Ask for a smaller model, or for more time with --timeout.",
+        instead="Use a smaller model, or raise --timeout.",
         at=None if call is None else call.at,
         notes=[call.note] if call is not None and call.note else [],
     )
@@ -74,7 +74,7 @@ def never_returns(call: FrameType, loop: EndlessLoop) -> SpecError:
         instead="Update the loop's condition in its body, or write a `for` over a range.",
         at=loop.at,
         notes=[
-            f"Each time it has {variables or arguments}."
+            f"Every iteration has {variables or arguments}."
             if variables or arguments
             else "It has no variables."
         ],

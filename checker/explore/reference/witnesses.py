@@ -22,7 +22,7 @@ Witnesses = Callable[[State], Iterable[Arguments]]
 Domain = Callable[[State, Arguments], Iterable[Any]]
 
 ALWAYS_TWICE = 500
-"""Number of initial calls of each function that are all repeated to detect nondeterminism."""
+"""Number of calls of each spec function that are run twice to detect nondeterminism, before sampling starts."""
 
 SAMPLE_MASK = 15
 """After `ALWAYS_TWICE` calls, one call in `SAMPLE_MASK + 1` is repeated."""

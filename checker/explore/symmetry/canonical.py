@@ -46,7 +46,7 @@ Colouring = tuple[int, ...]
 
 
 class Structure(Protocol):
-    """An object in which identities occur."""
+    """An object to canonicalise, such as a state, that contains identities (interchangeable members of sorts)."""
 
     @property
     def start(self) -> Colouring:
@@ -54,7 +54,7 @@ class Structure(Protocol):
 
     @property
     def repeats(self) -> bool:
-        """True if finer colours can give finer signatures; False if one refinement pass is enough."""
+        """True if colour refinement must be iterated to a fixed point; False if one pass is enough."""
 
     def signatures(self, colours: Colouring) -> Sequence[Any]:
         """Return a sortable signature for each identity, in which other identities appear only by colour."""
@@ -123,7 +123,7 @@ class _Search:
         return self.refine(tuple(apart)) if self.structure.repeats else tuple(apart)
 
     def _all_twins(self) -> dict[int, int]:
-        """Map each identity in a non-singleton cell to the first of its twins.
+        """Map each identity in a non-singleton cell to its first twin (swapping twins leaves the object unchanged).
 
         This is computed once, at the root, because the shape of the tree depends on which identities are
         twins.

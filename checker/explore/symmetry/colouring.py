@@ -40,11 +40,14 @@ HASH_MASK = (1 << 61) - 2
 """Bit mask for sums. It keeps them in the range where Python's hash of an integer is the integer itself."""
 
 CACHE_SIZE = 50_000
-"""Maximum number of cached forms of identity-free values. The cache is cleared when it is full."""
+"""Maximum number of cached hashes of values without identities. The cache is cleared when it is full."""
 
 
 def make_signer(kind: FiniteType, sorts: Sequence[SortType], indices: Indices) -> Signer:
-    """Build the function that computes the form and marks for values of a type. `indices` numbers the identities."""
+    """Build the function that hashes a value of a type under a colouring, both as a whole and per identity.
+
+    `indices` numbers the identities.
+    """
     if not occurrences(kind, sorts):
         return _plain()
     return HANDLERS[type(kind)](kind, lambda inner: make_signer(inner, sorts, indices), indices)
@@ -54,7 +57,7 @@ SignerFactory = Callable[[FiniteType], Signer]
 
 
 def _plain() -> Signer:
-    """Build the signer for a type without identities, whose form is a hash of the value."""
+    """Build the signature function for a type without identities, which simply hashes the value."""
     cache: dict[Any, Signature] = {}
 
     def sign(value: Any, colours: Colours) -> Signature:
@@ -83,7 +86,7 @@ def _sort(kind: SortType, inner: SignerFactory, indices: Indices) -> Signer:
 
 
 def _combine_ordered(signatures: Iterable[Signature]) -> Signature:
-    """Combine the signatures of ordered components, mixing each one's position into its marks."""
+    """Combine the signatures of ordered components, mixing each one's position into its per-identity hashes."""
     forms: list[int] = []
     marks: Marks = {}
     for slot, (form, inner) in enumerate(signatures):
@@ -94,7 +97,7 @@ def _combine_ordered(signatures: Iterable[Signature]) -> Signature:
 
 
 def _combine_unordered(signatures: Iterable[Signature]) -> Signature:
-    """Combine the signatures of unordered members, mixing each member's form into the marks of its identities."""
+    """Combine the signatures of unordered members, mixing each member's hash into its per-identity hashes."""
     total = 0
     marks: Marks = {}
     for form, inner in signatures:
@@ -166,4 +169,4 @@ HANDLERS: dict[type[Any], Callable[[Any, SignerFactory, Indices], Signer]] = {
     MapType: _map,
     BagType: _bag,
 }
-"""The handler for each type whose values can hold identities."""
+"""Builds the signature function for each type whose values can hold identities."""

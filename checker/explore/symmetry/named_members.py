@@ -37,13 +37,13 @@ REVEALING: tuple[Any, ...] = (
     repr, str, ascii, hash, id, format, vars, dir, eval, exec, compile, globals, locals, open, input, __import__,
     number_of, order,
 )  # fmt: skip
-"""Functions whose results depend on which member they are given, or can be anything."""
+"""Functions that can break symmetry: their result reveals which member they were given, or is unpredictable."""
 
 REVEALING_ATTRIBUTES = {
     "_number", "_members", "__class__", "__dict__", "__format__", "__hash__", "__new__", "__reduce__",
     "__reduce_ex__", "__repr__", "__str__", "__subclasses__", "format",
 }  # fmt: skip
-"""Attributes that lead from a member to its name, or from a class to its members."""
+"""Attributes that expose the name of a sort's member, or the members of a sort."""
 
 
 HEAP_TYPE_FLAG = 1 << 9
@@ -113,7 +113,7 @@ def _walk_model(naming: MemberUseFinder, declaration: Declaration, names: Collec
 
 
 class MemberUseFinder(Walker):
-    """Collects the sorts whose members the walked functions name."""
+    """Walks a model's code and collects the sorts of which it refers to a specific member, such as `Node(1)`."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -152,7 +152,7 @@ class MemberUseFinder(Walker):
         return named
 
     def visit(self, value: Any, origin: Origin) -> None:
-        """Record members of sorts, and functions that reveal their names."""
+        """Record a value if it is a member of a sort, or a function that reveals the names of members."""
         owner = value.__self__ if isinstance(value, MethodType) else None
         told_apart = getattr(owner, "__quorate_told_apart__", None)
         if isinstance(value, Sort):
@@ -168,14 +168,14 @@ class MemberUseFinder(Walker):
             super().visit(value, origin)
 
     def visit_object(self, value: Any, origin: Origin) -> None:
-        """Give up on an object of an extension type whose contents are hidden."""
+        """Treat an opaque object of an extension type as possibly breaking symmetry."""
         cls = type(value)
         if is_user_class(cls) and not cls.__flags__ & HEAP_TYPE_FLAG and not contents(value):
             self._add(Sort, f"uses `{cls.__name__}`, which cannot be inspected", origin)
         super().visit_object(value, origin)
 
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
-        """Record formatting, choices by order, and missing source in a user's function."""
+        """Record what may break symmetry in a user's function: formatting, iteration order or missing source."""
         super().visit_function(function, origin)
         if not is_user_function(function):
             return

@@ -47,17 +47,20 @@ POSITIONAL_FUNCTIONS = {
 
 
 CHOOSING = {"next", "pop", "list", "tuple", *BY_KEY, *POSITIONAL_FUNCTIONS}
-"""The functions through which code without a loop can choose by order."""
+"""Functions with which code can pick an item by iteration order without using a loop."""
 
 ITERATING = {opmap[name] for name in ("FOR_ITER", "UNPACK_SEQUENCE", "UNPACK_EX", "LIST_EXTEND")}
-"""The instructions of loops, of unpacking assignments, and of `[*nodes]`."""
+"""The bytecode instructions that iterate: those of loops, unpacking assignments and `[*nodes]`."""
 
 UNORDERED_CODE = {"<dictcomp>", "<genexpr>", "<setcomp>"}
 """Code that iterates without building a sequence."""
 
 
 def find_order_choices(function: FunctionType, fields: Mapping[str, Types]) -> Iterator[tuple[str, int]]:
-    """Yield a description and a line for each choice by order in a function, given the types of fields by name."""
+    """Yield a description and a line number wherever a function picks an item by iteration order.
+
+    The types of the fields are given by field name.
+    """
     code = function.__code__
     definition = source.code_node(code)
     if definition is None:
@@ -75,7 +78,7 @@ def find_order_choices(function: FunctionType, fields: Mapping[str, Types]) -> I
 
 
 def _may_choose(code: CodeType) -> bool:
-    """True if a code object has a loop, or uses a name, through which it could choose by order."""
+    """True if a code object has a loop, or uses a function, that could pick an item by iteration order."""
     return not CHOOSING.isdisjoint(names_in(code)) or any(
         inner.co_name not in UNORDERED_CODE and not ITERATING.isdisjoint(inner.co_code[::2])
         for inner in nested_code(code)

@@ -104,7 +104,7 @@ HANDLERS: dict[type[Any], Callable[[Any, Sorts], Permuter]] = {
     MapType: _map,
     BagType: _bag,
 }
-"""The handler for each type whose values can hold identities."""
+"""Builds the permuting function for each type whose values can hold identities."""
 
 
 def make_option_finder(kind: UnionType) -> Callable[[Any], int]:

@@ -19,7 +19,7 @@ from checker.frontend.declarations import Declaration
 from checker.lang.values import Sort
 
 VALIDATE_FIRST = 100
-"""Number of states at the start of a search that are all validated."""
+"""Number of states at the start of a search that are all tested for symmetry, before sampling starts."""
 
 THOROUGH_STATES, TRANSPOSITIONS_PER_STATE = 16, 6
 """Number of states at the start that are also validated against transpositions, and transpositions per state."""

@@ -63,7 +63,7 @@ def pack_guards(tests: Iterable[Tests]) -> Guards:
 
 
 def pack_fairness(view: GraphView, fair: Iterable[Constraint], *strengths: Strength) -> Any:
-    """Return the marks that have one of the given fairness strengths, as a C bit set."""
+    """Return a C bit set of the step classes (marks) whose fairness, weak or strong, is among `strengths`."""
     words = (c_uint64 * max(1, view.mark_words))()
     for constraint in fair:
         if constraint.strength in strengths:

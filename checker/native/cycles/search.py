@@ -165,7 +165,7 @@ def _library() -> Any:
     """Compile and load the lasso search on first use, through the same cache as models."""
     compiler = find_compiler()
     if compiler is None:
-        raise InternalError("a compiled graph is searched where there is no compiler")
+        raise InternalError("the native lasso search has no compiler")
     text = '#include "cycles.c"\n' + static_asserts(MIRRORED, {"": Status})
     loaded = load(libraries.library(text, "lassos", compiler, SOURCES))
     loaded.cycles_find.restype = c_int
@@ -189,7 +189,7 @@ def _run(search: Callable[[], int], stop: c_int, poll: Callable[[], None]) -> in
         _wait_for(thread)
         raise
     if not results:
-        raise InternalError("the search for lassos gave no answer")
+        raise InternalError("the search for lassos returned no result")
     return results[0]
 
 
@@ -222,7 +222,7 @@ def _path(answer: _Answer, view: GraphView) -> Path:
 
 
 def _marks(view: GraphView, label: int) -> int:
-    """Return the marks of a step label as a bit set."""
+    """Decode a step label into the bit set of the step classes (marks) that the step belongs to."""
     row = view.step_bits[label * view.mark_words : (label + 1) * view.mark_words]
     return sum(word << (64 * index) for index, word in enumerate(row))
 
@@ -242,11 +242,11 @@ def _build_query(
     if automaton.sets > MAX_SETS:
         raise SpecError(
             "temporal/too-large",
-            f"the automaton of this formula has {automaton.sets} acceptance sets, one for each thing that is "
-            f"still to happen, and the native engine takes {MAX_SETS}",
+            f"the automaton of this formula has {automaton.sets} acceptance sets, one per eventuality, "
+            f"but the native engine supports at most {MAX_SETS}",
             why="A loop has to go through each of them.",
             instead="Split the property into several; give fairness with weakly_fair and strongly_fair at "
-            "the top, which costs none.",
+            "the top level, where it needs no sets.",
         )
     return _Query(
         ctypes.pointer(view),

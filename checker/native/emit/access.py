@@ -58,7 +58,7 @@ class TypeAccess:
         )
 
     def is_own_rank(self, type_: FiniteType) -> bool:
-        """True if C represents each value of the type by its rank."""
+        """True if C represents each value of the type by its rank (its index among the type's values)."""
         return isinstance(type_, SortType | EnumType | BoolType)
 
     def stored_value(self, text: str, type_: FiniteType) -> Value:

@@ -203,9 +203,7 @@ def _emit_property_dispatch(unit: Unit, kind: PropertyKind, signature: tuple[str
 
 
 def _emit_boundary_and_final(unit: Unit, program: Program) -> list[str]:
-    """Emit `model_inside`, the conjunction of the boundary predicates, and `model_final`, the disjunction of
-    the final ones.
-    """
+    """Emit `model_inside` (all boundary predicates hold) and `model_final` (some @final predicate holds)."""
     functions = []
     for name, predicates, operator in (
         ("model_inside", program.boundary, " && "),

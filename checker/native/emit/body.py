@@ -93,7 +93,7 @@ class Sink:
         raise NotImplementedError
 
     def finish(self, body: Body) -> None:
-        """Emit the code that follows once an aggregate has been built in `dest`."""
+        """Emit the code that runs after a struct value has been built in `dest`."""
 
 
 class AssignSink(Sink):
@@ -267,7 +267,10 @@ class Body:
     def finish(
         self, name: str, result: str, parameters: list[str], comment: str, *, worker: bool = False
     ) -> None:
-        """Add the function to the translation unit. It takes the worker first if it can escape or `worker` is set."""
+        """Add the function to the translation unit.
+
+        Its first parameter is `Worker *worker` if it can escape to CPython or `worker` is set.
+        """
         self.unit.escapes = self.unit.escapes or self.escapes
         if worker or self.escapes:
             parameters = ["Worker *worker", *parameters]
@@ -335,7 +338,7 @@ class Body:
     # -- constants --
 
     def literal(self, type_: FiniteType, value: Any) -> Value:
-        """Return a Python value as a C constant. An integer that does not fit in 64 bits emits an escape."""
+        """Return a Python value as a C constant. An integer that does not fit in 64 bits escapes to CPython."""
         if isinstance(type_, IntType) and not INT64_MIN <= value <= INT64_MAX:
             self.write(self.escape())
             value = 0
@@ -361,7 +364,7 @@ class Body:
     # -- maps, arguments and bounds --
 
     def look_up(self, mapping: Value, key: Value) -> Value:
-        """Return the value of a map at a key. The emitted code escapes if the key is missing."""
+        """Return the value of a map at a key. The emitted code escapes to CPython if the key is missing."""
         type_ = mapping.type
         assert isinstance(type_, MapType)
         if key.known_rank and (key.type == type_.key):
@@ -425,7 +428,7 @@ class Body:
         return self.types.stored_value(payloads.member(self.types.layouts.member(option)), option)
 
     def checked_option(self, value: Value, option: FiniteType) -> Value:
-        """Return the payload of a union. The emitted code escapes if the union holds another option."""
+        """Return the payload of a union. The emitted code escapes to CPython if the union holds another option."""
         assert isinstance(value.type, UnionType)
         if len(value.type.options) == 1:
             return self.as_option(value, option)
@@ -450,22 +453,22 @@ class Body:
         return "escape(worker);"
 
     def worker(self) -> str:
-        """Return the worker argument for a call that can escape, and mark the function as escaping."""
+        """Return the `worker` argument for a call that can escape to CPython, and mark this function as escaping."""
         self.escapes = True
         return "worker"
 
     def escape_unless(self, test: str) -> None:
-        """Emit a check that escapes if a C condition is false."""
+        """Emit a check that escapes to CPython if a C condition is false."""
         self.write(f"if (!({test})) {self.escape()}")
 
     def call_operation(self, operation: str, types: tuple[FiniteType, ...], *arguments: str) -> str:
-        """Format a C call of a layout operation on values of the given types."""
+        """Format a call of a generated C helper, such as `equal` or `union`, on values of the given types."""
         name = self.types.operation(operation, *types)
         worker = [self.worker()] if self.types.can_escape(operation, *types) else []
         return f"{name}({', '.join([*worker, *arguments])})"
 
     def call_helper(self, name: str, *arguments: str) -> str:
-        """Format a C call of a prelude function that can escape."""
+        """Format a call of an arithmetic helper from the prelude that can escape to CPython."""
         self.unit.prelude.add(name)
         return f"{name}({', '.join([self.worker(), *arguments])})"
 

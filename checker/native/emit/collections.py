@@ -53,7 +53,7 @@ from checker.native.emit.builders import add, append, clear
 from checker.native.emit.value import Value, dereference
 
 LayoutCall = tuple[str, tuple[FiniteType, ...], tuple[str, ...]]
-"""A layout operation: its name, the types to request it for, and its C arguments."""
+"""A call of a generated C helper (a layout operation): its name, the types it is for, and its C arguments."""
 
 
 def _operands(body: Body, *nodes: Expr) -> tuple[str, ...]:
@@ -259,7 +259,7 @@ LAYOUT_CALLS: dict[type[Any], Callable[[Body, Any], LayoutCall]] = {
     Total: lambda body, node: ("total", (node.bag.type,), _operands(body, node.bag)),
     Support: lambda body, node: ("support", (node.bag.type,), _operands(body, node.bag)),
 }
-"""IR nodes that compile to a single layout operation."""
+"""IR nodes that compile to a single call of a generated C helper."""
 
 
 def _layout_call(body: Body, node: Expr) -> Value:

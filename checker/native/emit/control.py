@@ -127,7 +127,7 @@ def _if_in_tail(body: Body, node: If, sink: Sink) -> None:
 
 
 def _stuck(body: Body, node: Stuck) -> Value:
-    """Emit an escape outside tail position, and return a dummy variable that is never read."""
+    """Emit an escape to CPython in the middle of an expression, and return a dummy variable that is never read."""
     dest = body.declare(node.type, initial="0" if body.types.is_scalar(node.type) else "")
     body.write(body.escape())
     return dest
@@ -210,7 +210,7 @@ class AccumulatorSink(Sink):
         self.variables = variables
 
     def try_emit(self, body: Body, node: Expr) -> bool:
-        """Assign the items of a tuple display directly to the accumulators, without building the tuple."""
+        """Assign the items of a tuple literal directly to the accumulators, without building the tuple."""
         if isinstance(node, Let) and isinstance(node.value, If) and _only_unpacks(node):
             body.emit_tail(node.value, UnpackSink(node, self))
             return True
@@ -285,7 +285,7 @@ class UnpackSink(Sink):
         self.exits = rest.exits
 
     def try_emit(self, body: Body, node: Expr) -> bool:
-        """Evaluate the items of a tuple display separately."""
+        """Evaluate the items of a tuple literal separately, without building the tuple."""
         if isinstance(node, Let) and isinstance(self.rest, AccumulatorSink):
             return self.rest.try_update_in_let(
                 body, node, free_variables(node.body) | free_variables(self.let.body), self

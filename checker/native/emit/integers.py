@@ -1,4 +1,4 @@
-"""Emits integer arithmetic with Python's semantics in 64 bits. A result that overflows escapes.
+"""Emits integer arithmetic with Python's semantics in 64 bits. On overflow, the code escapes to CPython.
 
 An operation gets an overflow check only if the ranges of its operands allow an overflow.
 """

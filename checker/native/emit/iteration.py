@@ -99,7 +99,7 @@ def _emit_for(
     *,
     repeats: bool,
 ) -> None:
-    """Emit the loop of a `For`. Conditions that directly follow it are applied as masks where possible."""
+    """Emit the loop of a `For` clause, replacing the filters that follow it with precomputed bit masks if possible."""
     conditions, others = member_masks.split_conditions(rest)
     built = conditions and _is_materialised(generator.domain, repeats=repeats)
     masks = member_masks.compute_masks(body, generator.domain, generator.name, conditions) if built else []
@@ -120,7 +120,7 @@ def _emit_for(
 def match_mask_filter(
     body: Body, qualifiers: tuple[Qualifier, ...]
 ) -> tuple[For, list[member_masks.MemberMask]] | None:
-    """If the qualifiers are one `For` whose conditions can all be masks, return the `For` and the masks."""
+    """If a comprehension is one `For` whose filters all compile to bit masks, return the `For` and the masks."""
     generator, (conditions, others) = qualifiers[0], member_masks.split_conditions(qualifiers[1:])
     if (
         others
@@ -134,7 +134,7 @@ def match_mask_filter(
 
 
 def test_match_by_masks(body: Body, qualifiers: tuple[Qualifier, ...]) -> Value | None:
-    """Return a loop-free C test of whether the qualifiers have a match, or None if masks cannot decide that."""
+    """Return a loop-free C test of whether a comprehension yields any item, or None if bit masks cannot decide."""
     match = match_mask_filter(body, qualifiers) if qualifiers else None
     if match is None:
         return None
@@ -143,7 +143,7 @@ def test_match_by_masks(body: Body, qualifiers: tuple[Qualifier, ...]) -> Value 
 
 
 def _split_first(qualifiers: tuple[Qualifier, ...]) -> tuple[Qualifier, tuple[Qualifier, ...]]:
-    """Split off the first qualifier, merging consecutive leading conditions into one."""
+    """Split off the first clause of a comprehension, merging consecutive leading conditions into one."""
     count = next((n for n, q in enumerate(qualifiers) if not isinstance(q, Where)), len(qualifiers))
     if count < 2:
         return qualifiers[0], qualifiers[1:]
@@ -238,7 +238,7 @@ def _item_type(domain: Expr) -> FiniteType:
 
 
 def _display(body: Body, name: str, domain: MakeSeq, emit_body: EmitBody) -> None:
-    """Emit a loop over a sequence display. With at most one item, the sequence is not built."""
+    """Emit a loop over a sequence literal. With at most one item, the sequence is not built."""
     if len(domain.items) == 1:
         emit_loop(
             body, "int once = 0; once < 1; once++", lambda: _bind_then(body, name, domain.items[0], emit_body)

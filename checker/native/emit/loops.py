@@ -70,7 +70,7 @@ def loop_over_type(body: Body, name: str, type_: FiniteType, emit_body: EmitBody
 
 
 def _loop_over_fields(body: Body, name: str, type_: FiniteType, emit_body: EmitBody) -> None:
-    """Emit nested loops over the fields of a record or tuple type that has too many values to rank."""
+    """Emit nested loops over the fields of a record or tuple type that has too many values to number."""
     if not isinstance(type_, RecordType | TupleType):
         raise SpecError(
             "native/too-large",

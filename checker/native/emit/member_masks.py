@@ -34,11 +34,11 @@ MASKABLE_NODES = (
     nodes.And, nodes.As, nodes.Coerce, nodes.Constant, nodes.Equal, nodes.Field, nodes.Is, nodes.Item, nodes.Less,
     nodes.Literal, nodes.Local, nodes.Member, nodes.Not, nodes.Or,
 )  # fmt: skip
-"""The IR nodes that a condition may contain if it is to become a mask."""
+"""The IR nodes that a filter condition may contain if it is to be precomputed as a bit mask."""
 
 MAX_TABLE_ROWS = 64
 SELECTOR = "the other"
-"""The variable that replaces the selector while a mask is computed."""
+"""The variable that replaces a condition's run-time operand (the selector) while its masks are computed."""
 
 
 @frozen
@@ -72,7 +72,7 @@ def compute_masks(body: Body, domain: Expr, name: str, conditions: list[Expr]) -
 
 
 def _constant_mask(member_masks: list[MemberMask], type_: SetType) -> int:
-    """Return the mask of the members that pass all masks without a selector."""
+    """Return the bit mask of the members that satisfy all conditions with no run-time operand."""
     mask: int = 2 ** len(universe(type_.item)) - 1
     for member_mask in member_masks:
         if member_mask.selector is None:
@@ -119,8 +119,9 @@ def _find_selectors(node: Expr, name: str) -> Iterator[Expr]:
 
 
 def _selector_values(body: Body, condition: Expr, selector: Expr, name: str) -> list[Any] | None:
-    """List the selector values that need a mask. Returns None if there are too many, or if the list could be
-    incomplete.
+    """List the values of a condition's run-time operand (the selector) that each need a mask.
+
+    Returns None if there are too many, or if the list could be incomplete.
     """
     type_ = selector.type
     if isinstance(type_, IntType):
@@ -141,7 +142,7 @@ def _selector_values(body: Body, condition: Expr, selector: Expr, name: str) -> 
 
 
 def _can_hoist(body: Body, selector: Expr | None) -> bool:
-    """True if the selector can be evaluated early: it is a single C expression that cannot escape."""
+    """True if a condition's run-time operand can be hoisted: it is a single C expression that cannot escape."""
     if selector is None:
         return True
     with body.speculate():
@@ -159,7 +160,7 @@ def _replace_selector(node: Expr, selector: Expr) -> Expr:
 def _evaluate_mask(
     machine: Evaluator, type_: SetType, name: str, condition: Expr, selector_value: Any, passed: int
 ) -> int:
-    """Return the mask of the members in `passed` that satisfy a condition for one selector value."""
+    """Return the mask of the members in `passed` that satisfy a condition for one value of its run-time operand."""
     holds, mask = machine.compile(condition), 0
     for rank, member in enumerate(universe(type_.item)):
         if passed >> rank & 1 and holds({name: member, SELECTOR: selector_value}):
@@ -171,7 +172,7 @@ def _evaluate_mask(
 
 
 def _merge_masks(member_masks: list[MemberMask], type_: SetType) -> list[MemberMask]:
-    """Minimise the number of masks by merging those without a selector into each of the others, or into one."""
+    """Intersect the constant masks into each mask table, or into a single mask if there are no tables."""
     passed = _constant_mask(member_masks, type_)
     constant_conditions = tuple(
         member_mask.condition for member_mask in member_masks if member_mask.selector is None
@@ -230,7 +231,7 @@ def test_any_passes(body: Body, members: Value, name: str, member_masks: list[Me
 
 
 def _emit_mask(body: Body, type_: FiniteType, name: str, member_mask: MemberMask) -> Value:
-    """Return a mask as a C constant, or as a table lookup by the selector's value."""
+    """Return a mask as a C constant, or as a table lookup indexed by the condition's run-time operand."""
     assert isinstance(type_, SetType)
     table = body.unit.define_mask_table(
         type_, member_mask.masks, _table_comment(member_mask, name), _table_name(member_mask, type_, name)
@@ -284,6 +285,6 @@ def _table_name(member_mask: MemberMask, type_: SetType, name: str) -> str:
 
 
 def split_conditions(qualifiers: tuple[Qualifier, ...]) -> tuple[list[Expr], tuple[Qualifier, ...]]:
-    """Split qualifiers into the tests of the leading `Where` clauses and the remaining qualifiers."""
+    """Split a comprehension's clauses into the tests of the leading `Where` clauses and the rest."""
     count = next((n for n, q in enumerate(qualifiers) if not isinstance(q, Where)), len(qualifiers))
     return [q.test for q in qualifiers[:count] if isinstance(q, Where)], qualifiers[count:]

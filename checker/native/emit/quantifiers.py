@@ -34,7 +34,7 @@ from checker.native.emit.value import Value, negate
 
 
 def _witness_qualifiers(node: Quantifier) -> tuple[Qualifier, ...]:
-    """Return qualifiers that match exactly the witnesses of an `any`, or the counterexamples of an `all`."""
+    """Return comprehension clauses that match exactly the witnesses of an `any`, or the counterexamples of an `all`."""
     body = node.body if node.kind == "any" else opposite(node.body)
     return (*node.qualifiers, *map(Where, conjuncts(body)))
 
@@ -101,7 +101,7 @@ def _return_quantifier(body: Body, node: Quantifier, *, holds: bool) -> None:
 
 
 def _try_mask_filter(body: Body, node: Comprehension, dest: Value) -> bool:
-    """Emit a set comprehension that only filters by masks as an intersection. Returns False for any other."""
+    """Emit a set comprehension as an intersection with precomputed bit masks. Returns False if that is impossible."""
     match = iteration.match_mask_filter(body, node.qualifiers)
     if match is None:
         return False
@@ -137,7 +137,7 @@ def _comprehension(body: Body, node: Comprehension) -> Value:
 
 
 def _map_comprehension_into(body: Body, node: MapComprehension, dest: Value) -> None:
-    """Build a map in `dest`, escaping if a key is never assigned. A single loop over all keys needs no check."""
+    """Build a map in `dest`, escaping to CPython if a key is never assigned. A loop over all keys needs no check."""
     type_ = node.type
     assert isinstance(type_, MapType)
     keys = body.types.universe_size(type_.key)

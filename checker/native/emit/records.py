@@ -156,7 +156,7 @@ def _change_at_key(body: Body, node: Put, base: Expr, dest: Value) -> bool:
 
 
 def _change_members(body: Body, node: SetOperation, base: Expr, dest: Value) -> bool:
-    """Add or remove the members of a set display in place. Returns False for other set operations."""
+    """Add or remove the members of a set literal in place. Returns False for other set operations."""
     operation = {"|": "add", "-": "remove"}.get(node.operator)
     if node.left != base or not isinstance(node.right, MakeSet) or operation is None:
         return False
@@ -197,7 +197,10 @@ UPDATE_HANDLERS: dict[type[Any], Callable[[Body, Any, Expr, Value], bool]] = {
     BagRemove: _change_copies,
     Concat: _change_by_appending,
 }
-"""Handlers for nodes that keep most of one operand. They update it in place if it is the base, or return False."""
+"""Handlers that update a value in place, for nodes that keep most of one operand.
+
+They return False unless the destination already holds that operand.
+"""
 
 
 def _is(body: Body, node: Is) -> Value:

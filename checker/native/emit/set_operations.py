@@ -83,7 +83,7 @@ def _can_be_added(body: Body, node: Expr) -> bool:
 
 
 def _add_all(body: Body, node: Expr, dest: Value) -> None:
-    """Add the members of a set display, a comprehension or a union of those to the set in `dest`."""
+    """Add the members of a set literal, a comprehension or a union of those to the set in `dest`."""
     if isinstance(node, SetOperation):
         for side in (node.left, node.right):
             _add_all(body, _strip_conversion(body, side), dest)

@@ -35,7 +35,7 @@ def format_atom_dispatch(unit: Unit, names: Sequence[str]) -> list[str]:
 
 
 def build_mark_hook(unit: Unit, number: int) -> SuccessorHook | None:
-    """Return a hook that emits the call that records a step's marks, or None if there are no temporal properties."""
+    """Return a hook that emits the call to label a step for the temporal check; None without temporal properties."""
     if unit.program.marks is None:
         return None
     action = unit.program.actions[number]
@@ -62,7 +62,7 @@ def _free_names(marking: Marking) -> frozenset[str]:
 def _emit_marks(
     unit: Unit, action: Transition, markings: Sequence[Marking], choices: Sequence[Variable]
 ) -> str:
-    """Emit the function that records the marks of an action's steps, and return its name."""
+    """Emit the function that labels an action's steps with their step classes (marks), and return its name."""
     conditions = [_emit_condition(unit, index, marking, choices) for index, marking in enumerate(markings)]
     assert action.state is not None
     body, parameters = _begin_function(unit, action.state, choices)
@@ -96,7 +96,10 @@ def _is_unconditional(marking: Marking) -> bool:
 def _emit_condition(
     unit: Unit, index: int, marking: Marking, choices: Sequence[Variable]
 ) -> tuple[str, bool] | None:
-    """Emit the `where` condition of a mark, if it has one. Returns the function's name and whether it can escape."""
+    """Emit the `where` condition of a step class (mark), if it has one.
+
+    Returns the function's name and whether it can escape to CPython.
+    """
     if marking.where is None:
         return None
     body, parameters = _begin_function(unit, marking.state, choices)

@@ -59,7 +59,7 @@ def is_closed(node: Expr) -> bool:
 
 @frozen
 class EmittedFunction:
-    """A C function that has been emitted: its name, whether it can escape, and the range of its result."""
+    """An emitted C function: its name, whether it can escape to CPython, and the range of its result."""
 
     name: str
     escapes: bool

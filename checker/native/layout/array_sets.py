@@ -87,7 +87,9 @@ def _empty(layouts: BaseLayouts, type_: SetType) -> Definition:
 
 
 def _every(layouts: BaseLayouts, type_: SetType) -> Definition:
-    """Generate a function that always escapes: the set is too large or infinite, and CPython decides which."""
+    """Generate the C for "all values of the type", which always escapes to CPython: the set is too large or
+    infinite.
+    """
     return build_function(
         _function_name(layouts, "every", type_),
         *layouts.result(type_),

@@ -53,7 +53,7 @@ MAX_UNION_NAME_LENGTH = 30
 _TYPE_DEFINITION_KEYS = {"type", "tag"}
 
 BOUND_DEPENDENT_OPERATIONS = {"rank", "unrank", "support", "bound", "code", "decode", "pack", "unpack"}
-"""Operations whose code depends on the bounds of a type, not only on its shape."""
+"""Operations whose code depends on the bounds of a type, not only on its C representation."""
 
 
 class BaseLayouts(ABC):
@@ -104,7 +104,7 @@ class BaseLayouts(ABC):
         return f"int{storage_bits(type_)}_t" if isinstance(type_, IntType) else self.name(type_)
 
     def label(self, type_: FiniteType) -> str:
-        """Return the type name used in the names of operations that all types of the same shape share."""
+        """Return the type name used in the names of operations shared by all types that map to the same C type."""
         shape = self.shape(type_)
         preferred = LABELS[type(shape)](self, shape)
         if len(preferred) > 48:
@@ -166,7 +166,7 @@ class BaseLayouts(ABC):
         return self._operation(operation, types).name
 
     def can_escape(self, operation: str, *types: FiniteType) -> bool:
-        """True if the C function for an operation takes the worker first and may not return."""
+        """True if the C function for an operation may escape to CPython, and so takes `Worker *w` first."""
         return self._operation(operation, types).escapes
 
     def call(self, operation: str, types: FiniteType | tuple[FiniteType, ...], *arguments: str) -> str:

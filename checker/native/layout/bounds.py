@@ -117,7 +117,7 @@ _SITES: dict[str, Callable[[BaseLayouts, Any], list[BoundSite]]] = {
     "map": lambda layouts, type_: _nested_sites(layouts, type_.value, "[]"),
     "bag": _bag_sites,
 }
-"""Lists the bound sites, for each representation whose values can be out of bounds."""
+"""For each C representation that can hold out-of-bounds values, the function that lists its bounds."""
 
 
 # -- code generation------------------------------------------------------------------------------

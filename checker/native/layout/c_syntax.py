@@ -12,7 +12,7 @@ MAX_LINE_LENGTH = 100
 
 @frozen
 class Definition:
-    """A named C definition. `escapes` marks a function that takes the worker first and may not return."""
+    """A named C definition. `escapes` is true for a function that takes `Worker *w` and may escape to CPython."""
 
     name: str
     text: str

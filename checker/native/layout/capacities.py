@@ -44,7 +44,7 @@ NON_GROWING_NODES = (
 
 
 class Capacities:
-    """The struct capacity of each collection shape in one program."""
+    """The number of items that the C struct of each collection type in a program can hold."""
 
     def __init__(self, shapes: Shapes, mentioned: Iterable[FiniteType], nodes: Iterable[Expr] = ()) -> None:
         self._shapes = shapes

@@ -39,7 +39,7 @@ def narrow_for_storage(layouts: BaseLayouts, type_: FiniteType, value: str) -> s
 
 
 def needs_narrowing(type_: FiniteType) -> bool:
-    """True if storing a value of this type narrows an integer, which can escape."""
+    """True if storing a value of this type narrows an integer, which escapes to CPython if it does not fit."""
     return isinstance(type_, IntType) and storage_bits(type_) < WORD
 
 
@@ -87,7 +87,7 @@ def _as(layouts: BaseLayouts, type_: UnionType, option: FiniteType) -> Definitio
 
 
 class _Coercion:
-    """Builds one `coerce` function and tracks whether it can escape."""
+    """Builds one C conversion function (`coerce`) and tracks whether it can escape to CPython."""
 
     def __init__(self, layouts: BaseLayouts, source: FiniteType, target: FiniteType) -> None:
         self.layouts = layouts

@@ -36,7 +36,7 @@ SMALL_UNIVERSE = 512
 """A set with at most this many possible members is always a bit set."""
 
 MAX_UNIVERSE = 4096
-"""Maximum number of possible members of a bit set without a capacity, and of keys of a map."""
+"""Maximum number of possible members of a bit set with no declared capacity, and maximum number of map keys."""
 
 MAX_CODES = 255
 """Maximum number of values for which a union of atomic types is stored in one byte."""
@@ -47,7 +47,7 @@ ATOMIC_TYPES = (BoolType, EnumType, SortType, NoneType)
 """Atomic types: C stores their values as small integers, and they can never be out of bounds."""
 
 INTEGERS = {bits: IntType(-(2 ** (bits - 1)), 2 ** (bits - 1) - 1) for bits in (8, 16, 32)}
-"""The shapes of integers that are stored in fewer than 64 bits, keyed by width."""
+"""The integer types that are stored in fewer than 64 bits, keyed by width."""
 
 _STORAGE_LIMITS = ((100, 8), (30_000, 16), (2_000_000_000, 32))
 
@@ -206,7 +206,7 @@ class Shapes:
         return cached
 
     def set_shape(self, type_: SetType) -> SetType:
-        """Return the shape of a set. A bit set depends on its exact item type, an array only on the item's shape."""
+        """Return the key that determines a set's C type. Item bounds matter for a bit set, but not for an array."""
         exact = self.representation(type_) != "array"
         return SetType(type_.item if exact else self.shape(type_.item))
 

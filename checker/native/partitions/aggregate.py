@@ -20,7 +20,7 @@ class TraceSource(Protocol):
 
 @frozen
 class LostStates:
-    """A placeholder for states that were lost."""
+    """Replaces the state store when its states were lost, so that no trace can be rebuilt."""
 
     why: str
 
@@ -31,7 +31,7 @@ class LostStates:
 
 @frozen
 class Aggregate:
-    """The tally, level sizes and states of a search across all partitions."""
+    """The counters, BFS level sizes and stored states of a search across all partitions."""
 
     tally: Tally
     levels: tuple[int, ...]

@@ -22,7 +22,7 @@ NAME = "search.json"
 FORMAT, VERSION = "quorate.search", 2
 
 OUTDATED = 1
-"""Searches in this format version did not check invariants on out-of-bounds states, so they must be restarted."""
+"""An old format version. Its searches did not check invariants on out-of-bounds states and must be restarted."""
 
 STORED_KEYS = {"spills": "parcels", "next_spills": "next_parcels"}
 """The key in `search.json` of each `Checkpoint` field that is stored under another name."""
@@ -172,12 +172,12 @@ def read(folder: Path) -> Checkpoint:
     except (OSError, ValueError) as error:
         raise damaged_error(path, str(error)) from error
     if not isinstance(content, dict) or content.pop("format", None) != FORMAT:
-        raise damaged_error(path, f"it is no {FORMAT}")
+        raise damaged_error(path, f"it is not a {FORMAT}")
     version = content.pop("version", None)
     if version not in (OUTDATED, VERSION):
         raise CallError(
             "disk/version",
-            f"{folder} has a search in version {version} of its format",
+            f"{folder} holds a search saved in format version {version}",
             why=f"This version of Quorate reads version {VERSION}.",
             instead="Resume with the version that started the search, or start again in another folder.",
         )

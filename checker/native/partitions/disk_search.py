@@ -168,7 +168,7 @@ class DiskSearch(NativeSearch):
         return self._stop_reason
 
     def _verify_tally(self) -> None:
-        """Raise InternalError unless the tally accounts for every stored state. A lost tally could hide a violation."""
+        """Raise InternalError unless the counters cover every stored state. Lost counters could hide a violation."""
         scheduler = self._scheduler
         stored = scheduler.running.counts().distinct if scheduler.runtime_finished else scheduler.saved.states
         added = sum(new for _, new in scheduler.running.actions())

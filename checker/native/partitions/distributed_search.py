@@ -206,7 +206,10 @@ class DistributedSearch(NativeSearch):
         return self._pool.call(method, [arguments] * self.plan.size, **options)
 
     def _run(self, method: str, arguments: list[tuple[Any, ...]]) -> None:
-        """Call a method on all workers and resolve their escapes. Raises OutOfBudget if a worker cannot continue."""
+        """Call a method on all workers, evaluating in CPython whatever they hand back.
+
+        Raises OutOfBudget if a worker cannot continue.
+        """
         assert self._pool is not None
         suspensions: list[Suspension] = self._pool.call(method, arguments)
         while any(suspensions):
@@ -217,7 +220,7 @@ class DistributedSearch(NativeSearch):
             self._check_suspension(number, suspension.reason)
 
     def _answers(self, suspension: Suspension) -> Answers:
-        """Evaluate one worker's escapes and queries in CPython."""
+        """Evaluate in CPython the actions and predicates that one worker's generated code could not."""
         host = self.host
         steps = [list(host.steps(words, action)) for words, action in suspension.escapes]
         return steps, [host.evaluate(kind, number, states) for kind, number, states in suspension.queries]
@@ -350,5 +353,5 @@ def _describe_failure(lost: WorkerLost, *, saved: bool) -> Diagnostic:
     if saved:
         text = f"workers have died more than {MAX_WORKER_FAILURES} times, the last one on the machine {lost.where}"
     else:
-        text = f"the machine {lost.where} was lost, and its states with it; --disk would have kept them"
+        text = f"the machine {lost.where} was lost along with its states; --disk would have kept them"
     return Diagnostic(StopReason.WORKER_LOST, text)

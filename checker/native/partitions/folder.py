@@ -94,13 +94,13 @@ def _read_matching(disk: DiskOptions, model: NativeModel, spec: str, asked: dict
     if saved.spec != spec:
         raise CallError(
             "disk/another-spec",
-            f"{folder} has a search of {saved.spec}, not of {spec}",
-            instead=f"Resume it by `quorate check --resume {folder}`, without a SPEC.",
+            f"{folder} holds a search of {saved.spec}, not of {spec}",
+            instead=f"Resume it with `quorate check --resume {folder}`, without a SPEC.",
         )
     if saved.identity != model.source.identity:
         raise CallError(
             "disk/another-version",
-            f"{folder} has a search of another version of {spec}",
+            f"{folder} holds a search of another version of {spec}",
             why="The spec, its constants, the properties that are checked or Quorate itself have changed since. The states of "
             "one version say nothing about another.",
             instead="Resume with the version that started the search, or start again in another folder.",

@@ -116,7 +116,7 @@ class PartitionFiles:
         try:
             os.lseek(handle, indices.start * self.state_bytes, os.SEEK_SET)
             if not _read_exactly(handle, address, size):
-                raise damaged_error(path, "it ends too soon")
+                raise damaged_error(path, "it is truncated")
         finally:
             os.close(handle)
         return size
@@ -141,7 +141,7 @@ class PartitionFiles:
             while records:
                 count = min(records, at_once)
                 if not _read_exactly(handle, ctypes.addressof(buffer), count * self.record_bytes):
-                    raise damaged_error(path, "it ends too soon")
+                    raise damaged_error(path, "it is truncated")
                 yield buffer, count
                 records -= count
         finally:
@@ -258,7 +258,7 @@ def lock_folder(folder: Path) -> Iterator[None]:
             raise CallError(
                 "disk/in-use",
                 f"another command searches in {folder}",
-                instead="Wait until it has ended, or name another folder.",
+                instead="Wait for it to finish, or use another folder.",
             ) from None
         yield
 
@@ -298,5 +298,5 @@ def _unusable_error(folder: Path, error: OSError) -> CallError:
         "disk/folder",
         f"{folder} cannot be used for the states",
         why=str(error),
-        instead="Name a folder that can be written to, on a disk with enough room.",
+        instead="Choose a folder that is writable, on a disk with enough free space.",
     )

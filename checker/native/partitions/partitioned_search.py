@@ -23,7 +23,7 @@ class SearchPosition(ctypes.Structure):
 
 
 class Totals(ctypes.Structure):
-    """Numbers of distinct, generated and expanded states in a tally."""
+    """Numbers of distinct, generated and expanded states."""
 
     _fields_ = [(name, c_uint64) for name in ("distinct", "generated", "expanded")]
 
@@ -96,12 +96,12 @@ class Tally:
     def __init__(self, library: Library, content: bytes | None = None) -> None:
         size = int(library.call("tally_size"))
         if content is not None and len(content) != size:
-            raise InternalError(f"a tally has {len(content)} bytes in place of {size}")
+            raise InternalError(f"a tally has {len(content)} bytes instead of {size}")
         self._library = library
         self.buffer = ctypes.create_string_buffer(content or b"", size)
 
     def add(self, other: Tally) -> None:
-        """Add another tally."""
+        """Merge the counters and witnesses of another tally into this one."""
         self._library.call("tally_add", self.buffer, other.buffer)
 
     @property
@@ -117,12 +117,12 @@ class Tally:
         return totals
 
     def has_witness(self, kind: Kind, number: int) -> bool:
-        """True if the property has a witness."""
+        """True if a witness or counterexample has been recorded for the property."""
         return bool(self._library.call("tally_met", self.buffer, kind, number))
 
     @property
     def violated(self) -> bool:
-        """True if the tally includes a violation."""
+        """True if a violation has been recorded."""
         return bool(self._library.call("tally_violated", self.buffer))
 
     def copy(self) -> Tally:
@@ -165,7 +165,7 @@ class PartitionedSearch(SearchHandle):
         return Reason(self.call("suspend_reason"))
 
     def position(self) -> SearchPosition:
-        """Return the position of the search."""
+        """Return the search's current depth and its numbers of stored and expanded states."""
         position = SearchPosition()
         self.call("place", byref(position))
         return position

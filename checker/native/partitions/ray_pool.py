@@ -122,7 +122,7 @@ def count_worker_slots(threads: int) -> int:
 
 
 def plan_pool(options: CheckOptions) -> PoolPlan:
-    """Plan the workers of a Ray cluster: by default one on each machine, with as many threads as all of them can have.
+    """Plan the workers of a Ray cluster: by default one per machine, with the largest thread count that all support.
 
     Raises CallError if there is no cluster, or if it has too few processors.
     """
@@ -140,7 +140,7 @@ def plan_pool(options: CheckOptions) -> PoolPlan:
         raise CallError(
             "ray/keepers",
             f"the cluster has room for {capacity} workers with {threads} processors each, and {size} are asked for",
-            instead=f"Write --ray-workers {capacity}, or fewer --workers."
+            instead=f"Use --ray-workers {capacity}, or fewer --workers."
             if capacity
             else "Write fewer --workers.",
         )

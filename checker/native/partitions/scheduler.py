@@ -42,7 +42,7 @@ CROWDED = 4
 """A checkpoint is taken early if the spill files it would free exceed 1/N of the remaining disk space."""
 
 FINISHED = (Reason.EXHAUSTED, Reason.VIOLATED, Reason.INITIAL_ESCAPED, Reason.FAILED)
-"""Reasons after which the runtime cannot continue."""
+"""The stop reasons after which the C runtime cannot continue a search."""
 
 
 def pause_after(save_s: float) -> float:
@@ -91,7 +91,7 @@ class PassScheduler:
     _save_s: float = 0.0
     """How long the last checkpoint blocked the search."""
     _given: bool = False
-    """True while the runtime holds the tally of the whole search."""
+    """True while the C runtime, and not this object, holds the counters of the whole search."""
 
     def __attrs_post_init__(self) -> None:
         self._max_group_size = len(self.saved.parts)
@@ -175,7 +175,9 @@ class PassScheduler:
         return totals
 
     def level_done(self, pass_done: float | None) -> float | None:
-        """Estimate the expanded fraction of the level from that of the current pass, assuming equal partitions."""
+        """Estimate how much of the BFS level is expanded from the current pass's progress, assuming equal
+        partitions.
+        """
         if self.in_memory:
             return pass_done
         saved, group = self.saved, self.loaded.group

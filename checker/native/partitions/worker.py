@@ -61,7 +61,7 @@ class Suspension:
 
 
 Answers = tuple[list[list[Offer]], list[bool]]
-"""CPython's results for a `Suspension`: the transitions of each escape, and the value of each predicate."""
+"""CPython's results for a `Suspension`: the transitions of each action, and the value of each predicate."""
 
 
 P = ParamSpec("P")
@@ -135,7 +135,7 @@ class PartitionWorker:
         return self._wait()
 
     def close(self) -> tuple[int, bytes]:
-        """Close the level. Return its size on this worker, and the tally since the last call."""
+        """End the current BFS level. Return its size on this worker, and the counters since the last call."""
         self._running.call("taken")
         before = int(self._running.position().numbered)
         self._running.call_checked("close")
@@ -194,7 +194,7 @@ class PartitionWorker:
         return Suspension(self._reason) if finished else self._build_suspension()
 
     def _build_suspension(self) -> Suspension:
-        """Return the pending escapes, or if there are none, the pending predicate queries."""
+        """Return the actions waiting for CPython or, if there are none, the predicates waiting for it."""
         escapes = [] if self._offered else self._running.escapes()
         return Suspension(self._reason, escapes, [] if escapes else self._running.queries())
 
@@ -218,7 +218,7 @@ class PartitionWorker:
         self._running.call("tally_close", Tally(self._running.library, tally).buffer)
 
     def offered(self) -> list[tuple[int, Words, Words]]:
-        """Return the steps that CPython computed."""
+        """Return the steps that CPython computed because generated code could not."""
         return self._running.offered()
 
     def before(self, target: Words, depth: int) -> Words | None:

@@ -1,6 +1,6 @@
-"""Generates the `look_` functions for colour refinement, which add each occurrence of an identity to its `mark`.
+"""Generates the C functions for colour refinement (`look_`), which hash where each identity occurs in a value.
 
-A mark is a hash of where the identity occurs. Each occurrence adds a `context` value to it. The context
+That hash is the identity's `mark`. Each occurrence adds a `context` value to it. The context
 differs between fields and between the items of a sequence, but between the members of a set it depends only
 on each member's signature.
 
@@ -36,7 +36,7 @@ Components = list[tuple[FiniteType, str]]
 
 
 class MarkGenerator:
-    """Generates the `look_` functions of one program on demand."""
+    """Generates, on demand, the C functions (`look_`) that hash where each identity occurs in a value."""
 
     def __init__(self, layouts: Layouts, identities: Identities) -> None:
         self.layouts = layouts
@@ -45,14 +45,14 @@ class MarkGenerator:
         self._functions: dict[FiniteType, str] = {}
 
     def mark_value(self, type_: FiniteType, lvalue: str, context: str, mark: str = "mark") -> str:
-        """Return a C statement that adds the identity occurrences in an lvalue to the marks."""
+        """Return a C statement that adds each occurrence of an identity in an lvalue to that identity's hash."""
         if isinstance(type_, SortType):
             return f"{mark}[{self.identities.index(type_, lvalue)}] += {context};"
         argument = self.layouts.argument(type_, lvalue)
         return f"{self.define_function(type_)}({argument}, colour, {context}, {mark});"
 
     def mark_ordered(self, components: Components, context: str, mark: str = "mark") -> list[str]:
-        """Return the statements that mark ordered components, each with its own context."""
+        """Return the statements that hash the identities in ordered components, with a different context for each."""
         symmetric = [(type_, lvalue) for type_, lvalue in components if self.identities.occur_in(type_)]
         if len(symmetric) == 1:
             return [self.mark_value(*symmetric[0], context, mark)]
@@ -62,7 +62,7 @@ class MarkGenerator:
         ]
 
     def mark_member(self, components: Components, signature: Signature) -> list[str]:
-        """Return the statements that mark the components of one member of an unordered collection."""
+        """Return the statements that hash the identities in one member of an unordered collection."""
         if not self.identities.can_repeat(*[type_ for type_, _ in components]):
             return [
                 f"uint64_t inside = blend(context, {signature.text});",
@@ -75,7 +75,7 @@ class MarkGenerator:
         ]
 
     def define_function(self, type_: FiniteType) -> str:
-        """Return the name of the `look_` function for a type that can contain identities, defining it on first use."""
+        """Return the name of the C function that hashes the identities in a type, defining it on first use."""
         name = self._functions.get(type_)
         if name is None:
             lines = HANDLERS[self.layouts.representation(type_)](self, type_)
@@ -105,7 +105,7 @@ def _fields(generator: MarkGenerator, type_: FiniteType) -> list[str]:
 
 
 def _union(generator: MarkGenerator, type_: UnionType) -> list[str]:
-    """Mark the payload of a union, with the option's canonical index mixed into the context."""
+    """Hash the identities in a union's payload, with the option's canonical index mixed into the context."""
     arms = []
     for number, option in enumerate(canonical_options(type_), start=1):
         if generator.identities.occur_in(option):
@@ -170,4 +170,4 @@ HANDLERS: dict[str, Callable[[MarkGenerator, Any], list[str]]] = {
     "map": _map,
     "bag": _bag,
 }
-"""The `look_` generator for each representation that can contain identities, except sorts themselves."""
+"""Generates the identity-hashing C for each representation that can contain identities, except sorts themselves."""

@@ -23,7 +23,10 @@ from checker.native.symmetry.identities import Identities
 
 
 class NoColumnsError(Exception):
-    """The state cannot be split into columns, for example because a bit belongs to two identities or encodes one."""
+    """The packed state cannot be split into one column of bits per identity.
+
+    For example, a bit belongs to two identities or encodes one.
+    """
 
 
 @frozen
@@ -39,7 +42,9 @@ class BitField:
 def find_columns(
     layouts: Layouts, identities: Identities, state: RecordType
 ) -> tuple[tuple[int, ...], ...] | None:
-    """Return the bit positions of each identity's column, or None if the state cannot be split into columns."""
+    """Return the positions of the bits that each identity owns (its column), or None if the state cannot be
+    split so.
+    """
     try:
         bits = list(_list_bit_fields(layouts, identities, state, 0, ()))
         return group_by_owner(identities, bits)
@@ -48,7 +53,10 @@ def find_columns(
 
 
 def group_by_owner(identities: Identities, bits: list[BitField]) -> tuple[tuple[int, ...], ...]:
-    """Group bit fields into one column per identity. Raises NoColumns unless swapping identities only swaps columns."""
+    """Group bit fields into one column per identity.
+
+    Raises NoColumnsError unless swapping identities only swaps their columns.
+    """
     members = [member for sort in identities.sorts for member in sort.members()]
     symmetric = set(members)
     offsets = {field.path: field.offset for field in bits}

@@ -75,7 +75,7 @@ class Identities:
     def is_joint(self, type_: FiniteType) -> bool:
         """True if a member of some set, bag or map within the type can contain two identities.
 
-        The mark of one identity then depends on the colour of the other.
+        The signature of one identity then depends on the colour of the other.
         """
         return traits.is_joint(type_, self.sorts)
 

@@ -160,4 +160,4 @@ HANDLERS: dict[str, Callable[[PermutationGenerator, Any], list[str]]] = {
     "map": _map,
     "bag": _bag,
 }
-"""The `move_` generator for each representation that can contain identities, except sorts themselves."""
+"""Generates the permuting C for each representation that can contain identities, except sorts themselves."""

@@ -39,7 +39,7 @@ class Signature:
 
 
 class SignatureGenerator:
-    """Generates the `form_` functions of one program on demand."""
+    """Generates, on demand, the C functions (`form_`) that compute a value's signature under a colouring."""
 
     def __init__(self, layouts: Layouts, identities: Identities) -> None:
         self.layouts = layouts
@@ -81,7 +81,7 @@ class SignatureGenerator:
         return combined
 
     def _define_function(self, type_: FiniteType) -> Signature:
-        """Define the `form_` function for a type. Returns its name and the width of its result."""
+        """Define the C function that computes a type's signature. Returns its name and the width of its result."""
         callee = self._functions.get(type_)
         if callee is None:
             has_identities = self.identities.occur_in(type_)
@@ -229,4 +229,4 @@ HANDLERS: dict[str, Callable[[SignatureGenerator, Any], FunctionBody]] = {
     "map": _map,
     "bag": _bag,
 }
-"""The `form_` generator for each representation that can contain identities, except sorts themselves."""
+"""Generates the signature C for each representation that can contain identities, except sorts themselves."""

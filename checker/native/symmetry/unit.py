@@ -77,7 +77,10 @@ def _format_column_masks(
 
 
 def _emit_state_look(layouts: Layouts, identities: Identities, state: RecordType) -> str:
-    """Generate `state_look`. Fields in which identities never occur together are marked only in the first round."""
+    """Generate `state_look`, which hashes where each identity occurs in a state, for colour refinement.
+
+    Fields in which identities never occur together are hashed only in the first round.
+    """
     generator = MarkGenerator(layouts, identities)
     first_round: list[str] = []
     every_round: list[str] = []

@@ -70,7 +70,7 @@ def _constants(declaration: Declaration, refinement: Refinement) -> dict[str, An
                 f"`{refinement.name}` gives no value for the constant `{name}` of "
                 f"`{refinement.abstract.__name__}`",
                 why=f"It has no default, and `{declaration.name}` has no constant of that name.",
-                instead=f'Give it: @refines({refinement.abstract.__name__}, {name}="...").',
+                instead=f'Set it: @refines({refinement.abstract.__name__}, {name}="...").',
                 at=source.at_function(refinement.function),
             )
         else:
@@ -89,7 +89,7 @@ def _check_constant_types(refinement: Refinement, constants: dict[str, Any]) -> 
             f"under `{refinement.name}`, the constant {name}{fault.path} of "
             f"`{refinement.abstract.__name__}` is {fault.value!r}, not one of: {describe(types[name])}",
             why="A constant that both models have is the same in both, unless the mapping gives another.",
-            instead=f'Give it: @refines({refinement.abstract.__name__}, {name}="..."), or widen its type.',
+            instead=f'Set it: @refines({refinement.abstract.__name__}, {name}="..."), or widen its type.',
             at=source.at_function(refinement.function),
         )
 
@@ -103,7 +103,7 @@ def _check_sort_sizes(declaration: Declaration, refinement: Refinement, constant
                 f"`{sort.__name__}` has {concrete_sizes[sort]} members in `{declaration.name}`, and {size} in "
                 f"`{refinement.abstract.__name__}` under `{refinement.name}`",
                 why="Concrete and abstract states share the members of a sort.",
-                instead="Give the constant that is its size the same value in both models: "
+                instead="Give the constant that sets its size the same value in both models: "
                 f'@refines({refinement.abstract.__name__}, ...="...").',
                 at=source.at_function(refinement.function),
             )

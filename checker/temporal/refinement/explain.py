@@ -67,7 +67,10 @@ def abstract_trace_of_states(mapping: Mapping, states: Sequence[State], kind: st
 
 
 def _classify_first_state(mapping: Mapping, states: Sequence[State], kind: str) -> Counterpart:
-    """Classify the first state. A counterexample to induction need not start in an abstract initial state."""
+    """Return how a trace's first state relates to the abstract model, such as "initial".
+
+    A counterexample to induction need not start in an abstract initial state.
+    """
     if mapping.begins(states[0]):
         return "initial"
     return "state" if kind == TO_INDUCTION and len(states) > 1 else "none"
@@ -86,7 +89,7 @@ def explain_refinement(mapping: Mapping, behaviour: Sequence[Move]) -> list[str]
     lines += [f"  {line}" for line in _format_changes(changes(before, after))]
     near = _nearest(mapping, before, after)
     if not near:
-        lines.append(f"no action of {mapping.abstract.name} comes near it.")
+        lines.append(f"no action of {mapping.abstract.name} is a close match.")
     for miss in near:
         lines += _describe_near_miss(mapping, miss, before, after)
     return lines
@@ -151,8 +154,9 @@ def _try_action(
 def _choices(
     mapping: Mapping, number: int, action: Action, state: State
 ) -> Iterator[tuple[Arguments, str | None]]:
-    """Yield an action's argument tuples. Tuples with a placeholder for a state-dependent parameter come with
-    its name.
+    """Yield the argument tuples to try for an abstract action, each paired with None or a parameter name.
+
+    The name is given if the tuple holds a placeholder for that parameter, whose domain depends on the state.
     """
     has_arguments = False
     for arguments in mapping.system.available(number, state):
@@ -166,7 +170,7 @@ def _choices(
 
 
 def _sample_values(kind: Any, *, all_: bool) -> list[Any]:
-    """Return the values of a type, or a single placeholder unless `all_`. Empty for an infinite type."""
+    """Return the values of a type if `all_`, otherwise only the first, as a placeholder. Empty for an infinite type."""
     try:
         return list(islice(kind.members(), MAX_TRIED if all_ else 1))
     except OverflowError:  # `n: int = one_of(...)`

@@ -44,14 +44,14 @@ MAX_CACHED_STATES = 100_000
 
 @frozen(eq=False)
 class Marks:
-    """Computes the marks of abstract steps: those enabled in an abstract state, and those that a step takes."""
+    """Computes which classes of abstract steps (marks) are enabled in an abstract state, and which a step takes."""
 
     mapping: Mapping
     letters: Letters
     _steps: dict[State, dict[State, int]] = field(factory=dict)
 
     def steps(self, abstract: State) -> dict[State, int]:
-        """Return the marks of the non-stuttering steps from an abstract state, keyed by successor.
+        """Return the labels of the non-stuttering steps from an abstract state, keyed by successor.
 
         As elsewhere, steps that exceed a type bound count as enabled.
         """
@@ -75,7 +75,9 @@ class Marks:
 
 @frozen(eq=False)
 class AbstractMark:
-    """One abstract mark seen through a mapping. Its methods are the predicates in the fairness formulas."""
+    """A class of abstract steps, seen through a refinement mapping. Its methods are predicates for fairness
+    formulas.
+    """
 
     marks: Marks
     mark: int
@@ -99,7 +101,7 @@ class AbstractMark:
 
     @property
     def actions(self) -> tuple[int, ...] | None:
-        """The abstract actions that make up the mark; None if it also constrains arguments or has a `where`."""
+        """The abstract actions in this class of steps; None if it also constrains arguments or has a `where`."""
         chosen = self.marks.letters.marks[self.mark].selectors
         if any(pattern.arguments or pattern.where is not None for pattern in chosen):
             return None
@@ -107,21 +109,21 @@ class AbstractMark:
 
     @property
     def __quorate_told_apart__(self) -> tuple[type[Sort], ...]:
-        """The sorts whose members the abstract steps name, and which this mark therefore distinguishes."""
+        """The sorts of which the abstract steps name a member, and which are therefore not symmetric."""
         letters = self.marks.letters
         return tuple(sorts_of_mark(letters.marks[self.mark], letters.declaration))
 
     def enabled(self, s: State) -> bool:
-        """True if a step with this mark is enabled in the state's image."""
+        """True if an abstract step of this class is enabled in the abstract state that the state maps to."""
         image = self.marks.mapping.image(s)
         return any(bits >> self.mark & 1 for bits in self.marks.steps(image).values())
 
     def disabled(self, s: State) -> bool:
-        """True if no step with this mark is enabled in the state's image."""
+        """True if no abstract step of this class is enabled in the abstract state that the state maps to."""
         return not self.enabled(s)
 
     def taken(self, s: State, after: State) -> bool:
-        """True if a concrete step maps to an abstract step with this mark."""
+        """True if a concrete step maps to an abstract step of this class."""
         mapping = self.marks.mapping
         source, target = mapping.image(s), mapping.image(after)
         return source != target and bool(self.marks.steps(source).get(target, 0) >> self.mark & 1)

@@ -100,7 +100,7 @@ def outside(
         message,
         why=f"Beyond its bounds `{abstract.name}` has no steps, so nothing could be compared. It was checked "
         f"with {constants or 'no constants'}.",
-        instead=f"Enlarge its constants, as expressions over those of `{declaration.name}`: @refines({cls}, "
+        instead=f"Raise its constants, as expressions over those of `{declaration.name}`: @refines({cls}, "
         f'{example}="..."), or fix the mapping.',
         at=at,
         notes=_context_notes(state),

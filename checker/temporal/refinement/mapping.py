@@ -18,13 +18,13 @@ from checker.frontend.declarations import Declaration, Refinement
 from checker.temporal.refinement import faults
 
 MAX_IMAGES = 100_000
-"""Maximum number of cached images. A full cache is cleared."""
+"""Maximum number of cached results of the refinement mapping. A full cache is cleared."""
 
 MAX_SUCCESSORS = 500_000
 """Maximum total number of cached abstract successors. A full cache is cleared."""
 
 ALWAYS_TWICE = 500
-"""Number of initial calls of the mapping that are all repeated to detect nondeterminism."""
+"""Number of calls of the mapping that are run twice to detect nondeterminism, before sampling starts."""
 
 SAMPLE_MASK = 15
 """After `ALWAYS_TWICE` calls, one call in `SAMPLE_MASK + 1` is repeated."""

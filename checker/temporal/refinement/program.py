@@ -63,7 +63,7 @@ def with_refinements(program: Program, declaration: Declaration, letters: Letter
 
 
 def _with_abstract_letters(program: Program, refinement: Refinement, letters: Letters) -> Program:
-    """Compile the atoms and marks that refer to whole abstract actions into the program."""
+    """Add to the program the compiled enabled and taken predicates for fairness of whole abstract actions."""
     atoms = [
         evolve(
             atom,
@@ -85,8 +85,9 @@ def _with_abstract_letters(program: Program, refinement: Refinement, letters: Le
 def _compile_abstract_mark(
     program: Program, refinement: Refinement, predicate: Any, before: str, after: str | None = None
 ) -> Expr | None:
-    """Compile a method of `AbstractMark` to an expression; None for other predicates and for marks that are
-    not whole actions.
+    """Compile a method of `AbstractMark` to an expression.
+
+    Returns None for other predicates, and for step classes that are not whole actions.
     """
     mark = getattr(predicate, "__self__", None)
     if (
