@@ -91,7 +91,7 @@ def test_a_contradiction_stands_whatever_the_others_did() -> None:
 def test_the_first_impossible_answer_is_that_of_a_search(monkeypatch: pytest.MonkeyPatch) -> None:
     cases = [written_once(seed) for seed in range(200)]
     sorted_out = [judge(each, object="register") for each in cases if any(one.known for one in each)]
-    monkeypatch.setattr(Cell, "linearized", lambda *_: UNDECIDED)
+    monkeypatch.setattr(Cell, "linearize", lambda *_: UNDECIDED)
     searched = [judge(each, object="register") for each in cases if any(one.known for one in each)]
     for one, other in zip(sorted_out, searched, strict=True):
         assert one.verdict is other.verdict
