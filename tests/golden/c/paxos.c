@@ -1,4 +1,4 @@
-/* initial start() (paxos.py:125) */
+/* initial start() (paxos.py:124) */
 static void start_2(Worker *worker)
 {
     State next;
@@ -22,8 +22,8 @@ static void start_2(Worker *worker)
     found_initial(worker, &next);
 }
 
-/* action phase1a(s: State, b: 0..1 (0 .. max_ballot)) (paxos.py:134):
- * The leader of ballot b asks everybody to join it. */
+/* action phase1a(s: State, b: 0..1 (0 .. max_ballot)) (paxos.py:133):
+ * The leader of ballot b asks all acceptors for a promise. */
 static void phase1a(Worker *worker, const State *s)
 {
     for (int b = 0; b < 2; b++) {
@@ -34,8 +34,8 @@ static void phase1a(Worker *worker, const State *s)
     }
 }
 
-/* action phase1b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot)) (paxos.py:139):
- * An acceptor that is asked to join a higher ballot promises to, and reports its last vote. */
+/* action phase1b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot)) (paxos.py:138):
+ * An acceptor promises a higher ballot, and reports its last vote. */
 static void phase1b(Worker *worker, const State *s)
 {
     for (int a = 0; a < 3; a++) {
@@ -56,8 +56,8 @@ static void phase1b(Worker *worker, const State *s)
     }
 }
 
-/* Paxos.last_votes (paxos.py:146):
- * The highest votes that a quorum reports to ballot b; {None} where it reports none. */
+/* Paxos.last_votes (paxos.py:145):
+ * The highest votes that a quorum reports for ballot b; {None} if it reports none. */
 static Set_OneB_or_None last_votes(Worker *worker, const State *s, int64_t b, Set_Acceptor quorum)
 {
     Set_OneB answers = empty_Set_OneB();
@@ -102,8 +102,8 @@ static Set_OneB_or_None last_votes(Worker *worker, const State *s, int64_t b, Se
     return members;
 }
 
-/* Paxos.may_propose (paxos.py:173):
- * Whether v may be proposed when this is the highest vote reported. */
+/* Paxos.may_propose (paxos.py:172):
+ * True if v may be proposed when `last` is the highest vote reported. */
 static bool may_propose(Value v, const OneB_or_None *last)
 {
     if (last->tag == TAG_NONE) return true;
@@ -111,8 +111,9 @@ static bool may_propose(Value v, const OneB_or_None *last)
 }
 
 /* action phase2a(s: State, b: 0..1 (0 .. max_ballot), quorum: set of Acceptor, last: OneB |
- * None, v: Value) (paxos.py:160):
- * The leader of b proposes a value: the last one that a quorum reports, or any. */
+ * None, v: Value) (paxos.py:159):
+ * The leader of b proposes the value of the highest vote that a quorum reports, or any value if
+ * none. */
 static void phase2a(Worker *worker, const State *s)
 {
     for (int b = 0; b < 2; b++) {
@@ -136,13 +137,13 @@ static void phase2a(Worker *worker, const State *s)
     }
 }
 
-/* Paxos.may_accept (paxos.py:190): Whether an acceptor's promises let it vote in ballot b. */
+/* Paxos.may_accept (paxos.py:189): True if an acceptor's promises let it vote in ballot b. */
 static bool may_accept(const State *s, Acceptor a, int64_t b)
 {
     return s->max_bal.at[a] <= b;
 }
 
-/* action phase2b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot), v: Value) (paxos.py:178):
+/* action phase2b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot), v: Value) (paxos.py:177):
  * An acceptor votes for a proposal, unless it has promised not to. */
 static void phase2b(Worker *worker, const State *s)
 {
@@ -168,7 +169,7 @@ static void phase2b(Worker *worker, const State *s)
     }
 }
 
-/* Paxos.chosen (paxos.py:194): The values for which some quorum voted in one ballot. */
+/* Paxos.chosen (paxos.py:193): The values for which some quorum voted in one ballot. */
 static Set_Value chosen_2(const State *s)
 {
     Set_Value members = empty_Set_Value();
@@ -199,13 +200,13 @@ static Set_Value chosen_2(const State *s)
     return members;
 }
 
-/* always agreement (paxos.py:212): At most one value is chosen. */
+/* always agreement (paxos.py:211): At most one value is chosen. */
 static bool agreement(const State *s)
 {
     return size_Set_Value(chosen_2(s)) <= 1;
 }
 
-/* always one_proposal_per_ballot (paxos.py:217): At most one value is proposed in a ballot. */
+/* always one_proposal_per_ballot (paxos.py:216): At most one value is proposed in a ballot. */
 static bool one_proposal_per_ballot(const State *s)
 {
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
@@ -222,8 +223,8 @@ static bool one_proposal_per_ballot(const State *s)
     return true;
 }
 
-/* always only_proposals_get_votes (paxos.py:227):
- * Every vote is for what was proposed in its ballot. */
+/* always only_proposals_get_votes (paxos.py:226):
+ * Every vote is for the value proposed in its ballot. */
 static bool only_proposals_get_votes(const State *s)
 {
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
@@ -239,8 +240,8 @@ static bool only_proposals_get_votes(const State *s)
     return true;
 }
 
-/* always last_vote_is_remembered (paxos.py:232):
- * What an acceptor remembers as its last vote is the highest that it has cast. */
+/* always last_vote_is_remembered (paxos.py:231):
+ * An acceptor's recorded last vote is the highest that it has cast. */
 static bool last_vote_is_remembered(const State *s)
 {
     for (int a = 0; a < 3; a++) {
@@ -254,8 +255,8 @@ static bool last_vote_is_remembered(const State *s)
     return true;
 }
 
-/* lemma last_votes_lie_behind (paxos.py:242):
- * Nobody has voted above the highest ballot it has taken part in. */
+/* lemma last_votes_lie_behind (paxos.py:241):
+ * No acceptor has voted in a ballot above its `max_bal`. */
 static bool last_votes_lie_behind(const State *s)
 {
     for (int a = 0; a < 3; a++) {
@@ -264,8 +265,8 @@ static bool last_votes_lie_behind(const State *s)
     return true;
 }
 
-/* lemma last_votes_were_cast (paxos.py:248):
- * Where an acceptor remembers a last vote, it has cast that vote. */
+/* lemma last_votes_were_cast (paxos.py:247):
+ * An acceptor has really cast the vote that it records as its last. */
 static bool last_votes_were_cast(const State *s)
 {
     for (int a = 0; a < 3; a++) {
@@ -290,8 +291,8 @@ static bool last_votes_were_cast(const State *s)
     return true;
 }
 
-/* lemma promises_are_kept (paxos.py:259):
- * Nobody is in a ballot below one that it has promised to take part in. */
+/* lemma promises_are_kept (paxos.py:258):
+ * An acceptor's `max_bal` is at least every ballot that it has promised. */
 static bool promises_are_kept(const State *s)
 {
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
@@ -303,7 +304,7 @@ static bool promises_are_kept(const State *s)
     return true;
 }
 
-/* lemma reported_votes_were_cast (paxos.py:265): Every vote that is reported has been cast. */
+/* lemma reported_votes_were_cast (paxos.py:264): Every vote that is reported has been cast. */
 static bool reported_votes_were_cast(const State *s)
 {
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
@@ -331,14 +332,14 @@ static bool reported_votes_were_cast(const State *s)
     return true;
 }
 
-/* lemma reported_votes_are_earlier (paxos.py:275):
- * Every vote that is reported was cast in a ballot before the one that is joined. */
+/* lemma reported_votes_are_earlier (paxos.py:274):
+ * Every reported vote was cast in a ballot below the one being promised. */
 static bool reported_votes_are_earlier(const State *s)
 {
     return !meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &ONE_B_BY_MBAL_BAL);
 }
 
-/* Paxos.voted_in (paxos.py:309) */
+/* Paxos.voted_in (paxos.py:308) */
 static bool voted_in(Worker *worker, const State *s, Acceptor a, int64_t b)
 {
     for (int v = 0; v < 2; v++) {
@@ -352,8 +353,8 @@ static bool voted_in(Worker *worker, const State *s, Acceptor a, int64_t b)
     return false;
 }
 
-/* lemma reports_leave_no_vote_out (paxos.py:282):
- * Between the vote that it reports and the ballot that it joins, an acceptor has cast none. */
+/* lemma reports_leave_no_vote_out (paxos.py:281):
+ * An acceptor has cast no vote between the one it reports and the ballot it promises. */
 static bool reports_leave_no_vote_out(const State *s)
 {
     Worker *worker = asking;
@@ -370,9 +371,8 @@ static bool reports_leave_no_vote_out(const State *s)
     return true;
 }
 
-/* Paxos.shown_safe (paxos.py:299):
- * Whether a quorum has left the ballots below b behind, and its last vote there, if any, was for
- * v. */
+/* Paxos.shown_safe (paxos.py:298):
+ * True if a quorum has reached ballot b, and its last vote below b, if any, was for v. */
 static bool shown_safe(Worker *worker, const State *s, int64_t b, Value v)
 {
     Set_Acceptor quorum;
@@ -428,8 +428,8 @@ static bool shown_safe(Worker *worker, const State *s, int64_t b, Value v)
     return false;
 }
 
-/* lemma proposals_are_safe (paxos.py:293):
- * Where a value is proposed, the votes of a quorum show that no earlier ballot chooses another. */
+/* lemma proposals_are_safe (paxos.py:292):
+ * For every proposal, a quorum's votes show that no earlier ballot chooses another value. */
 static bool proposals_are_safe(const State *s)
 {
     Worker *worker = asking;
@@ -442,9 +442,8 @@ static bool proposals_are_safe(const State *s)
     return true;
 }
 
-/* lemma no_quorum_chooses_another (paxos.py:313):
- * Where a value is proposed, each quorum has a member that keeps it from choosing another one
- * earlier. */
+/* lemma no_quorum_chooses_another (paxos.py:312):
+ * For every proposal, each quorum has a member that blocks other values in each earlier ballot. */
 static bool no_quorum_chooses_another(const State *s)
 {
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
@@ -490,8 +489,8 @@ static bool a_vote_is_reported(const State *s)
     return meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &ONE_B_BY_MBAL_2);
 }
 
-/* final no_ballot_is_left (paxos.py:207):
- * The ballots of this model are used up, and messages can only be repeated. */
+/* final no_ballot_is_left (paxos.py:206):
+ * All ballots of this bounded model are used up, and messages can only be repeated. */
 static bool no_ballot_is_left(const State *s)
 {
     for (int a = 0; a < 3; a++) {

@@ -27,7 +27,7 @@ static void tm_receives_prepared(Worker *worker, const State *s)
 }
 
 /* TwoPhaseCommit.may_commit (two_phase_commit.py:105):
- * Whether the transaction manager has heard from every resource manager. */
+ * True if the transaction manager has heard from every resource manager. */
 static bool may_commit(const State *s)
 {
     for (int rm = 0; rm < 3; rm++) {
@@ -155,7 +155,7 @@ static bool what_is_sent_is_the_decision(const State *s)
 }
 
 /* lemma only_the_decision_commits (two_phase_commit.py:180):
- * Nobody has committed unless the transaction manager has decided so. */
+ * No resource manager has committed unless the transaction manager has decided to commit. */
 static bool only_the_decision_commits(const State *s)
 {
     if (s->decision == 1 /* Outcome.COMMIT */) return true;
@@ -166,7 +166,7 @@ static bool only_the_decision_commits(const State *s)
 }
 
 /* lemma only_the_prepared_are_heard (two_phase_commit.py:186):
- * The transaction manager has heard from nobody who has not said that it is prepared. */
+ * Every resource manager that the transaction manager has heard from has sent Prepared. */
 static bool only_the_prepared_are_heard(const State *s)
 {
     RM rm;
