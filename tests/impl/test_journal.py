@@ -208,7 +208,7 @@ def test_lines_that_were_cut_out_doubled_or_swapped_are_noticed(tmp_path: Path) 
     lines = journal.read_text().splitlines(keepends=True)
     changes = {
         "cut out": [*lines[:4], *lines[5:]],
-        "doubled": [*lines[:5], *lines[4:]],
+        "duplicated": [*lines[:5], *lines[4:]],
         "swapped": [*lines[:4], lines[5], lines[4], *lines[6:]],
     }
     for how, changed in changes.items():
@@ -219,7 +219,7 @@ def test_lines_that_were_cut_out_doubled_or_swapped_are_noticed(tmp_path: Path) 
         assert problem.code == "journal/altered"
         assert how in problem.why
         assert problem.at is not None
-        assert problem.at.line == (6 if how == "doubled" else 5)
+        assert problem.at.line == (6 if how == "duplicated" else 5)
 
 
 def campaign(folder: Path) -> list[str]:

@@ -41,7 +41,7 @@ def fails(number: int) -> Callable[..., Any]:
 @pytest.mark.parametrize(
     ("number", "says"),
     [
-        (errno.ENOSPC, "the disk is full. Make room"),
+        (errno.ENOSPC, "the disk is full. Free some space"),
         (errno.EROFS, "the file system is read-only"),
         (errno.EACCES, "permission denied"),
         (errno.EDQUOT, "disk quota is exceeded"),
