@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from html import escape
 from typing import Any
 
 _renderer: Callable[[Any], str] | None = None
@@ -14,8 +13,8 @@ class InNotebook:
 
     __slots__ = ()
 
-    def _repr_html_(self) -> str:
-        return f"<pre>{escape(repr(self))}</pre>" if _renderer is None else _renderer(self)
+    def _repr_html_(self) -> str | None:
+        return None if _renderer is None else _renderer(self)  # for None, IPython shows the repr
 
 
 def set_renderer(render: Callable[[Any], str]) -> None:
