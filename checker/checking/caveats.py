@@ -1,4 +1,4 @@
-"""Builds the notes of a result, and the warnings that a pass may mean less than it seems to."""
+"""Builds the notes and warnings of a result. The warnings point out why a pass may prove less than it seems to."""
 
 from __future__ import annotations
 
@@ -102,7 +102,10 @@ def _never_taken(exploration: Exploration) -> list[str]:
 
 
 def flag_unexpected_pass(result: Result, model: Model[Any] | Declaration) -> Result:
-    """Add a warning if a model marked "Broken:" passed, or only a note if some of its properties were not checked."""
+    """Warn if a deliberately broken model (marked "Broken:") passed.
+
+    If some of its properties were not checked, add only a note.
+    """
     if not (result.holds and is_broken(type(model.model if isinstance(model, Declaration) else model))):
         return result
     declaration = model if isinstance(model, Declaration) else declare(model)

@@ -1,4 +1,4 @@
-"""Searches past a first violation for the invariant violation that it leads to.
+"""Continues a search after a first violation, to show which invariant eventually fails too.
 
 A refinement, lemma or step property usually fails a few steps before anything visibly goes wrong, and the search ends
 there. A second search looks for the violated invariant that follows, such as two chosen values in Paxos. Its budget
@@ -27,10 +27,11 @@ EARLY_KINDS = ("refinement", "lemma", "step")
 
 
 def add_violated_invariant(model: Model[Any] | Declaration, result: Result, options: CheckOptions) -> Result:
-    """Search past the violation in `result`, and mark one of its undecided invariants as violated if possible.
+    """Continue the search after a violation, and add an invariant that also fails to `result`.
 
-    Specs list their main invariant first, so the earliest declared one is chosen. The overall verdict and the state
-    counts do not change. `options` has the engine and what is left of the user's budget.
+    If several undecided invariants fail, the first one declared is chosen, because specs list their main
+    invariant first. The overall verdict and the state counts do not change. `options` has the engine and what
+    is left of the user's budget.
     """
     undecided = [
         prop.name

@@ -41,8 +41,9 @@ def decisive_step(declaration: Declaration, behaviour: Sequence[Move], violated:
 
 
 def _correct(declaration: Declaration) -> Declaration | None:
-    """Return the correct protocol that a variant subclasses, with the same constants; None if its state type
-    differs.
+    """Return the correct protocol that a broken variant subclasses.
+
+    It gets the variant's constants. Returns None if there is no such protocol, or if its state type differs.
     """
     cls = type(declaration.model)
     for base in cls.__mro__[1:]:

@@ -112,10 +112,11 @@ def _ended(so_far: Explored, reason: Diagnostic, not_native: Diagnostic | None) 
 
 
 def _initial_violations(task: Task) -> tuple[Violation, ...]:
-    """Return the invariants that are false in the first out-of-bounds initial state that violates any.
+    """Return the invariant violations of an initial state that exceeds its bounds.
 
-    No engine can start from such a state, so each reports it as a mistake in the spec. A violated invariant takes
-    precedence over that error, as it does for a successor.
+    Only the first such state with a violation is used. No engine can start from an out-of-bounds state, so
+    each reports it as a mistake in the spec. A violated invariant takes precedence over that error, as it
+    does for a successor.
     """
     system = ReferenceSystem(task.declaration, poll=task.meter.poll)
     invariants = task.checks(system).always

@@ -1,4 +1,4 @@
-"""Checks a model that passed again with larger bounds.
+"""Rechecks a passing model with larger bounds.
 
 A bound that is too small hides bugs, and a search cannot detect that. So each bound is raised by one, then
 all of them together, then by two, and so on, until a fixed multiple of the first search's states is spent.
@@ -51,11 +51,11 @@ Larger = tuple[tuple[str, int], ...]
 def with_larger_bounds(
     model: Model[Any], first: Result, options: CheckOptions, free: bool | Collection[str]
 ) -> Result:
-    """Check a passing model with larger bounds. Return the first violation found, or else `first` with the
-    attempts added.
+    """Recheck a passing model with larger bounds.
 
-    `free` names the constants that may be raised; True means all that have their default values. Constants
-    that the model rejects are reported in the result and do not raise.
+    Returns the first result with a violation. If there is none, returns the original result, `first`, with a
+    list of the attempts. `free` names the constants that may be raised; True means all that have their
+    default values. Constants that the model rejects are reported in the result and do not raise.
     """
     if first.states is None or first.stopped or not all(map(_passes, first.properties)):
         return first
@@ -66,7 +66,7 @@ def with_larger_bounds(
 
 
 def _passes(prop: PropertyResult) -> bool:
-    """True if a property holds, or is a `sometimes` that may be unreachable only because of the bounds."""
+    """True if a property counts as passed. An undecided `sometimes` does too, since larger bounds may reach it."""
     return prop.holds or (prop.kind == "sometimes" and prop.verdict.evidence is Evidence.UNKNOWN)
 
 
@@ -82,7 +82,10 @@ def _free(model: Model[Any], free: bool | Collection[str]) -> list[str]:
 
 
 def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
-    """Return the constants in `free` that only bound the search and do not affect the protocol, with their values."""
+    """Return the name and value of each constant in `free` that is a bound.
+
+    A bound only limits the search and does not affect the protocol.
+    """
     cls = type(model)
     marks = relaxed_constants(cls)
     types, written = _types(declare(model)), written_constants(cls)
@@ -142,7 +145,10 @@ def _declared(model: Model[Any] | None) -> Declaration | None:
 
 
 def _manifest_constants(model: Model[Any], bounds: dict[str, int]) -> Iterator[Larger]:
-    """Yield the constants of manifest entries for this model or its bases that differ from it only by larger bounds."""
+    """Yield larger bounds for this model, taken from the instances in specs/models.toml.
+
+    Instances of its base classes count too. An instance that changes anything else is skipped.
+    """
     values = constants_of(model)
     ids = {identify(cls) for cls in type(model).__mro__ if issubclass(cls, Model)}
     for instance in instances():
@@ -232,8 +238,10 @@ class _LargerBoundsSearch:
         )
 
     def _workers(self) -> int | None:
-        """Return an explicit thread count if the first search was native, so that the next one skips the
-        trial in CPython.
+        """Return the number of threads for the next search.
+
+        After a native search the number is always explicit, which makes the next search skip the trial in
+        CPython.
         """
         if self.options.workers or self.first.engine != "native":
             return self.options.workers

@@ -21,7 +21,7 @@ class MessageTracker:
         self._note(0, first)
 
     def after(self, number: int, arguments: Iterable[Any], state: Any) -> int | None:
-        """Advance by one step, and return the step that sent the message it receives, or None if it receives none."""
+        """Process the next step of the trace. If it receives a message, return the number of the step that sent it."""
         sent = None
         for value in arguments:
             packet = value.packet if isinstance(value, Copy | Unwritten) else value

@@ -112,7 +112,10 @@ def _search(
 
 
 class _NoGraph(AbstractContextManager[StateGraph]):
-    """Replaces the state graph when the states are not all in memory. Entering it raises OutOfBudget."""
+    """A placeholder for a state graph that cannot be built because some states are not in memory.
+
+    Entering this context manager raises OutOfBudget.
+    """
 
     def __init__(self, states: int, remedy: str) -> None:
         self._states, self._remedy = states, remedy

@@ -122,9 +122,7 @@ def _counts(exploration: Exploration) -> Counts:
 
 
 def _weakest(results: Sequence[PropertyResult], default: Verdict) -> Verdict:
-    """Return the overall verdict: the weakest one, where a property that holds only up to some depth counts
-    as unknown.
-    """
+    """Return the weakest of the properties' verdicts. A property checked only up to some depth counts as unknown."""
     if not results:
         return default
     verdicts = [
@@ -211,7 +209,9 @@ class _VerdictBuilder:
         return self._violated(name, "refinement", doc, why, evolve(trace, beside=abstract))
 
     def _abstract_fairness(self, mapping: Mapping) -> PropertyResult:
-        """Return the result of a refinement whose safety part holds: it depends on the abstract model's fairness."""
+        """Return the final result of a refinement whose steps all match, taking the abstract model's fairness
+        into account.
+        """
         name, doc = mapping.name, mapping.refinement.doc
         finding = self.findings.get(name)
         if finding is None and mapping.refinement.steps_only:
@@ -297,8 +297,9 @@ class _VerdictBuilder:
     def _unrefuted(self, name: str, kind: PropertyKind, doc: str, *, unseen: int = 0) -> PropertyResult:
         """Return the result of a state or step property that has no counterexample.
 
-        If a budget ran out, the completed levels still rule out a short counterexample. A property that needs
-        successors has not been checked on the last `unseen` levels.
+        If a budget ran out, the verdict is "bounded" to the depth of the completed levels. `unseen` is
+        subtracted from that depth, for a property that needs successors and so was not checked on the last
+        levels.
         """
         depth = self.exploration.complete_depth - unseen
         bounded = self._ran_out() and depth > 0

@@ -17,7 +17,7 @@ from checker.explore.system import Arguments, Predicate, State, Symmetry, System
 from checker.lang.errors import SpecError
 
 TraceGoal = Callable[[State, State], bool]
-"""A test on the last step (before, after) of a trace: true if it exhibits the violation or witness."""
+"""A function of a trace's last step (before, after) that is true if the step shows the violation or witness."""
 
 
 @contextmanager
@@ -44,7 +44,10 @@ class TraceBuilder:
         self._parents = parents
 
     def to(self, index: int, shows: Callable[[State], bool]) -> tuple[Move, ...]:
-        """Return a trace to a stored state, or to a member of its orbit that satisfies `shows`."""
+        """Return a trace to the stored state at `index`.
+
+        With symmetry reduction the trace may end in any state of the same orbit, which must satisfy `shows`.
+        """
         moves = self._follow(index)
         if self._symmetry is not None and not shows(moves[-1].state):
             raise self._symmetry.lost(self._states[index], moves[-1].state)

@@ -56,7 +56,7 @@ class BoundRecorder:
 
 
 def bound_text(fault: Fault) -> str:
-    """Return the key under which an exceeded bound is counted: the field's path without keys, and the bound."""
+    """Format an exceeded bound as `path: bound`. Map keys are omitted, so that all entries count as one bound."""
     return f"{general_path(fault.path)}: {fault.bound}"
 
 

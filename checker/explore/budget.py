@@ -66,7 +66,10 @@ ProgressSink = Callable[[Progress], None]
 
 @runtime_checkable
 class Watching(Protocol):
-    """A stop callback that also ends a search by force if the search runs `rest_s` seconds past its time limit."""
+    """The interface of the watchdog: a stop callback that can also abort a search.
+
+    It aborts a search that runs `rest_s` seconds past its time limit.
+    """
 
     rest_s: float
 
@@ -111,10 +114,10 @@ class Meter:
         return time.monotonic() - self._began
 
     def for_trial(self, max_states: int, processor_s: float) -> Meter:
-        """Return a copy of this meter, with the same start time, limited to `max_states` and `processor_s` of
-        CPU time.
+        """Return a meter for a trial search, limited to `max_states` states and `processor_s` seconds of CPU time.
 
-        CPU time is used so that a busy machine gets the same result as an idle one.
+        It keeps this meter's start time. CPU time is used so that a busy machine gets the same result as an
+        idle one.
         """
         trial = copy(self)
         trial.budget = evolve(self.budget, max_states=max_states, whole_levels=False)
@@ -147,7 +150,7 @@ class Meter:
 
     @contextmanager
     def ending_within(self, seconds: float) -> Iterator[None]:
-        """Inside the block, make the watchdog abort the work `seconds` after the budget runs out."""
+        """Set the watchdog's grace period to `seconds` inside the `with` block."""
         watchdog = self._stopped
         if not isinstance(watchdog, Watching):
             yield

@@ -33,9 +33,10 @@ class Violation:
 
 @frozen
 class KeptAssumption:
-    """A fairness assumption, how the loop of a lasso satisfies it, and the loop steps that do so.
+    """An explanation of how a lasso satisfies one fairness assumption.
 
-    `kind` is the assumption with parameter names in place of argument values; empty if unknown.
+    `steps` are the steps of the loop that satisfy it. `kind` is the assumption with parameter names in place
+    of argument values; empty if unknown.
     """
 
     assumption: str

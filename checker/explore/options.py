@@ -31,9 +31,10 @@ def processors() -> int:
 
 @frozen
 class Walks:
-    """The number of random walks in a simulation, and the maximum number of states in each.
+    """The size of a simulation: `behaviours` random walks of at most `depth` states each.
 
-    `before` is the number of walks with the same seed that other processes take. Only the native engine can skip them.
+    If several processes share a seed, this one skips the first `before` walks. Only the native engine can
+    skip walks.
     """
 
     behaviours: int

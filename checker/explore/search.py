@@ -47,7 +47,7 @@ from checker.lang.types import Fault
 DEADLOCK = "deadlock_freedom"
 
 MAX_ALIASES = 200_000
-"""Maximum number of cached non-canonical states whose orbit is already stored. A full cache is cleared."""
+"""Size limit of the cache of non-canonical states that were already seen. A full cache is cleared."""
 
 
 @frozen
@@ -285,10 +285,10 @@ class Search:
                 self._record_violation(predicate.name, path)
 
     def _drop_violated(self) -> None:
-        """Stop evaluating the properties that an out-of-bounds state has violated.
+        """Stop evaluating the properties that are already violated.
 
-        They stay active until the level ends, so that an equally short counterexample within the bounds is
-        preferred.
+        A property violated by an out-of-bounds state is dropped only when the level ends. An equally short
+        counterexample within the bounds can then still replace the first one.
         """
         if self._violations:
             self._always = [predicate for predicate in self._always if predicate.name not in self._violations]

@@ -132,7 +132,9 @@ class Simulation:
         return True
 
     def _admit(self, path: list[Move], transition: Transition) -> bool:
-        """Return whether a successor is within its types; if it is not, count the bound and check the invariants."""
+        """True if a successor is within its type bounds. Otherwise record the exceeded bound and check the
+        properties on it.
+        """
         action, arguments, state = transition
         before, move = path[-1].state, Move(state, action, arguments)
         fault = self._fault(move, before)

@@ -37,7 +37,7 @@ class StutteringRecorder:
     first: int = -1
 
     def add(self, index: int, depth: int, states: int, actions: Iterable[int]) -> None:
-        """Record a stored state that represents `states` states, with the actions of its self-loops."""
+        """Record a hidden deadlock. `states` is the size of its orbit, and `actions` are its self-loops."""
         self.states += states
         self.actions.update(actions)
         if not self.depth or depth < self.depth:

@@ -126,4 +126,4 @@ class Symmetry(Protocol):
         """Hook that the search calls after expanding a canonical form. May raise if the model is not symmetric."""
 
     def lost(self, form: State, state: State) -> Exception:
-        """Return the error for a step from a canonical form that has no counterpart from another state of its orbit."""
+        """Return the error for an asymmetric model: `state` cannot take a step that its canonical form can."""

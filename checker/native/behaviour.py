@@ -61,7 +61,10 @@ class TraceBuilder:
     poll: Callable[[], None]
 
     def trace_to(self, stored: Sequence[Words], shows: TraceGoal) -> tuple[Move, ...]:
-        """Return a trace along `stored` whose last state, or a member of its orbit, satisfies `shows`."""
+        """Return a trace that follows the stored states, and whose last step satisfies `shows`.
+
+        With symmetry reduction the trace may visit other states of the same orbits.
+        """
         if len(stored) > 1:
             return self.trace_with_step(stored[:-1], stored[-1], shows)
         moves = self.trace_through(stored)
@@ -126,7 +129,7 @@ class TraceBuilder:
         raise irreproducible_step_error(before)
 
     def _find_step_in_python(self, before: State, stored: Words, form: Words) -> Transition:
-        """Find with CPython the first step from `before` to a state whose stored form is `form`."""
+        """Use CPython to find a step from `before` to the stored state `form`, or to another state of its orbit."""
         for step in self.host.system.successors(before):
             if self._stored_as(step[2]) == form:
                 return step

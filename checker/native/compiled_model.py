@@ -65,7 +65,9 @@ def compiled(
 
 
 _last_mutant: dict[Any, NativeModel] = {}
-"""The most recent model that reads `running_mutant` at run time, kept so that the next mutant can reuse its code."""
+"""The last compiled model with mutants. They differ only in the variable `running_mutant`, so they can share
+its code.
+"""
 
 
 def _mutant_key(declaration: Declaration, sorts: Sequence[SortType]) -> Any:
@@ -159,5 +161,5 @@ class NativeSymmetry:
         self.law.expanded(state)
 
     def lost(self, form: State, state: State) -> Exception:
-        """Return the error for a step that an orbit's canonical form has but another of its members lacks."""
+        """Return the error for an asymmetric model: `state` cannot take a step that its canonical form can."""
         return self.law.lost(form, state)

@@ -34,7 +34,7 @@ MAX_ERROR_LINES = 3
 """Maximum number of compiler error lines to show."""
 
 _taken: dict[tuple[str, ...], tuple[str, ...]] = {}
-"""The supported flags of each compiler that has rejected some of the default flags."""
+"""A cache of the flags that each compiler accepts. It lists only compilers that rejected a default flag."""
 
 
 @frozen

@@ -19,10 +19,10 @@ SAMPLES_S = 0.25
 
 @frozen
 class StateSample:
-    """A state as generated code sees it: its label, and the stored successor and label of each step.
+    """One state of the native graph, to be compared with CPython: its label and its outgoing edges.
 
-    An out-of-bounds step is a self-loop. `complete` is False if the search was incomplete, so that steps may be
-    missing.
+    Each edge is a stored successor and a step label. An out-of-bounds step is a self-loop. `complete` is
+    False if the search was incomplete, so that edges may be missing.
     """
 
     words: Words

@@ -118,7 +118,9 @@ class Host:
                         raise
 
     def transitions(self, words: Words, action: int) -> Iterator[tuple[int, Words]]:
-        """Run an action in CPython, and yield the exceeded bound (0 for none) and packed form of each successor."""
+        """Run an action in CPython, and yield each successor in packed form with the bound that it exceeds (0
+        for none).
+        """
         state = self.codec.decode(words)
         for arguments, successor in self.system.transitions(action, state):
             yield self.classify_successor(successor, state, action, arguments)

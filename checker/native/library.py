@@ -119,8 +119,8 @@ STATIC_ASSERTS = static_asserts(
 class NativeTransition:
     """One transition from a state: its action and the successor.
 
-    `bound` is 0 for an in-bounds successor, the number of the exceeded bound, the number of bounds plus one
-    for a successor outside the boundary, or -1 if generated code could not run the action.
+    `bound` is 0 if the successor is within bounds, and otherwise the number of the bound that it exceeds. The
+    boundary is numbered after the last bound. -1 means that generated code could not run the action.
     """
 
     action: int

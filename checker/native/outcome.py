@@ -100,10 +100,10 @@ class Outcome:
         return tuple(sorted(violations, key=lambda violation: violation.depth))
 
     def reached(self) -> tuple[Violation, ...]:
-        """Return a witness for each `sometimes` property that was reached, without a trace once time is up.
+        """Return a witness for each `sometimes` property that was reached.
 
-        Printing and freeing a long trace takes about as long as rebuilding it, so half of the time is
-        reserved for that.
+        Rebuilding traces may use half of the remaining time; after that, witnesses have no trace. The other
+        half is reserved for printing and freeing the traces, which takes about as long.
         """
         witnesses: list[Violation] = []
         with self.meter.grace_period(GRACE_S), self.meter.reserving_half():
@@ -134,7 +134,9 @@ class Outcome:
     def _with_fallback(
         self, kind: Kind, number: int, predicate: Predicate, violations: Iterable[Violation]
     ) -> Iterable[Violation]:
-        """Yield the violation in `violations`, or one without a trace if the trace cannot be rebuilt."""
+        """Yield `violations`. If a budget runs out while a trace is rebuilt, yield a violation without a
+        trace instead.
+        """
         try:
             yield from violations
         except OutOfBudget as error:

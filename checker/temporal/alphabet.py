@@ -44,7 +44,9 @@ class Letters:
     atoms: list[Atom] = field(factory=list)
     marks: list[Mark] = field(factory=list)
     asker: Callable[[str], str] = lambda title: f"`{title}`"
-    """A function from the title of a new atom or step class to the property or assumption that needs it, as text."""
+    """Describes the property or assumption being registered, given the title of a predicate or step class
+    that it uses.
+    """
     _known: dict[Any, int] = field(factory=dict)
     _by_action: list[list[tuple[int, StepSelector, str]]] = field(factory=list)
     _indexed: int = -1
@@ -56,9 +58,9 @@ class Letters:
 
     @property
     def beyond(self) -> int:
-        """The reserved mark for steps that exceed a type bound or the boundary.
+        """The number of the special step class for steps that exceed a type bound or the boundary.
 
-        It is always the last mark, so no mark can be added once this property has been read.
+        It is always the last class, so none can be added once this property has been read.
         """
         self._complete = True
         return len(self.marks)
@@ -266,7 +268,10 @@ def _arguments(action: Action, pattern: Pattern) -> tuple[tuple[int, Any], ...]:
 def _where_parameters(
     action: Action, where: Callable[..., bool], *, any_: bool
 ) -> tuple[tuple[str, int], ...]:
-    """Return the name and position of each action parameter that a `where` function takes after the state."""
+    """Map the parameters of a `where` filter to the action's parameters, as (name, position) pairs.
+
+    The filter's first parameter, the state, is skipped. `after` has position -1.
+    """
     names = [parameter.name for parameter in action.parameters]
     allowed = ["after"] if any_ else ["after", *names]
     parameters = signature(where).parameters.values()

@@ -1,5 +1,4 @@
-"""Finds the sorts whose members temporal properties or fairness distinguish. Symmetry reduction is unsound
-for these.
+"""Finds the sorts that symmetry reduction must exclude because of temporal properties or fairness.
 
 A predicate that mentions no identity is invariant under permutation. It is not invariant if it captures an
 identity (a property's parameter, for example) or names one in its own code or in a function it calls; nor is
@@ -19,7 +18,7 @@ from checker.temporal.alphabet import Letters
 
 
 def find_asymmetric_sorts(letters: Letters) -> dict[type[Sort], str]:
-    """Return the sorts of which a formula or fairness condition names a member, each with the first such use."""
+    """Return the sorts whose symmetry a formula or fairness condition breaks, each with a description of the cause."""
     naming = MemberUseFinder.of(letters.declaration)
     causes: dict[type[Sort], str] = {}
     for atom in letters.atoms:
@@ -32,7 +31,10 @@ def find_asymmetric_sorts(letters: Letters) -> dict[type[Sort], str]:
 
 
 def sorts_of_mark(mark: Mark, declaration: Declaration | None = None) -> Iterator[type[Sort]]:
-    """Yield the sorts of which a step class (mark) names a member. `declaration` is the model of the steps."""
+    """Yield the sorts whose symmetry a step class breaks by referring to a specific member.
+
+    `declaration` is the model that the steps belong to.
+    """
     naming = MemberUseFinder() if declaration is None else MemberUseFinder.of(declaration)
     _inspect_mark(naming, mark)
     yield from naming.found
@@ -54,5 +56,8 @@ def _record_causes(naming: MemberUseFinder, asker: str, causes: dict[type[Sort],
 
 
 def _describe_cause(asker: str, named: MemberUse) -> str:
-    """Describe the code that distinguishes members. Captured values and arguments are already in the title."""
+    """Describe why a sort is asymmetric: the formula, plus the location if its code names a member.
+
+    A captured value or an argument needs no location, because the formula's title already shows it.
+    """
     return f"{asker.removesuffix(',')}, which {named.how}{named.at}," if named.at else asker

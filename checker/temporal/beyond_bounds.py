@@ -14,10 +14,10 @@ from checker.temporal.normal_form import Bit
 
 
 def restrict_to_bounds(automaton: Automaton, letters: Letters, beyond: bool) -> Automaton:
-    """Restrict an automaton so that it reads out-of-bounds steps only if `beyond` is true.
+    """Return a copy of an automaton that cannot take out-of-bounds steps, unless `beyond` is true.
 
-    A mark that depends on the successor state is undefined on such a step, so an edge that tests one never
-    reads it.
+    Even with `beyond`, an edge whose guard depends on the successor state cannot take them, because the guard
+    is undefined there.
     """
     stays = Bit("taken", letters.beyond, False)
 

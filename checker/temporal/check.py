@@ -45,7 +45,7 @@ class Liveness:
     letters: Letters
     claims: tuple[Claim, ...]
     apart: dict[type[Sort], str]
-    """The sorts whose members a claim distinguishes, each with a description of the cause."""
+    """The sorts to exclude from symmetry reduction, each with the reason."""
     offered: tuple[Candidate, ...] = field(factory=tuple)
     cut_loops: bool = True
     """If true, warn about claims that may hold only because of a bound."""
@@ -183,7 +183,9 @@ class _PropertyChecker:
         tested = automaton_of(trigger_formula(claim, self.liveness.letters))
 
         def helps(extra: tuple[Constraint, ...]) -> bool:
-            """True if the extra fairness makes all claims hold, and the first one non-vacuously."""
+            """True if the extra fairness fixes the property: all claims hold, and the violated one does not
+            become vacuous.
+            """
             if any(self.graph.has(automaton, (*fair, *extra)) for automaton, fair in counters):
                 return False
             return self.graph.has(tested, (*claim.constraints, *extra))
@@ -198,7 +200,7 @@ class _PropertyChecker:
     # -- vacuity --
 
     def _explain_no_fair_behaviour(self, claim: Claim) -> str | None:
-        """Return an explanation if no fair behaviour stays within the bounds, which makes the claim vacuous;
+        """Return a message if no fair behaviour stays within the bounds, so that the claim holds vacuously;
         otherwise None.
         """
         if self.graph.has(ANYTHING, claim.constraints):

@@ -53,11 +53,11 @@ class Assumption:
 
 @frozen
 class AbstractFairness(Formula[Any]):
-    """A fairness condition of an abstract model, seen through a refinement mapping.
+    """A fairness condition of an abstract model, expressed over the states of the model that refines it.
 
-    It appears only as a top-level conjunct of a property, never nested in a formula. `said` is the equivalent
-    LTL formula, and `enabled` is true where the abstract step is enabled. `title` and `kind` are as in
-    `Assumption`.
+    `said` is the equivalent LTL formula, and `enabled` is true where the abstract step is enabled. `title`
+    and `kind` are as in `Assumption`. It appears only as a top-level conjunct of a property, never nested in
+    a formula.
     """
 
     title: str
@@ -212,7 +212,10 @@ def _claim(
 
 
 def _make_describer(name: str, kept: AbstractFairness | None) -> Callable[[str], str]:
-    """Return a function that describes the property or assumption that needs an atom or step class, given its title."""
+    """Return a function that formats where a predicate is used, for messages.
+
+    Given the title `p`, it returns text such as "the temporal property `name`, by `p`,".
+    """
     if kept is None:
         return lambda title: f"the temporal property `{name}`, by `{title}`,"
     description = f"the refinement `{name}`, by {kept.title},"

@@ -55,7 +55,10 @@ class _Counter:
 def differ_only_in_counters(
     source: Source, pairs: Iterable[tuple[State, State]], states: Iterable[State]
 ) -> bool:
-    """True if the two states of each pair differ only in integer fields that are not read in any of `states`."""
+    """True if the states of each pair differ only in write-only counters.
+
+    A field is such a counter if the spec only ever adds to it. This is tested in each of `states`.
+    """
     fields: set[str] = set()
     for first, second in pairs:
         names = (field.name for field in attrs.fields(type(first)))

@@ -48,7 +48,7 @@ def _bound_warning(code: WarningCode, name: str, details: str) -> Diagnostic:
 
 @frozen(eq=False, slots=False)
 class CutLoops:
-    """Checks whether claims that hold on a complete state graph do so only because `bounds` pruned the search."""
+    """Checks whether a temporal claim holds only because `bounds` pruned the search. The graph must be complete."""
 
     graph: StateGraph
     source: Source
@@ -121,7 +121,7 @@ class CutLoops:
 
 
 def _until_exit(automaton: Automaton, beyond: int) -> Automaton:
-    """An automaton for the behaviours that leave the bounds while `automaton` could still accept them."""
+    """Build an automaton that accepts a behaviour if it leaves the bounds before `automaton` has rejected it."""
     sink = automaton.states
 
     def edges(edge: Edge) -> tuple[Edge, Edge]:

@@ -78,7 +78,7 @@ def _onwards(lasso: Lasso, position: int) -> range:
 
 
 def _never(e: Evaluation, position: int) -> str:
-    """Describe the part of the lasso, from a position on, in which a formula never becomes true."""
+    """Format the range of states from a position onwards, such as "from state 3 on"."""
     lasso = e.lasso
     if lasso.stops and position >= lasso.loop:
         return f"in state {lasso.loop}, where it stops"
@@ -100,7 +100,7 @@ def _always(e: Evaluation, formula: Always[Any], position: int, depth: int) -> I
 
 
 def _absent(e: Evaluation, formula: Formula[Any]) -> str:
-    """State that a formula is true nowhere in the loop."""
+    """Return a phrase saying that a formula is false throughout the lasso's loop."""
     if e.lasso.stops:
         return f"it is false in state {e.lasso.loop}, where the behaviour stops"
     subject = "no step" if isinstance(formula, Taken) else "no state"

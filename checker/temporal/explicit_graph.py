@@ -186,7 +186,10 @@ class _Product:
         return all(any(self._meets(goal, arc) for arc in arcs) for goal in self._goals(strong=False))
 
     def _unfair_nodes(self, component: frozenset[Node], arcs: Sequence[Arc]) -> set[Node]:
-        """Return the nodes that enable a strongly fair step which no arc of the component takes."""
+        """Return the nodes that a fair cycle in this component must avoid.
+
+        They enable a strongly fair step that is never taken inside the component.
+        """
         bad: set[Node] = set()
         for constraint in self.fair:
             if constraint.strength == "strong" and not any(arc[1] >> constraint.mark & 1 for arc in arcs):

@@ -23,10 +23,10 @@ from checker.temporal.titles import formula_title
 
 
 def first_state_warning(claim: Claim, source: Source) -> Diagnostic | None:
-    """Return a warning if a claim evaluates a subformula only at the start of a behaviour.
+    """Return a warning if part of a claim tests only the start of a behaviour, which suggests a missing `always`.
 
-    A predicate that selects some of the initial states for a temporal formula is deliberate, as in
-    `implies(all_vote_yes, eventually(commits))`.
+    There is no warning for a predicate that deliberately selects initial states, as in `implies(all_vote_yes,
+    eventually(commits))`.
     """
     operands = list(_operands(claim.formula))
     at_start = [operand for operand in operands if _is_local(operand)]

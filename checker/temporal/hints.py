@@ -56,10 +56,10 @@ class Candidate:
 def candidates(
     declaration: Declaration, letters: Letters, apart: Collection[type[Sort]] | None
 ) -> tuple[Candidate, ...]:
-    """Return the fairness assumptions that a hint may suggest, registering their step classes in `letters`.
+    """Return the fairness assumptions that a hint may suggest, and register their step classes in `letters`.
 
-    Per-member fairness is offered only for the sorts in `apart`, which are asymmetric anyway. None means all
-    sorts.
+    Fairness for each member of a sort breaks its symmetry, so it is offered only for the sorts in `apart`,
+    which are asymmetric anyway. None means all sorts.
     """
     size = _describe_constants(declaration)
     offered = [
@@ -104,7 +104,7 @@ Helps = Callable[[tuple[Constraint, ...]], bool]
 
 
 def hints(lasso: Lasso, offered: tuple[Candidate, ...], helps: Helps, seconds: float) -> tuple[str, ...]:
-    """Return the weakest assumptions found that would each make the claim hold.
+    """Suggest fairness assumptions that would make a violated claim hold, preferring weak ones.
 
     `helps` tests a set of constraints. The search stops after `seconds`.
     """

@@ -35,8 +35,10 @@ Kind = Literal["atom", "enabled", "taken"]
 
 @frozen(cache_hash=True)
 class Bit:
-    """A literal: an atom is true, a class of steps is enabled, or the next step is in a class. Negated unless
-    `true`.
+    """A literal that tests one bit of a label, for the value `true`.
+
+    Depending on `kind`, the bit says that a state predicate holds, that a class of steps is enabled, or that
+    the next step is in that class.
     """
 
     kind: Kind

@@ -15,8 +15,9 @@ from checker.temporal.titles import formula_title
 
 
 def ordered(formula: Formula[Any]) -> Formula[Any]:
-    """Return an equivalent formula in which parts that differ only in their arguments are adjacent and sorted
-    by title.
+    """Return an equivalent formula with its conjuncts and disjuncts in a deterministic order.
+
+    Parts that differ only in their arguments are grouped together and sorted by title.
     """
     if isinstance(formula, Conjunction | Disjunction):
         titles = {part: formula_title(part) for part in formula.parts}

@@ -30,10 +30,12 @@ COMPARISONS_PER_STEP = 20
 """Number of state comparisons that count as one step of the budget."""
 
 LOOKAHEAD_STATES = 200
-"""Maximum number of out-of-bounds states that a lookahead explores instead of merging them with earlier states."""
+"""Maximum number of out-of-bounds states that a lookahead explores before it starts merging them with earlier
+states.
+"""
 
 LOOKAHEAD_GROWTH = 50
-"""Maximum amount by which a lookahead state's `magnitude` may exceed that of the largest in-bounds state.
+"""How far a lookahead may go beyond the bounds, measured in `magnitude` above the largest in-bounds state.
 
 The limit is needed because a log may double at each step.
 """
@@ -53,11 +55,13 @@ class _Node:
 
 
 class Unrolling:
-    """The graph of the states within the bounds, and of what follows them beyond the bounds.
+    """A state graph that extends a short way beyond the model's bounds.
 
-    Exploration starts at `roots`.  `is_complete` is false if it ended early.
-    `fair` has a bit for each step class with assumed fairness.  With `lookahead`, the states nearest to the bounds are
-    not folded, which exposes a guard that changes only further out, such as `tries < 10` with a bound of 3.
+    Exploration starts at `roots`. `is_complete` is false if it ended early. `fair` has a bit for each step
+    class with assumed fairness.
+
+    With `lookahead`, the states nearest to the bounds are explored instead of being merged with earlier ones.
+    That exposes a guard that changes only further out, such as `tries < 10` with a bound of 3.
     """
 
     def __init__(
@@ -86,7 +90,7 @@ class Unrolling:
 
     @cached_property
     def is_exact(self) -> bool:
-        """True if exploration finished, and no state was merged with one that may have a different future."""
+        """True if the graph loses no behaviour: exploration finished, and all merged states have the same future."""
         states = (node.state for node in self._nodes)
         return self.is_complete and differ_only_in_counters(self._source, self._folds, states)
 
@@ -138,9 +142,10 @@ class Unrolling:
         self._nodes.append(node)
 
     def _grown_from(self, node: _Node) -> int | None:
-        """Return the largest known node that differs from `node` only by smaller numbers or collections, or None.
+        """Return an earlier node that `node` can be merged with, or None.
 
-        Merging with a smaller one would undo real progress.
+        The two may differ only in that `node` has larger numbers or collections. The largest candidate is
+        chosen, because merging with a smaller one would undo real progress.
         """
         size, similar = magnitude(node.state), self._similar[node.atoms, node.enabled]
         similar.sort()
@@ -177,7 +182,10 @@ class Unrolling:
             raise _Incomplete from error
 
     def _is_assumed_away(self, after: State, marks: int) -> bool:
-        """True if a step exceeds a cluster's assumed number of crashes, or of requests unless fairness demands more."""
+        """True if a step exceeds the number of crashes or requests that a cluster assumes.
+
+        An extra request is allowed if fairness applies to the step.
+        """
         model = self._source.letters.declaration.model
         if not (isinstance(model, Cluster) and isinstance(after, World)):
             return False

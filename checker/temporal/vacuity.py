@@ -51,9 +51,10 @@ def no_cause(claim: Claim, letters: Letters, some: int) -> VacuousClaim | None:
 
 
 def trigger_formula(claim: Claim, letters: Letters) -> Normal:
-    """Return the formula that a behaviour must satisfy to exercise a claim: its premise, and eventually its trigger.
+    """Return a formula for the behaviours that actually test a claim: its premise holds, and its trigger occurs.
 
-    Extra fairness that excludes all such behaviours would make the claim vacuous.
+    The trigger is the `p` of `leads_to(p, q)`. Extra fairness that excludes all such behaviours would make
+    the claim vacuous.
     """
     cause = _cause(claim)
     parts = [] if claim.premise is None else [claim.premise]

@@ -93,7 +93,7 @@ class LoopDetector:
         return time.monotonic() < self._deadline
 
     def start(self, frames: list[FrameType]) -> None:
-        """Trace these frames of the current thread, the outermost call last, and the functions that they call."""
+        """Start tracing `frames` and the functions that they call. They are this thread's frames, innermost first."""
         self._frames = [(frame, frame.f_trace) for frame in frames]
         for frame in frames:
             frame.f_trace = self._on_call(frame, "call", None)
@@ -156,7 +156,10 @@ class LoopDetector:
 
 
 class _Snapshot:
-    """Copies everything that some functions can read into nested tuples, which are equal only for equal states."""
+    """A snapshot of all data that the traced functions can read.
+
+    The data is copied into nested tuples, so two snapshots are equal only if the data is.
+    """
 
     def __init__(self, functions: Mapping[CodeType, Mapping[str, Any]]) -> None:
         self._functions = functions

@@ -141,9 +141,9 @@ def _bad_step(
 def _find_producer(
     declaration: Declaration, action: Action | None, field: str, arguments: Arguments
 ) -> Callable[..., Any] | None:
-    """Return the spec method whose result a built-in cluster action stored in a state field.
+    """Return the method of a cluster spec that computed the value of a state field, such as `boot`.
 
-    None if the spec assigned the field directly.
+    Returns None if the spec assigned the field directly, without a built-in cluster action.
     """
     source_action = action or declaration.initial[0]
     if not isinstance(declaration.model, Cluster) or is_spec_file(

@@ -90,9 +90,10 @@ def _dispatch(*_: object) -> None:
 
 
 class _Dispatcher:
-    """The argument of `PyObject_IsTrue`, which serves as the C callback.
+    """An object whose truth test runs the pending interrupt callbacks.
 
-    It returns 0, or -1 with the exception set, as CPython expects.  A ctypes callback would swallow the exception.
+    This lets `PyObject_IsTrue` serve as the C callback: it returns 0, or -1 with the exception set, as
+    CPython expects. A ctypes callback would swallow the exception.
     """
 
     def __bool__(self) -> bool:

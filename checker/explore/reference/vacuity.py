@@ -51,8 +51,9 @@ def untested_properties(
 def _find_unevaluated_conclusion(
     system: ReferenceSystem, prop: Property, states: Sequence[State]
 ) -> str | None:
-    """Return the source of a conclusion that is never evaluated; None if the property is non-vacuous or
-    cannot be analysed.
+    """Check a property for vacuity. If its conclusion is never evaluated, return that conclusion's source.
+
+    In `not P or Q`, the conclusion is Q. Returns None if the property is not vacuous or cannot be analysed.
     """
     evaluated: set[int] = set()
     instrumented = _instrument(prop.function, evaluated.add)

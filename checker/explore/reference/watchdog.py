@@ -57,7 +57,7 @@ SUSPICIOUS_S = 0.9
 
 
 alive: list[Callable[[float | None], None]] = []
-"""Heartbeat callbacks, called periodically with the remaining seconds while Python runs, and with None at the end."""
+"""Heartbeat callbacks. While Python runs, each is called periodically with the seconds left; at the end, with None."""
 
 
 class Overdue(OutOfBudget):
@@ -87,11 +87,11 @@ class Overdue(OutOfBudget):
 
 
 def with_watchdog(function: Callable[P, R]) -> Callable[P, R]:
-    """Decorate a function so that it returns soon after `timeout_s`, or after `stopped()` turns true,
-    whatever the spec does.
+    """Decorate a function so that it returns soon after a timeout or a stop request, even if the spec hangs.
 
-    Both are read from the function's keyword arguments. Raises SpecError if a spec function never returns,
-    unless a violation was already found, and SpecError `run/unfinished` if there is no result to report.
+    The function's keyword arguments `timeout_s` and `stopped` give the limits. Raises SpecError if a spec
+    function never returns, unless a violation was already found, and SpecError `run/unfinished` if there is
+    no result to report.
     """
 
     accepts_stopped = "stopped" in signature(function).parameters
@@ -208,7 +208,9 @@ class Watchdog:
             self._base = None
 
     def _enter(self, work: Callable[[], R]) -> R:
-        """Call `work`. `Overdue` is raised only below this frame, so it never interrupts the cleanup or the caller."""
+        """Call `work`. This frame is a barrier: `Overdue` is raised only inside `work`, never in the cleanup
+        or the caller.
+        """
         self._base = sys._getframe()
         return work()
 
@@ -289,9 +291,10 @@ class Watchdog:
 
 
 def _user_frames(top: FrameType, base: FrameType | None) -> list[FrameType] | None:
-    """The current thread's frames from `top` down to the outermost call that Quorate does not control.
+    """Return the stack frames that are outside Quorate's control, innermost first.
 
-    That is a spec function, or a function that waits for a subprocess.  Returns None if `base` is not on the stack.
+    They run from `top` to the outermost function that belongs to the spec or waits for a subprocess. Returns
+    None if `base` is not on the stack.
     """
     frames: list[FrameType] = []
     count, callee = 0, ""

@@ -123,10 +123,11 @@ class _Search:
         return self.refine(tuple(apart)) if self.structure.repeats else tuple(apart)
 
     def _all_twins(self) -> dict[int, int]:
-        """Map each identity in a non-singleton cell to its first twin (swapping twins leaves the object unchanged).
+        """Group the identities into twins, and map each to the first of its group.
 
-        This is computed once, at the root, because the shape of the tree depends on which identities are
-        twins.
+        Two identities are twins if swapping them leaves the object unchanged. Identities alone in their cell
+        are skipped. This is computed once, at the root, because the shape of the tree depends on which
+        identities are twins.
         """
         twins: dict[int, int] = {}
         for cell in _cells(self.root):

@@ -97,7 +97,10 @@ def _combine_ordered(signatures: Iterable[Signature]) -> Signature:
 
 
 def _combine_unordered(signatures: Iterable[Signature]) -> Signature:
-    """Combine the signatures of unordered members, mixing each member's hash into its per-identity hashes."""
+    """Combine the signatures of a collection's members, so that their order does not matter.
+
+    Each member's hash is mixed into the hashes of the identities that it contains.
+    """
     total = 0
     marks: Marks = {}
     for form, inner in signatures:

@@ -67,10 +67,10 @@ class MemberUse:
 def find_named_sorts(
     declaration: Declaration, predicates: Sequence[Predicate]
 ) -> dict[type[Sort], MemberUse]:
-    """Return the sorts whose members are named by code that the search runs, each with the first such use.
+    """Find the sorts that are not symmetric because the spec refers to a specific member, such as `Node(1)`.
 
-    That code is the initial states, the actions, the given predicates and, for a refinement, the abstract
-    model.
+    Returns the first such use for each sort. The code inspected is the initial states, the actions, the given
+    predicates and, for a refinement, the abstract model.
     """
     naming = MemberUseFinder.of(declaration)
     _walk_model(naming, declaration, {predicate.name for predicate in predicates})
@@ -113,7 +113,7 @@ def _walk_model(naming: MemberUseFinder, declaration: Declaration, names: Collec
 
 
 class MemberUseFinder(Walker):
-    """Walks a model's code and collects the sorts of which it refers to a specific member, such as `Node(1)`."""
+    """Finds references to specific members of sorts, such as `Node(1)`, in a model's code."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -191,7 +191,10 @@ class MemberUseFinder(Walker):
             self._add(Sort, how, origin.in_line(function, code.co_firstlineno))
 
     def visit_reference(self, function: FunctionType, reference: Reference, origin: Origin) -> None:
-        """Record uses of a sort's class. As a type, as in `self.every(Node)`, it names no member."""
+        """Record a reference to a sort's class, which can create members.
+
+        A use as a type, as in `self.every(Node)`, does not count.
+        """
         value, path = resolve(function, reference)
         if value is MISSING:  # an undefined global raises an error, with or without symmetry
             if reference.scope == "import" and not is_trusted_module(reference.name):

@@ -76,7 +76,8 @@ class Orbits:
     def signatures(self, state: State, colours: Colouring) -> Sequence[Any]:
         """Return each identity's signature in a state, with one entry per field.
 
-        Fields in which identities never occur together are only needed for the initial colouring.
+        After the first round, only the fields in which identities can occur together are used. The others add
+        nothing new.
         """
         fields = self._fields if colours == self.group.starts else self._joint
         if not fields:

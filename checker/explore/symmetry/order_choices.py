@@ -119,9 +119,7 @@ class _OrderAnalysis(FieldTypes):
         return None
 
     def describe_position_use(self, node: ast.AST) -> str | None:
-        """Describe how a syntax node depends on positions in a sequence built from an unordered collection,
-        or return None.
-        """
+        """Describe how a syntax node depends on the order of a set, as `tuple(nodes)[0]` does; None if it does not."""
         for part in ast.iter_child_nodes(node):
             use = _position_matters(node, part)
             if use == "never" or not isinstance(part, ast.expr) or not self.is_arranged(part):
@@ -131,8 +129,10 @@ class _OrderAnalysis(FieldTypes):
         return None
 
     def _keeps_first_or_last(self, loop: ast.For) -> bool:
-        """True if a loop unconditionally returns a computed value or keeps its item, so that the result
-        depends on order.
+        """True if a loop's result comes from its first or last iteration.
+
+        That is the case if it unconditionally returns a computed value, or assigns the loop variable to
+        another variable.
         """
         item = loop.target.id if isinstance(loop.target, ast.Name) else ""
         body = list(_unguarded_statements(loop.body, item))
@@ -221,7 +221,7 @@ class _OrderAnalysis(FieldTypes):
         return bool(self._collections(node)) and not self.is_ordered(node)
 
     def is_arranged(self, node: ast.expr) -> bool:
-        """True if an expression is a sequence built from a collection that is not known to be ordered."""
+        """True if an expression is a sequence whose order may be arbitrary, such as `tuple(nodes)` for a set."""
         match node:
             case ast.Name(id=name):
                 return self.any_assigned(name, self.is_arranged)
@@ -266,7 +266,7 @@ _UNORDERED_CLASSES = {"Bag", "Map"}
 
 
 def _position_matters(parent: ast.AST, part: ast.AST) -> Literal["always", "perhaps", "never"]:
-    """Classify whether the order of the items in `part` affects its parent node, `parent`.
+    """Return whether the order of the items in `part` matters to the enclosing expression, `parent`.
 
     It does in `nodes[0]`, but not in `len(nodes)` or `n in nodes`. A sequence that is returned or passed to a
     function is not tracked: a node may send one message to each of its peers in any order.

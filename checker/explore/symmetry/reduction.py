@@ -73,7 +73,7 @@ class Reduction:
         yield self._group.random(self._random)
 
     def lost(self, form: State, state: State) -> Exception:
-        """Build the error for a step from the canonical form of an orbit that has no counterpart from `state`."""
+        """Return the error for an asymmetric model: `state` cannot take a step that its canonical form can."""
         return self._law.lost(form, inverse(self._orbits.orbit(state).permutation))
 
 
@@ -84,10 +84,10 @@ def reduction_of(
     steps: Sequence[Predicate],
     apart: Mapping[type[Sort], str] | None = None,
 ) -> tuple[Reduction | None, tuple[str, ...]]:
-    """Return the symmetry reduction for a model, or None if it has none, and notes on the sorts that were excluded.
+    """Return the symmetry reduction for a model (None if it has none), and a note for each excluded sort.
 
-    `predicates` and `steps` are the state and step properties that the search checks. `apart` maps additional
-    sorts to exclude to a description of the code that distinguishes their members.
+    `predicates` and `steps` are the state and step properties that the search checks. `apart` lists further
+    sorts to exclude, each with a description of the code that breaks its symmetry.
     """
     reasons = {
         sort: f"{culprit} tells its members apart, and the temporal check depends on that."

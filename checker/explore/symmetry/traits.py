@@ -39,7 +39,11 @@ def occurrences(kind: FiniteType, sorts: Sorts) -> int:
 
 
 def is_joint(kind: FiniteType, sorts: Sorts) -> bool:
-    """True if one member of a set or bag, or one entry of a map, anywhere in the type can hold two identities."""
+    """True if two identities can occur together in one element of a collection, as in a set of (sender,
+    receiver) pairs.
+
+    All sets, bags and maps nested in the type are considered.
+    """
     if any(is_joint(inner, sorts) for inner in direct_parts(kind)):
         return True
     is_unordered = isinstance(kind, SetType | BagType | MapType)

@@ -71,8 +71,9 @@ class SymmetryValidator:
         self._last: tuple[State, list[tuple[int, State]]] | None = None
 
     def check(self, state: State, permutation: Permutation) -> None:
-        """Check one state against one permutation. On a violation, raise SpecError, with a transposition as
-        witness if possible.
+        """Test symmetry for one state and one permutation. Raises SpecError if the test fails.
+
+        If possible, the error shows a single swap of two identities that also fails.
         """
         if self._find_violation(state, permutation) is None:
             return
@@ -98,7 +99,7 @@ class SymmetryValidator:
                     raise self._error(_Violation(initial.name, initial.function, how), state, permutation)
 
     def lost(self, state: State, permutation: Permutation) -> SpecError:
-        """Build the error for a path through orbits that corresponds to no real behaviour."""
+        """Return the error for a trace that cannot be rebuilt because the model is not symmetric."""
         self.check(state, permutation)
         how = "a step from one of the states has no counterpart from the other."
         return self._error(_Violation("some action", None, how), state, permutation)

@@ -34,7 +34,10 @@ class Guards(ctypes.Structure):
 
 
 def encode_edge(view: GraphView, edge: Edge, *, steps: bool) -> Tests | None:
-    """Return an edge's tests on the state label, or with `steps` on the step label. None if they contradict."""
+    """Encode the guard of an automaton edge as bit tests. Returns None if the guard is contradictory.
+
+    The tests are on the state's label or, with `steps`, on the step's label.
+    """
     masks: dict[int, int] = {}
     wanted: dict[int, int] = {}
     for bit in edge.bits:
@@ -63,7 +66,7 @@ def pack_guards(tests: Iterable[Tests]) -> Guards:
 
 
 def pack_fairness(view: GraphView, fair: Iterable[Constraint], *strengths: Strength) -> Any:
-    """Return a C bit set of the step classes (marks) whose fairness, weak or strong, is among `strengths`."""
+    """Return a C bit set of the step classes that have fairness of one of the given `strengths` (weak or strong)."""
     words = (c_uint64 * max(1, view.mark_words))()
     for constraint in fair:
         if constraint.strength in strengths:

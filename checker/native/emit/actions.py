@@ -55,7 +55,10 @@ def _format_signature(action: Transition) -> str:
 
 
 def _emit_choices(body: Body, action: Transition, bound_count: int, emit_body: Callable[[], None]) -> None:
-    """Emit the loops over the parameters from index `bound_count` on, testing each guard as early as possible."""
+    """Emit one nested loop for each remaining parameter of an action, testing each guard as early as possible.
+
+    The first `bound_count` parameters already have their loops.
+    """
     leave = "continue;" if bound_count else "return;"
     for after, guard in action.guards:
         if after == bound_count:
@@ -91,9 +94,9 @@ def _is_valid_domain(choice: Choice) -> bool:
 
 
 def _with_type_check(body: Body, choice: Choice, emit_body: Callable[[], None]) -> Callable[[], None]:
-    """Wrap a loop body so that it first converts the domain's item to the parameter's type.
+    """Wrap the body of a parameter's loop with a conversion of the current item to the parameter's type.
 
-    An out-of-bounds item escapes, so that CPython reports the error.
+    If the item is out of bounds, the code hands over to CPython, which reports the error.
     """
     bounded = bool(list_bound_sites(body.types.layouts, choice.type))
 

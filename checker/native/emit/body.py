@@ -76,16 +76,17 @@ Fact = tuple[Expr, FiniteType]
 
 
 class Sink:
-    """The destination of an expression in tail position. `dest` is the lvalue to build an aggregate in, if any.
+    """Receives the result of an expression in tail position, for example to return or assign it.
 
-    If `exits` is true, the sink's code ends with a jump, so the statements after it need no `else`.
+    `dest` is the lvalue in which to build a struct result, if any. If `exits` is true, the sink's code ends
+    with a jump, so the statements after it need no `else`.
     """
 
     exits = False
     dest: Value | None = None
 
     def try_emit(self, body: Body, node: Expr) -> bool:
-        """Emit a node in a way specific to this sink, if there is one. Returns True if the node was emitted."""
+        """Let the sink emit a node itself, if it has a special case for it. Returns True if it did."""
         return False
 
     def accept(self, body: Body, value: Value) -> None:
@@ -134,7 +135,7 @@ class CachedCall:
 
 @frozen
 class Handlers:
-    """The handler tables, keyed by IR node class.
+    """The tables of functions that emit C for each class of IR node.
 
     `values` emit a node as an expression, `builds` write it to an lvalue, and `tails` emit it in tail
     position.
@@ -319,7 +320,10 @@ class Body:
         return Value(name, value.type, low=value.low, high=value.high)
 
     def evaluate_once(self, value: Value, hint: str) -> Value:
-        """Store a value in a local variable unless it is a plain access path, which is cheap and never changes."""
+        """Make a value safe to use several times, by storing it in a local variable if necessary.
+
+        A plain access path, such as a field of a variable, needs no copy: it is cheap and never changes.
+        """
         return value if _PATH.fullmatch(value.text) else self.to_variable(value, hint)
 
     def materialise(self, value: Value) -> Value:
@@ -522,7 +526,7 @@ class Body:
 
 
 def _derive_facts(test: Expr, truth: bool) -> Iterator[Fact]:
-    """Yield the (expression, union option) pairs that are implied when `test` evaluates to `truth`."""
+    """Yield what the outcome `truth` of a test reveals about union values, as (expression, its option) pairs."""
     if isinstance(test, Not):
         yield from _derive_facts(test.operand, not truth)
     elif isinstance(test, And if truth else Or):

@@ -29,7 +29,7 @@ def _or(body: Body, node: Or) -> Value:
 
 
 def _connective(body: Body, node: And | Or, *, truth: bool) -> Value:
-    """Emit `and` or `or`: evaluation continues while operands equal `truth`.
+    """Emit `and` (if `truth` is true) or `or`, with short-circuit evaluation.
 
     An operand that needs no statements is joined to the previous one in a single C expression.
     """
@@ -90,8 +90,9 @@ def _or_in_tail(body: Body, node: Or, sink: Sink) -> None:
 
 
 def _connective_in_tail(body: Body, node: And | Or, sink: Sink, *, truth: bool) -> None:
-    """Emit a connective in tail position. As a function's result it uses early returns if an operand needs
-    statements.
+    """Emit `and` or `or` in tail position.
+
+    If it is a function's result and an operand needs statements, it becomes a series of early returns.
     """
     if not isinstance(sink, ReturnSink) or not any(
         body.needs_statements(operand) for operand in node.operands
@@ -108,7 +109,7 @@ def _connective_in_tail(body: Body, node: And | Or, sink: Sink, *, truth: bool) 
 
 
 def _equal(body: Body, node: Equal) -> Value:
-    """Emit `==`. If one side is a known union option, test the other side's tag and compare only the payloads."""
+    """Emit `==`. For unions, if one side's option is known at compile time, only a tag and a payload are compared."""
     for side, other in ((node.right, node.left), (node.left, node.right)):
         variant = match_option(side)
         if variant is not None and not body.types.is_scalar(side.type):
@@ -125,7 +126,7 @@ def _find_option(type_: UnionType, value: Any) -> FiniteType:
 
 
 def match_option(node: Expr) -> tuple[FiniteType, Expr] | None:
-    """If a union-typed node statically holds one option, return that option and a node for its payload."""
+    """Return the option and payload of a union expression, if the option is known at compile time; otherwise None."""
     if not isinstance(node.type, UnionType):
         return None
     if isinstance(node, Literal):

@@ -18,7 +18,10 @@ from checker.native.emit.body import Body, CachedCall
 
 @contextmanager
 def cache_invariant_calls(body: Body, action: Transition, bound_count: int) -> Iterator[None]:
-    """Within the `with` block, cache the calls that do not depend on the parameters from index `bound_count` on."""
+    """Cache the loop-invariant calls of an action inside the `with` block.
+
+    A call is invariant if it depends only on the state and the first `bound_count` parameters.
+    """
     invariant = {choice.name for choice in action.choices[:bound_count]}
     invariant |= set() if action.state is None else {action.state}
     inner_nodes = [choice.domain for choice in action.choices[bound_count + 1 :] if choice.domain is not None]
@@ -36,7 +39,10 @@ def cache_invariant_calls(body: Body, action: Transition, bound_count: int) -> I
 
 
 def _find_invariant_calls(body: Body, nodes: Iterable[Expr], invariant: set[str]) -> Iterator[Call]:
-    """Yield the outermost calls that return an aggregate and use at least one variable, all from `invariant`."""
+    """Yield the calls that are worth caching: they return a struct and use only variables in `invariant`.
+
+    Calls that use no variable are skipped, and so are calls nested in a yielded call.
+    """
     for node in nodes:
         if (
             isinstance(node, Call)

@@ -203,7 +203,10 @@ def _fold(body: Body, node: Fold) -> Value:
 
 
 class AccumulatorSink(Sink):
-    """A sink that updates the accumulators of a fold: unchanged ones are skipped, the rest assigned simultaneously."""
+    """Assigns the result of a fold's body to its accumulators.
+
+    Unchanged accumulators are skipped, and the others are assigned simultaneously.
+    """
 
     def __init__(self, names: tuple[str, ...], variables: tuple[Value, ...]) -> None:
         self.names = names
@@ -236,7 +239,7 @@ class AccumulatorSink(Sink):
         return True
 
     def try_update_in_let(self, body: Body, node: Let, needed: frozenset[str], rest: Sink) -> bool:
-        """If a `Let` binds an accumulator's in-place update, emit the update and the `Let` body, and return True."""
+        """Try to emit a `Let` whose value updates an accumulator in place. Returns True on success."""
         dest = self.try_update(body, node.value, needed)
         if dest is None:
             return False
@@ -277,7 +280,7 @@ class AccumulatorSink(Sink):
 
 
 class UnpackSink(Sink):
-    """A sink for the value of a `Let` whose body only unpacks a tuple. It avoids building tuple displays."""
+    """A sink that binds a tuple which is only going to be unpacked, so that its struct need not be built."""
 
     def __init__(self, let: Let, rest: Sink) -> None:
         self.let = let
@@ -303,7 +306,9 @@ class UnpackSink(Sink):
 
 
 def _only_unpacks(node: Let) -> bool:
-    """True if the body of a `Let` only unpacks the bound tuple and builds a new tuple from variables and items."""
+    """True if a `Let` only rearranges a tuple: it unpacks the items and builds a new tuple from them and
+    other variables.
+    """
     rest = node.body
     while isinstance(rest, Let) and isinstance(rest.value, Item) and isinstance(rest.value.tuple, Local):
         rest = rest.body

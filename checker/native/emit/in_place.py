@@ -1,4 +1,4 @@
-"""Updates a loop accumulator in place when a call only adds to it, so that sending a message copies no state.
+"""Updates a loop's accumulator in place, so that sending a message does not copy the state.
 
 `w = self.with_message(w, packet)` would copy the world to a result and the result back. If the function only
 returns its record argument with an item added to one bag, the item is added directly to the accumulator's
@@ -43,7 +43,7 @@ def try_update_in_place(body: Body, name: str, dest: Value, node: Expr) -> bool:
 
 
 def _find_updated_parameter(function: Function) -> str | None:
-    """Return the parameter that a function returns unchanged except for an addition to one of its bags, if any."""
+    """If a function only adds an item to a bag in one parameter and returns it, return that parameter's name."""
     update = function.body
     if not isinstance(update, Update) or not isinstance(update.record, Local) or len(update.changes) != 1:
         return None

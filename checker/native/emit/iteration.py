@@ -59,10 +59,10 @@ def emit_qualifiers(
     repeats: bool = False,
     if_met: Callable[[Value], None] | None = None,
 ) -> None:
-    """Emit the loops and conditions of a comprehension around the code that `emit_body` emits.
+    """Emit the loops and conditions of a comprehension. `emit_body` emits the code inside them.
 
-    Pass `if_met` if only the existence of a match matters. When masks can replace the innermost loop,
-    `if_met` is called with the C test for a match instead.
+    A caller that only asks whether any item matches can pass `if_met`. Bit masks may then replace the
+    innermost loop, and `if_met` is called with the resulting C test.
     """
     if not qualifiers:
         emit_body()
@@ -120,7 +120,9 @@ def _emit_for(
 def match_mask_filter(
     body: Body, qualifiers: tuple[Qualifier, ...]
 ) -> tuple[For, list[member_masks.MemberMask]] | None:
-    """If a comprehension is one `For` whose filters all compile to bit masks, return the `For` and the masks."""
+    """Try to compile all filters of a single-loop comprehension to bit masks. Returns the loop and the masks,
+    or None.
+    """
     generator, (conditions, others) = qualifiers[0], member_masks.split_conditions(qualifiers[1:])
     if (
         others
@@ -134,7 +136,9 @@ def match_mask_filter(
 
 
 def test_match_by_masks(body: Body, qualifiers: tuple[Qualifier, ...]) -> Value | None:
-    """Return a loop-free C test of whether a comprehension yields any item, or None if bit masks cannot decide."""
+    """Return a C test of whether a comprehension is non-empty, using bit masks and no loop. None if that is
+    impossible.
+    """
     match = match_mask_filter(body, qualifiers) if qualifiers else None
     if match is None:
         return None

@@ -43,10 +43,11 @@ SELECTOR = "the other"
 
 @frozen
 class MemberMask:
-    """The members that satisfy a condition: one bit mask per value of `selector`, or a single mask without one.
+    """A filter on a set, precomputed as bit masks of the members that pass it.
 
-    For an integer selector, `low` is the value of the first mask. No member matches a value outside the
-    table.
+    If the filter has a run-time operand, `selector`, there is one mask for each of its values; otherwise
+    there is a single mask. For an integer selector, `low` is the value of the first mask. No member matches a
+    value outside the table.
     """
 
     condition: Expr
@@ -56,7 +57,9 @@ class MemberMask:
 
 
 def compute_masks(body: Body, domain: Expr, name: str, conditions: list[Expr]) -> list[MemberMask]:
-    """Compute masks for the longest possible prefix of the conditions on a set's members."""
+    """Precompute the conditions of a set's filter as bit masks, stopping at the first one that cannot be
+    precomputed.
+    """
     type_ = domain.type
     if not isinstance(type_, SetType) or body.types.representation(type_) not in ("bits", "words"):
         return []
@@ -109,7 +112,10 @@ def _try_compute_mask(
 
 
 def _find_selectors(node: Expr, name: str) -> Iterator[Expr]:
-    """Yield the largest subexpressions of a condition that are neither constant nor dependent on the member."""
+    """Yield the run-time operands of a filter condition, such as `b` in `m.bal == b`.
+
+    These are the largest subexpressions that use variables, but not the loop variable `name`.
+    """
     names = free_variables(node)
     if name in names:
         for operand in operands(node):
@@ -160,7 +166,10 @@ def _replace_selector(node: Expr, selector: Expr) -> Expr:
 def _evaluate_mask(
     machine: Evaluator, type_: SetType, name: str, condition: Expr, selector_value: Any, passed: int
 ) -> int:
-    """Return the mask of the members in `passed` that satisfy a condition for one value of its run-time operand."""
+    """Compute the bit mask of the members that satisfy a condition, given the value of its run-time operand.
+
+    Only the members in `passed` are tested.
+    """
     holds, mask = machine.compile(condition), 0
     for rank, member in enumerate(universe(type_.item)):
         if passed >> rank & 1 and holds({name: member, SELECTOR: selector_value}):
@@ -172,7 +181,10 @@ def _evaluate_mask(
 
 
 def _merge_masks(member_masks: list[MemberMask], type_: SetType) -> list[MemberMask]:
-    """Intersect the constant masks into each mask table, or into a single mask if there are no tables."""
+    """Reduce the number of masks to apply at run time.
+
+    The constant masks are folded into every lookup table. If there is no table, they become a single mask.
+    """
     passed = _constant_mask(member_masks, type_)
     constant_conditions = tuple(
         member_mask.condition for member_mask in member_masks if member_mask.selector is None

@@ -34,7 +34,10 @@ from checker.native.emit.value import Value, negate
 
 
 def _witness_qualifiers(node: Quantifier) -> tuple[Qualifier, ...]:
-    """Return comprehension clauses that match exactly the witnesses of an `any`, or the counterexamples of an `all`."""
+    """Rewrite a quantifier as comprehension clauses that find its deciding items.
+
+    Those are the witnesses of an `any`, or the counterexamples of an `all`.
+    """
     body = node.body if node.kind == "any" else opposite(node.body)
     return (*node.qualifiers, *map(Where, conjuncts(body)))
 

@@ -107,7 +107,7 @@ def _update(body: Body, node: Update, dest: Value) -> None:
 
 
 def update_in_place(body: Body, node: Expr, base: Expr, dest: Value, *, stored: bool = False) -> None:
-    """Write the value of a node to `dest`, which already holds the value of `base`, modifying only what differs."""
+    """Update `dest` from its current value, `base`, to the value of `node`, writing only the parts that differ."""
     if node == base:
         return
     handler = UPDATE_HANDLERS.get(type(node))
@@ -197,9 +197,10 @@ UPDATE_HANDLERS: dict[type[Any], Callable[[Body, Any, Expr, Value], bool]] = {
     BagRemove: _change_copies,
     Concat: _change_by_appending,
 }
-"""Handlers that update a value in place, for nodes that keep most of one operand.
+"""Handlers for the nodes that change a small part of a value, such as one key of a map.
 
-They return False unless the destination already holds that operand.
+A handler updates the destination in place. It returns False if the destination does not hold the original
+value.
 """
 
 
@@ -254,18 +255,20 @@ def _coerce_into(body: Body, node: Coerce, dest: Value) -> None:
 
 
 def widen_array_set(body: Body, node: Coerce) -> Expr | None:
-    """Rewrite the conversion of an array set so that the set is built with the wider type from the start.
+    """Avoid converting a set stored as an array, by building it with the target type from the start.
 
-    Returns None if that is not possible, and for bit sets, which are cheap to convert.
+    Returns the rewritten node. Returns None if that is not possible, and for bit sets, which are cheap to
+    convert.
     """
     return _widen_set(node) if body.types.representation(node.value.type) == "array" else None
 
 
 def _widen_set(node: Coerce) -> Expr | None:
-    """Push the conversion of a set down to its members or operands, or return None if it must stay outside.
+    """Rewrite a set's type conversion as conversions of its members or operands. Returns None if that is not
+    possible.
 
-    A conversion moves inwards only where it applies to each member separately. Two conversions are fused only
-    for records, whose value is the same in every union.
+    This is valid only where the conversion applies to each member separately. Two nested conversions are
+    merged only for records, whose value is the same in every union.
     """
     type_, operand = node.type, node.value
     if not isinstance(type_, SetType):
@@ -293,7 +296,11 @@ def _convert(node: Expr, type_: FiniteType) -> Expr:
 
 
 def _can_fuse_conversions(type_: FiniteType, target: FiniteType) -> bool:
-    """True if a type equals a non-union target, or consists only of records that are options of a union target."""
+    """True if two consecutive conversions can be merged into one from `type_` to `target`.
+
+    For a union target, the source must consist of records that are among its options. Otherwise the types
+    must be equal.
+    """
     if not isinstance(target, UnionType):
         return type_ == target
     options = type_.options if isinstance(type_, UnionType) else (type_,)

@@ -47,7 +47,10 @@ def emit_set_operation_into(body: Body, node: SetOperation, dest: Value) -> None
 
 
 def _try_union_in_place(body: Body, node: SetOperation, dest: Value) -> bool:
-    """Build one operand of a union in `dest` and add the other's members. Returns False if neither can be added."""
+    """Try to emit a set union without a temporary: build one operand in `dest`, then add the other's members.
+
+    Returns False if neither operand can be added member by member.
+    """
     base, added = _strip_conversion(body, node.left), _strip_conversion(body, node.right)
     if not _can_be_added(body, added):
         base, added = added, base
@@ -59,7 +62,10 @@ def _try_union_in_place(body: Body, node: SetOperation, dest: Value) -> bool:
 
 
 def _strip_conversion(body: Body, node: Expr) -> Expr:
-    """Strip the conversion around a set, if it is trivial or can be applied to each member instead."""
+    """Remove the type conversion around a set expression where possible.
+
+    A trivial conversion is dropped, and others may be moved to the set's members.
+    """
     if not isinstance(node, Coerce):
         return node
     if same_type(node.value.type, node.type):

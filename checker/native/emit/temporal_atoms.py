@@ -35,7 +35,10 @@ def format_atom_dispatch(unit: Unit, names: Sequence[str]) -> list[str]:
 
 
 def build_mark_hook(unit: Unit, number: int) -> SuccessorHook | None:
-    """Return a hook that emits the call to label a step for the temporal check; None without temporal properties."""
+    """Return a callback that emits the C call which labels an action's steps for the temporal check.
+
+    Returns None if the model has no temporal properties.
+    """
     if unit.program.marks is None:
         return None
     action = unit.program.actions[number]

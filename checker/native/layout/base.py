@@ -75,7 +75,7 @@ class BaseLayouts(ABC):
     # -- types --
 
     def shape(self, type_: FiniteType) -> FiniteType:
-        """Return the key shared by all types that map to the same C type."""
+        """Return a type without the details that do not affect its C type. Types with the same shape share a C type."""
         return self.shapes.shape(type_)
 
     def representation(self, type_: FiniteType) -> str:
@@ -104,7 +104,7 @@ class BaseLayouts(ABC):
         return f"int{storage_bits(type_)}_t" if isinstance(type_, IntType) else self.name(type_)
 
     def label(self, type_: FiniteType) -> str:
-        """Return the type name used in the names of operations shared by all types that map to the same C type."""
+        """Return a type's name for use in C identifiers. Types with the same C type share this name."""
         shape = self.shape(type_)
         preferred = LABELS[type(shape)](self, shape)
         if len(preferred) > 48:
@@ -112,7 +112,9 @@ class BaseLayouts(ABC):
         return self.names.name(("type", shape), preferred)
 
     def exact_label(self, type_: FiniteType) -> str:
-        """Return the type name used in the names of operations that depend on the type's bounds."""
+        """Return a type's name for use in C identifiers. Unlike `label`, it distinguishes types with
+        different bounds.
+        """
         if isinstance(type_, IntType):
             return self._int_label(type_)
         return self.names.name(("exact", type_), f"of_{self.label(type_)}").removeprefix("of_")

@@ -32,13 +32,13 @@ from checker.native.layout.shapes import count_values, storage_bits
 
 @frozen
 class BoundSite:
-    """A bound inside a type: the path to the bounded value, and the text of the bound."""
+    """A bounded value inside a type: the path to it, and the text of its bound."""
 
     path: str
     bound: str
 
     def with_prefix(self, prefix: str) -> BoundSite:
-        """Return this site with its path extended to start at an enclosing type."""
+        """Return a copy with `prefix` prepended to the path."""
         return BoundSite(prefix + self.path, self.bound)
 
     def __str__(self) -> str:

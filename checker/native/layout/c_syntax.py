@@ -20,7 +20,7 @@ class Definition:
 
 
 OperationHandlers = dict[tuple[str, str], Callable[..., Definition]]
-"""Maps an operation name and the representation of its first type to the function that generates its C."""
+"""A table of C code generators, keyed by an operation's name and the representation of its first type."""
 
 
 def build_function(

@@ -40,7 +40,10 @@ NON_GROWING_NODES = (
     ir.If,
     ir.Call,
 )
-"""IR nodes that yield an existing collection or a part of one, and so never grow it. Literals are sized separately."""
+"""IR nodes that never make a collection larger, because they return an existing one or a part of it.
+
+Literals are sized separately.
+"""
 
 
 class Capacities:

@@ -33,7 +33,7 @@ OPERATIONS: OperationHandlers = {
     **bounds.HANDLERS,
     **packing.HANDLERS,
 }
-"""Maps an operation name and the representation of its first type to the function that generates its C."""
+"""The C code generator for each operation, keyed by its name and the representation of its first type."""
 
 
 class Layouts(BaseLayouts):

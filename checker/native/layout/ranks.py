@@ -33,7 +33,7 @@ from checker.native.layout.comparisons import payload_member, struct_members
 from checker.native.layout.shapes import ATOMIC_TYPES, universe
 
 MAX_RANK_TABLE_BITS = 10
-"""Maximum universe size for which the rank of a set is looked up in a table indexed by the set's bits."""
+"""Sets with at most this many possible members get a lookup table from their bits to their rank."""
 
 
 def is_always_in_range(layouts: BaseLayouts, type_: FiniteType) -> bool:

@@ -36,10 +36,10 @@ SMALL_UNIVERSE = 512
 """A set with at most this many possible members is always a bit set."""
 
 MAX_UNIVERSE = 4096
-"""Maximum number of possible members of a bit set with no declared capacity, and maximum number of map keys."""
+"""Maximum number of keys of a map. It also limits the possible members of a bit set that declares no capacity."""
 
 MAX_CODES = 255
-"""Maximum number of values for which a union of atomic types is stored in one byte."""
+"""A union of atomic types is stored in one byte if it has at most this many values."""
 
 WORD = 64
 
@@ -199,7 +199,7 @@ class Shapes:
         return self.representation(type_) in SCALARS
 
     def shape(self, type_: FiniteType) -> FiniteType:
-        """Return the key shared by all types that map to the same C type."""
+        """Return a type without the details that do not affect its C type. Types with the same shape share a C type."""
         cached = self._shapes.get(type_)
         if cached is None:
             cached = self._shapes[type_] = _SHAPES[type(type_)](self, type_)

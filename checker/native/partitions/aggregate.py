@@ -1,4 +1,4 @@
-"""Reports the totals of a partitioned search, although this process holds only some of its states."""
+"""Reports the totals of a partitioned search, including the partitions that are not in this process's memory."""
 
 from __future__ import annotations
 

@@ -41,9 +41,10 @@ def claim_folder(disk: DiskOptions, model: NativeModel, spec: str, options: Opti
 
 
 def _is_outdated(saved: Checkpoint, spec: str, model: NativeModel) -> bool:
-    """True if the same search was saved in an old format, or by different generated code or another runtime.
+    """True if a checkpoint is for this spec and these constants, but cannot be resumed.
 
-    Another spec or other constants mean another search, which a mistaken resume must not delete.
+    That happens if its format is old, or if the generated code or the runtime has changed. A checkpoint for
+    another spec or other constants is never outdated, so that a mistaken resume does not delete it.
     """
     if saved.spec != spec:
         return False

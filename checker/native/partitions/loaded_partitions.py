@@ -59,10 +59,10 @@ class LoadedPartitions:
     # -- loading --
 
     def load(self, group: range, *, by_level: bool, through: SpillFilter | None = None) -> bool:
-        """Replace the states in memory with those of the partitions in `group`. Return False if they do not fit.
+        """Load the partitions in `group`, replacing the states in memory. Return False if they do not fit.
 
-        States loaded `through` a filter are enough to merge the spill files, but not to tell whether a
-        successor is new, so every successor is then spilled.
+        With the filter `through`, only the states needed to merge the spill files are loaded. The search then
+        cannot tell whether a successor is new, so it spills them all.
         """
         assert through is None or not by_level
         self.group, self.by_level, self.filtered_out = group, by_level, 0

@@ -39,7 +39,7 @@ SAVE_SHARE = 1 / 30
 """Maximum fraction of the run time spent on checkpoints."""
 
 CROWDED = 4
-"""A checkpoint is taken early if the spill files it would free exceed 1/N of the remaining disk space."""
+"""Take a checkpoint early if obsolete spill files take up more than 1/CROWDED of the remaining disk space."""
 
 FINISHED = (Reason.EXHAUSTED, Reason.VIOLATED, Reason.INITIAL_ESCAPED, Reason.FAILED)
 """The stop reasons after which the C runtime cannot continue a search."""
@@ -73,7 +73,7 @@ class PassScheduler:
     runtime_finished: bool = False
     """True if the runtime ended the search itself, and so holds the complete counts."""
     decided: bool = False
-    """True if the search ended between levels, so that `settled` is what an uninterrupted search would have counted."""
+    """True if the search ended between two levels. Its `settled` counts then equal those of an uninterrupted search."""
     can_save: bool = False
     """True if the last pass ended cleanly, so that the search can be saved."""
     saved_at: float = field(factory=time.monotonic)
@@ -85,7 +85,7 @@ class PassScheduler:
     _written_bytes: int = 0
     _room_bytes: int = 0
     _spent_bytes: int = 0
-    """Size of the merged spill files that the last checkpoint still needs."""
+    """Size of the spill files that are already merged, but cannot be deleted until the next checkpoint."""
     _freed_bytes: int = 0
     """The portion of `_spent_bytes` that the checkpoint in flight will free."""
     _save_s: float = 0.0
@@ -175,8 +175,8 @@ class PassScheduler:
         return totals
 
     def level_done(self, pass_done: float | None) -> float | None:
-        """Estimate how much of the BFS level is expanded from the current pass's progress, assuming equal
-        partitions.
+        """Estimate the fraction of the current BFS level that is expanded, assuming that all partitions have
+        the same size.
         """
         if self.in_memory:
             return pass_done

@@ -1,4 +1,4 @@
-"""Uses a Bloom filter to load only those states of a partition that its spill file may contain.
+"""Speeds up the merging of a spill file, by using a Bloom filter to skip stored states that cannot be in it.
 
 Merging a spill file means finding out which of its states are new. Late in a search, partitions are large and
 spill files small, so rebuilding the full hash table at every level would dominate the run time.
@@ -36,7 +36,8 @@ class SpillFilter:
     workers: int
 
     def is_worth_it(self, group: range) -> bool:
-        """True if the partitions have unmerged spill files that are small compared with their states.
+        """True if filtering pays off: the spill files are not merged yet, and are small compared with their
+        partitions.
 
         Filtering has a cost: the spill file is read twice, and every successor has to be spilled.
         """
@@ -47,9 +48,10 @@ class SpillFilter:
         return records <= sum(saved.parts[number].expanded for number in group)
 
     def read(self, group: range, address: int) -> tuple[int, Sequence[int]]:
-        """Read the expanded states that pass the filter to `address`, which must have room for all expanded states.
+        """Read the expanded states of some partitions to `address`, keeping only those that pass the filter.
 
-        Return how many passed, and each partition's sum of hashes over all states read.
+        The buffer must have room for all expanded states. Returns the number kept, and each partition's
+        checksum over all states read.
         """
         size = self.files.state_bytes
         sizes = (self.saved.parts[number].expanded * size for number in group)

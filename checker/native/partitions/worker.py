@@ -222,7 +222,7 @@ class PartitionWorker:
         return self._running.offered()
 
     def before(self, target: Words, depth: int) -> Words | None:
-        """Return the first predecessor of `target` at `depth` in the seeded order, or None."""
+        """Return a state at `depth` that has a step to `target`, or None. The seed decides among several."""
         running, starts = self._running, self._running.level_starts()
         end = starts[depth] if depth < len(starts) else int(running.position().numbered)
         library, first = running.library, starts[depth - 1]

@@ -1,9 +1,11 @@
-"""Splits a packed state into one column of bits per identity, if every bit belongs to at most one identity.
+"""Splits a packed state into one column of bits per identity, so that sorting the columns canonicalises it.
 
-The *column* of an identity is the sequence of its bits in the packed state. If swapping two identities only
-swaps their columns, a state is a multiset of columns plus the bits that have no owner, and sorting the
-columns gives an exact canonical form. This holds for maps keyed by a sort, sets of identities, and sets of
-messages that each name one identity. It is checked here bit by bit, on the values that the bits represent.
+The *column* of an identity is the sequence of its bits in the packed state. Every bit must belong to at most
+one identity, and swapping two identities must only swap their columns. A state is then a multiset of columns
+plus the bits that have no owner, so sorting gives an exact canonical form.
+
+This holds for maps keyed by a sort, sets of identities, and sets of messages that each name one identity. It
+is checked here bit by bit, on the values that the bits represent.
 """
 
 from __future__ import annotations
@@ -42,8 +44,8 @@ class BitField:
 def find_columns(
     layouts: Layouts, identities: Identities, state: RecordType
 ) -> tuple[tuple[int, ...], ...] | None:
-    """Return the positions of the bits that each identity owns (its column), or None if the state cannot be
-    split so.
+    """Return the bit positions that belong to each identity in a packed state; None if the bits cannot be
+    divided up.
     """
     try:
         bits = list(_list_bit_fields(layouts, identities, state, 0, ()))

@@ -57,8 +57,9 @@ class Identities:
         return any(part in self._starts for part in all_parts(type_)) and self._layouts.widths.of(type_) > 0
 
     def image(self, sort: FiniteType, number: str) -> str:
-        """Return a C expression for the image of an identity under the permutation `goal`, as a number within
-        its sort.
+        """Return a C expression that applies the permutation `goal` to a member of a sort.
+
+        Both `number` and the result count from the start of that sort.
         """
         start = self.start(sort)
         goal = f"goal[{self.index(sort, number)}]"
@@ -73,15 +74,16 @@ class Identities:
         return any(sum(self.occurrences(type_, (sort,)) for type_ in types) > 1 for sort in self.sorts)
 
     def is_joint(self, type_: FiniteType) -> bool:
-        """True if a member of some set, bag or map within the type can contain two identities.
+        """True if two identities can occur together in one element of a set, bag or map nested in the type.
 
         The signature of one identity then depends on the colour of the other.
         """
         return traits.is_joint(type_, self.sorts)
 
     def code_ranges(self, type_: UnionType) -> list[tuple[SortType, int, str]]:
-        """List the symmetric sorts in a one-byte union, each with its first code and a C test for its range
-        of codes.
+        """List the symmetric sorts among the options of a one-byte union.
+
+        Each entry holds the sort, its first code, and a C test of whether `value` belongs to that sort.
         """
         layouts, ranges = self._layouts, []
         for option, low in zip(canonical_options(type_), option_offsets(layouts, type_), strict=True):

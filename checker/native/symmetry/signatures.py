@@ -1,5 +1,6 @@
-"""Generates the `form_` functions, which compute a value's *signature*: a number with identities replaced by
-colours.
+"""Generates the `form_` functions, which compute a value's *signature*.
+
+A signature is a number that describes the value, with each identity replaced by its colour.
 
 Invariant: permuting the identities in both the value and the colouring leaves the signature unchanged.
 Members of sets, bags and maps are therefore summed rather than combined in order, and an identity contributes
@@ -125,7 +126,11 @@ def _hash_packed(signatures: SignatureGenerator, type_: FiniteType) -> FunctionB
 
 
 def _codes(signatures: SignatureGenerator, type_: UnionType) -> FunctionBody:
-    """Compute the signature of a one-byte union. An identity maps to its colour, numbered after all the codes."""
+    """Generate the signature function of a one-byte union.
+
+    An identity's signature is its colour plus the number of codes. Any other value's signature is its own
+    code.
+    """
     identities, count = signatures.identities, signatures.layouts.universe_size(type_)
     lines = []
     for sort, low, test in identities.code_ranges(type_):

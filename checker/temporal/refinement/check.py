@@ -30,7 +30,7 @@ class RefinementCheck:
 
     @property
     def steps(self) -> tuple[Predicate, ...]:
-        """The step predicate of each refinement that no initial state violates."""
+        """The step predicates to check. Refinements that already fail in an initial state are omitted."""
         refuted = {violation.name for violation in self.violations}
         return tuple(mapping.predicate for mapping in self.mappings if mapping.name not in refuted)
 

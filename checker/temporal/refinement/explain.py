@@ -108,8 +108,9 @@ def _explain_initial_state(mapping: Mapping, state: State) -> list[str]:
 
 @frozen
 class _NearMiss:
-    """A near miss: an abstract step, the state it leads to (or would without guards), and its distance from
-    the target.
+    """An abstract step that almost matches a concrete step, with the state it leads to and how far off that is.
+
+    If a guard disables the step, the state is the one that it would reach without guards.
     """
 
     action: Action
@@ -154,9 +155,10 @@ def _try_action(
 def _choices(
     mapping: Mapping, number: int, action: Action, state: State
 ) -> Iterator[tuple[Arguments, str | None]]:
-    """Yield the argument tuples to try for an abstract action, each paired with None or a parameter name.
+    """Yield the arguments to try for an abstract action, as (arguments, placeholder) pairs.
 
-    The name is given if the tuple holds a placeholder for that parameter, whose domain depends on the state.
+    A parameter whose domain depends on the state may get a dummy value. `placeholder` is then its name, and
+    otherwise None.
     """
     has_arguments = False
     for arguments in mapping.system.available(number, state):
@@ -170,7 +172,9 @@ def _choices(
 
 
 def _sample_values(kind: Any, *, all_: bool) -> list[Any]:
-    """Return the values of a type if `all_`, otherwise only the first, as a placeholder. Empty for an infinite type."""
+    """Return values of a type to try as arguments: up to `MAX_TRIED` with `all_`, otherwise one; none if it
+    is infinite.
+    """
     try:
         return list(islice(kind.members(), MAX_TRIED if all_ else 1))
     except OverflowError:  # `n: int = one_of(...)`

@@ -44,7 +44,7 @@ MAX_CACHED_STATES = 100_000
 
 @frozen(eq=False)
 class Marks:
-    """Computes which classes of abstract steps (marks) are enabled in an abstract state, and which a step takes."""
+    """Labels the steps of an abstract model with their step classes (marks), and caches the labels."""
 
     mapping: Mapping
     letters: Letters
@@ -75,8 +75,9 @@ class Marks:
 
 @frozen(eq=False)
 class AbstractMark:
-    """A class of abstract steps, seen through a refinement mapping. Its methods are predicates for fairness
-    formulas.
+    """A class of abstract steps, with predicates that tell when the concrete model enables or takes one.
+
+    Fairness formulas are built from these predicates.
     """
 
     marks: Marks
@@ -109,17 +110,17 @@ class AbstractMark:
 
     @property
     def __quorate_told_apart__(self) -> tuple[type[Sort], ...]:
-        """The sorts of which the abstract steps name a member, and which are therefore not symmetric."""
+        """The sorts that are not symmetric because these abstract steps refer to a specific member."""
         letters = self.marks.letters
         return tuple(sorts_of_mark(letters.marks[self.mark], letters.declaration))
 
     def enabled(self, s: State) -> bool:
-        """True if an abstract step of this class is enabled in the abstract state that the state maps to."""
+        """True if the abstract model can take a step of this class from the image of a concrete state."""
         image = self.marks.mapping.image(s)
         return any(bits >> self.mark & 1 for bits in self.marks.steps(image).values())
 
     def disabled(self, s: State) -> bool:
-        """True if no abstract step of this class is enabled in the abstract state that the state maps to."""
+        """True if the abstract model can take no step of this class from the image of a concrete state."""
         return not self.enabled(s)
 
     def taken(self, s: State, after: State) -> bool:
@@ -156,7 +157,11 @@ def _translate_assumption(assumption: Assumption, mark: AbstractMark) -> Abstrac
 
 
 def as_temporal(mapping: Mapping) -> Temporal | None:
-    """Return a refinement's fairness part as a temporal property with the same name; None if it has none."""
+    """Return a temporal property which says that the abstract model's fairness is preserved; None if there is
+    none to check.
+
+    The property has the name of the refinement.
+    """
     kept = (
         ()
         if mapping.refinement.steps_only

@@ -63,7 +63,10 @@ def with_refinements(program: Program, declaration: Declaration, letters: Letter
 
 
 def _with_abstract_letters(program: Program, refinement: Refinement, letters: Letters) -> Program:
-    """Add to the program the compiled enabled and taken predicates for fairness of whole abstract actions."""
+    """Compile the predicates for the abstract model's fairness ("enabled" and "taken") into the program.
+
+    Only fairness of whole actions is compiled.
+    """
     atoms = [
         evolve(
             atom,

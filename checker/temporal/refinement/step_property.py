@@ -55,7 +55,9 @@ class RefinementProof:
     """The properties that are methods of the model."""
     added: tuple[Property, ...]
     fairness: dict[str, PropertyResult]
-    """The unknown result for the fairness part of each refinement, keyed by the name of its safety part."""
+    """An "unknown" result for each refinement's fairness, which Z3 cannot prove. The key is the name of the
+    safety part.
+    """
 
     @property
     def mappings(self) -> dict[str, Mapping]:
@@ -121,8 +123,8 @@ def prepare_refinements(declaration: Declaration, chosen: Sequence[Refinement]) 
 
 
 def _provable(declaration: Declaration, refinement: Refinement) -> tuple[Refinement, PropertyResult | None]:
-    """Split a refinement into the part that Z3 can prove and an unknown result for the rest (None if nothing
-    remains).
+    """Return the part of a refinement that Z3 can prove, and an "unknown" result for its fairness (None
+    without fairness).
     """
     mapping = Mapping(declaration, refinement, abstract_of(declaration, refinement))
     if refinement.steps_only or not fairness_formulas(mapping):

@@ -131,7 +131,10 @@ class Steps:
     def _belongs(
         self, name: str, kind: FiniteType, domain: Expr, item: FiniteType, known: frozenset[str]
     ) -> Iterator[Qualifier]:
-        """Yield the test that a domain element has the parameter's type. CPython raises an error if it does not."""
+        """Yield a clause that checks a parameter's value against the bounds of its type, if it may exceed them.
+
+        A value out of bounds is left to CPython, which raises the error.
+        """
         if not has_bounds(kind) or (type_contains(kind, item) and self._facts.is_in_bounds(domain, known)):
             return
         value = Local(name, type=item)
@@ -142,7 +145,10 @@ class Steps:
     # -- successors --
 
     def _reaches(self, body: Expr, goal: Expr, away: bool = False) -> Expr:
-        """Build the condition that an action body yields `goal`; with `away`, that it yields any other state."""
+        """Build the condition that an action's body returns the state `goal`.
+
+        With `away`, the condition is that it returns any state other than `goal`.
+        """
         match body:
             case _ if is_none_literal(body):
                 return NO
@@ -195,7 +201,9 @@ def _as_set(domain: Expr, item: FiniteType, name: str) -> Expr:
 
 
 def _retype_choice(condition: Expr, choice: Choice) -> Expr:
-    """Retype a parameter's variable to its domain's element type, which differs only in its bounds."""
+    """Give an integer parameter the element type of its domain throughout a condition. The types differ only
+    in bounds.
+    """
     item = None if choice.domain is None else item_type_of(choice.domain.type)
     if item is None or item == choice.type or choice.subsets or not isinstance(item, IntType):
         return condition
