@@ -28,7 +28,11 @@ class Caller(Protocol):
 
 
 class Refused(Exception):
-    """Raised when a request gets no reply. `done` is as in `Caller.refuse`; `instead` is the URL to redirect to."""
+    """Raised when a request is rejected or times out.
+
+    `done` is False if the request had no effect, and None if the outcome is unknown. `instead` is the URL to
+    redirect to.
+    """
 
     def __init__(self, *, done: bool | None, instead: str | None = None) -> None:
         super().__init__()

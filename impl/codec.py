@@ -72,7 +72,7 @@ class Conversion(Generic[V]):
 
 @frozen
 class Representation(Generic[V]):
-    """A substitute record type that a class is serialised as, with conversions in both directions."""
+    """Serialises a class by way of another record type. Holds that type and the conversions to and from it."""
 
     record: type[Any]
     to_record: Callable[[V], Any]
@@ -267,7 +267,11 @@ class Codec:
         return lambda data, _: make(self._converter.structure(data, pairs))
 
     def _pair_from_data(self, type_: Any) -> Callable[[Any, Any], tuple[Any, Any]]:
-        """Build the hook for a 2-tuple. Every message is a pair, and cattrs would look up both hooks on each call."""
+        """Build a fast hook that decodes a 2-tuple.
+
+        Every message is a pair, and the default hook of cattrs would look up the hooks for both items on each
+        call.
+        """
         first, second = get_args(type_)
         first_hooks, second_hooks = self._get_hooks(first), self._get_hooks(second)
 

@@ -16,15 +16,18 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 
 THRESHOLDS = 20_000, 1, 3
-"""Collection thresholds for the three generations. With the default of 700 allocations the collector would
-scan the steps of every batch, and with the default factors of 10 the older generations would grow large.
+"""Collection thresholds for the three generations.
+
+The first is far above the default of 700 allocations, which would trigger a collection in every batch. The
+other two are below the default of 10, to keep the older generations small.
 """
 OLDEST = 2
 PAUSE_S = 0.03
 """A collection that takes more CPU seconds than this causes its survivors to be frozen."""
 MAX_LEAKED = 10_000
-"""Maximum number of closed client connections (about 10 kB each) that stay frozen in memory. Beyond it, one
-long pause is better than the leak.
+"""Maximum number of closed client connections (about 10 kB each) that freezing may leak.
+
+Beyond that, everything is unfrozen and collected, at the cost of one long pause.
 """
 
 
@@ -74,7 +77,10 @@ class ShortPauses:
         self._frozen_by, self._stranded, self._old = self.collections, self._stranded + self._old, 0
 
     def connection_closed(self, collections: int) -> None:
-        """Count a closed connection. `collections` is the collection count when it was opened."""
+        """Count a closed connection, and run a full collection if too many have leaked.
+
+        `collections` is the number of collections that had run when the connection was opened.
+        """
         if collections < self._frozen_by:
             self._stranded += 1
         elif collections < self.collections:

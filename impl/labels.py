@@ -28,6 +28,6 @@ def number_in(label: str) -> int:
 
 
 def has_same_name(label: str, text: str) -> bool:
-    """True if `text` is the label of a different node with the same name."""
+    """True if `label` and `text` are different labels with the same node name, such as `n2` and `n2.4`."""
     is_label = "." not in text or JOINED_LABEL.fullmatch(text) is not None
     return is_label and text != label and name_in(text) == name_in(label)

@@ -36,11 +36,11 @@ Changes = Mapping[str, bytes | None]
 
 @frozen
 class Input:
-    """An event for one instance.
+    """An event for one protocol instance.
 
-    `caller` is the client waiting for the reply to a request. For a timeout, `timer_version` is the number of
-    times the timer had been set or cancelled when it fired. The timeout is ignored if the timer has been set
-    or cancelled since.
+    For a request, `caller` is the client that is waiting for the reply. For a timeout, `timer_version`
+    detects staleness: it counts how often the timer had been set or cancelled. The timeout is ignored if that
+    count has changed since it fired.
     """
 
     instance: Instance

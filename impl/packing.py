@@ -16,7 +16,7 @@ from attrs import frozen
 CHUNK_BYTES = 1 << 16
 """Approximate chunk size in bytes. A longer string or binary value is not split."""
 LONG_LIST = 100
-"""Length from which the items of a list are each encoded in one call, so they must not contain `Chunks`."""
+"""Lists of at least this length are encoded with one `msgpack` call per item. Their items must not contain `Chunks`."""
 
 
 @frozen(eq=False)

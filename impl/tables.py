@@ -1,7 +1,7 @@
-"""Immutable maps with an open set of keys that track which keys were set.
+"""Immutable maps that accept any key and remember which keys were set.
 
-They replace the total maps of a model at runtime. An absent key has the value None, so a protocol that reads
-and sets single keys cannot tell the difference.
+At runtime they replace a model's maps, which have a fixed set of keys. An absent key has the value None, so a
+protocol that reads and sets single keys cannot tell the difference.
 """
 
 from __future__ import annotations
@@ -91,10 +91,10 @@ class Table(Generic[K, V]):
         return keys[::-1]
 
     def set_since(self, older: Table[K, V]) -> Iterable[K]:
-        """Return the distinct keys set since the table `older`, or all keys of both tables if the history is
-        unknown.
+        """Return the keys that may differ from the table `older`, each once.
 
-        This truncates the table's history, so that it does not grow forever.
+        These are the keys set since then, or all keys of both tables if that history is unknown. The call
+        truncates this table's history, so that it does not grow forever.
         """
         keys: dict[K, None] = {}
         link = self._latest

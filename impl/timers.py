@@ -50,7 +50,7 @@ class Timers:
                     self._set(key)
 
     def postpone(self, timers: Collection[Any]) -> None:
-        """Restart the given timers if they are running, because the message they wait for is arriving."""
+        """Restart those of the given timers that are running. Call it while a large message is still arriving."""
         for key in self._deadlines:
             if key[1] in timers:
                 self._deadlines[key] = self._now() + self._rng.uniform(*self._delays[key[1]])

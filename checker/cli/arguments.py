@@ -1,9 +1,11 @@
 """Parses arguments that may start with a hyphen, such as negative amounts and arbitrary keys.
 
-Where a positional argument is expected, any word that is not an option of the command is taken as that
-argument. Unknown options elsewhere are rejected. The first argument is the exception: a word with two hyphens
-there is more likely a mistyped option, so it must follow `--`. If the first argument is optional, the same
-applies to a word with one hyphen.
+Where the command expects an argument, it accepts any word that is not one of its options. Unknown options
+elsewhere are rejected.
+
+The first argument is stricter, because a word like `--wrd` there is more likely a mistyped option. Such a
+word counts as an argument only after `--`. If the first argument is optional, the same applies to a word like
+`-w`.
 """
 
 from __future__ import annotations
@@ -68,7 +70,7 @@ class HyphenArgumentsCommand(Command):
     def _unknown(
         self, ctx: click.Context, name: str, flags: Iterable[str], place: click.Argument | None = None
     ) -> click.UsageError:
-        """Return the error for an unknown option. `place` is the argument that the word might have been meant as."""
+        """Return the error for an unknown option. With `place`, also explain how to pass the word as that argument."""
         near = get_close_matches(name, flags, 1)
         advice = f".  Is it {near[0]}?" if near else ""
         if place is not None:

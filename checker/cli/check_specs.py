@@ -177,7 +177,10 @@ def _load_and_check(
 def _add_harm(
     model: Any, result: Result, options: Mapping[str, Any], watch: Watch[Progress], elapsed_s: float
 ) -> Result:
-    """After a violation, use the remaining budget to search on for an invariant that it causes to fail."""
+    """Check whether a violation also leads to a broken invariant, and add that to the result.
+
+    This second search uses the time that is left.
+    """
     from checker.checking.consequence import add_violated_invariant
     from checker.explore.budget import Budget
     from checker.explore.options import CheckOptions
@@ -205,8 +208,9 @@ def _cache(spec: str, model: Any, options: Mapping[str, Any], dependencies: Depe
 
 
 def _had_time(timeout: float | None, seconds: float) -> bool:
-    """True if a run finished well within its --timeout, so that the timeout cannot have cut the follow-up
-    searches short.
+    """True if a check used less than a quarter of its --timeout.
+
+    The timeout then cannot have cut short the searches that follow the main one.
     """
     return timeout is None or seconds < timeout / 4
 

@@ -117,10 +117,10 @@ def run(
 
 
 def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:
-    """Compare two versions, or one version with the model that it derives from.
+    """Compare two versions of a model, and return the differences and the gaps.
 
-    Also returns the gaps: reasons why the comparison was impossible or may have missed a newly violated
-    property.
+    A single version is compared with the model that it derives from. A gap is a reason why the comparison was
+    impossible, or may have missed a newly violated property.
     """
     from checker.changes.diff import compare_versions
     from checker.changes.revision_inputs import caveats

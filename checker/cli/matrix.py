@@ -114,6 +114,9 @@ def instantiate_all(
 
 
 def _applies_to(assignment: str, names: set[str]) -> bool:
-    """True if an assignment sets one of these constants, or is malformed and so must reach the parser."""
+    """True if a NAME=VALUE assignment sets one of the constants in `names`.
+
+    Also true for a malformed assignment, so that the parser gets to report it.
+    """
     name, equals, _ = assignment.partition("=")
     return name.strip() in names or not equals or not name.strip()

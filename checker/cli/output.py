@@ -25,7 +25,8 @@ if TYPE_CHECKING:
 class Destination:
     """The output options of a command: where the report goes and in which format.
 
-    With `strict`, a warning turns a pass into exit code 3. With `strict_bounds`, so does a reached bound.
+    With `strict`, a pass with a warning exits with 3. With `strict_bounds`, so does a pass that reached a
+    bound of the model.
     """
 
     form: str = "text"

@@ -209,7 +209,7 @@ class _Project:
         return CallError("project/wrong", what, instead=instead, at=self._at(key))
 
     def _at(self, key: str, spec: str | None = None) -> Location:
-        """Return the location of a key's first use in the table. With `spec`, search from that spec's line."""
+        """Return where a key first appears in `[tool.quorate]`. With `spec`, start looking at that spec's entry."""
         lines = self.file.read_text(encoding="utf-8", errors="replace").split("\n")
         heading = next((n for n, line in enumerate(lines) if re.match(r"\s*\[+\s*tool\b.*quorate", line)), 0)
         word = re.compile(rf"(?<![\w-]){re.escape(key)}(?![\w-])")

@@ -157,7 +157,7 @@ def run(
 
 
 def _require_free(model: Model[Any], constants: tuple[str, ...]) -> None:
-    """Raise CallError if -c sets a constant that a proof for any size leaves free."""
+    """Raise CallError if -c fixes a constant that --any-size must cover for all values."""
     from checker.frontend.declarations import declare
     from checker.lang.errors import CallError
     from checker.library.constants import name_in

@@ -16,7 +16,11 @@ def quote_name(name: str) -> str:
 
 
 def _escape_char(char: str, *, composed: bool) -> str:
-    """Escape a character if it is invisible, or if it combines with the preceding one in a name that is not in NFC."""
+    """Escape a character that could make two names look alike.
+
+    That is any invisible character, and any combining character unless the name is `composed` (in Unicode
+    NFC).
+    """
     standalone = composed or not (unicodedata.combining(char) or unicodedata.normalize("NFC", char) != char)
     visible = standalone and char.isprintable() and not _is_selector(char)
     return char if visible and char not in '"\\' else json.dumps(char)[1:-1]

@@ -93,7 +93,10 @@ def run(
 
 
 def _build_trace(declaration: Declaration, result: Replay, name: str | None) -> Trace:
-    """Convert the replayed steps to a trace. If the invariant `name` fails at its end, mark the decisive step."""
+    """Convert the replayed steps to a trace.
+
+    If the last state violates the invariant `name`, mark the step that is responsible.
+    """
     from attrs import evolve
 
     from checker.checking.decisive import decisive_step

@@ -27,7 +27,9 @@ if TYPE_CHECKING:
     from checker.report.findings import Report
 
 STANDARD_OUTPUT = ("-", "/dev/stdout")
-"""File names that mean standard output. It may be redirected to a file, which must not be opened a second time."""
+"""File names that mean standard output. They are never opened: if output is redirected to a file, that would
+open the file twice.
+"""
 
 
 @frozen

@@ -150,7 +150,10 @@ def run_batch(
 
 
 def load_checked_subject(name: str) -> tuple[Subject, Callable[[Run], str | None]]:
-    """Return the named service or spec to simulate, and a function that returns a run's violation or None."""
+    """Load a service or spec for simulation, together with a function that checks a run.
+
+    The function returns a description of the violation, or None.
+    """
     from checker.traces.nodes import Unexplained, validate
 
     subject, protocol, model = _subject(name)

@@ -25,10 +25,10 @@ WIDTH = 100
 NARROWEST, WIDEST = 60, 160
 
 KILL_GRACE_S = 20.0
-"""CPU seconds that a call into C may continue after the timeout before the process is killed."""
+"""Extra CPU seconds after the timeout before a process that is stuck in C code is killed."""
 
 process: list[bool] = []
-"""Non-empty if this process runs only the command, so that killing it is safe."""
+"""A flag, set when non-empty: this process runs nothing but the command, so it is safe to kill."""
 
 _loading: list[Watchdog] = []
 """The watchdog that enforces the timeout while a command imports a spec and creates its model."""

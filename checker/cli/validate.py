@@ -144,7 +144,10 @@ def _validate_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str |
 
 
 def _save_trace(result: Validation, file: str) -> None:
-    """Save the behaviour that explains the log, or the longest prefix of the log, as a trace file."""
+    """Save the behaviour that matches the log as a trace file.
+
+    If no behaviour matches the whole log, save the one that matches the longest prefix.
+    """
     from checker.cli.report_files import write_file
     from checker.report.as_json import trace_file
 

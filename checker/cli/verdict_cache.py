@@ -47,8 +47,9 @@ BY_PATH = re.compile(r"quorate_spec_\d+_")
 
 
 class VerdictCache:
-    """The cache entry for one check. Create it once the spec is loaded, while `dependencies` is still being
-    recorded.
+    """The cache entry for one check.
+
+    Create it after the spec is loaded, but while `dependencies` is still recording what the spec reads.
     """
 
     def __init__(
@@ -127,7 +128,7 @@ def _split(entry: bytes) -> tuple[bytes, bytes]:
 
 
 class _Unpickler(pickle.Unpickler):
-    """Resolves the classes of a spec loaded by path, whose module has a different name in this process."""
+    """Unpickles a cached result. A spec loaded by path may have had another module name when it was cached."""
 
     def __init__(self, file: io.BytesIO, module: str) -> None:
         super().__init__(file)

@@ -82,7 +82,10 @@ def unpack(content: bytes, limit: int) -> bytes:
 
 
 def _read(stream: IO[bytes] | BufferedIOBase, limit: int) -> bytes:
-    """Read in small chunks: for LZMA, zipfile expands as many compressed bytes as it is asked for."""
+    """Read a stream until it ends or exceeds `limit` bytes.
+
+    The chunks are small because zipfile does not limit the output of an LZMA read, only its compressed input.
+    """
     content = BytesIO()
     while content.tell() <= limit and (chunk := stream.read(1 << 13)):
         content.write(chunk)

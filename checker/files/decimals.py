@@ -1,4 +1,4 @@
-"""Reads numbers that have a point or an exponent, so that numbers that differ in a file never compare equal."""
+"""Parses decimal numbers without rounding, so that numbers that differ in a file never compare equal."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from checker.files.limits import MAX_DIGITS, OverLimit
 _CONTEXT = Context(prec=MAX_DIGITS, Emin=MIN_EMIN, Emax=MAX_EMAX, traps=[Inexact, InvalidOperation])
 
 _MAX_SAFE = 1 << 53
-"""Above this, a float can equal an integer other than the one that it prints as."""
+"""The limit up to which a float represents every integer exactly."""
 
 
 def _comparison(compare: Callable[[Any, Any], bool]) -> Callable[[ExactFloat, object], bool]:
@@ -50,8 +50,9 @@ class ExactFloat(float):
 
 
 def parse_decimal(text: str) -> float:
-    """Return a plain float if it prints as the same number, and otherwise an ExactFloat. Raise OverLimit if
-    the number is too long.
+    """Parse a decimal number as a plain float, or as an ExactFloat if a float would round it.
+
+    Raise OverLimit if the number is too long.
     """
     value = float(text)
     is_safe = abs(value) <= _MAX_SAFE

@@ -16,10 +16,10 @@ else:
 
 @frozen
 class Started:
-    """A journal entry for a node start, with the state of each protocol instance as read from stable storage.
+    """A journal entry for the start of a node.
 
-    `missing` holds the numbers of any lost journal lines before this one; the steps recorded in them are
-    unknown.
+    `states` has the state of each protocol instance, as read from disk. `missing` has the numbers of any
+    journal lines lost just before this one; their steps are unknown.
     """
 
     states: Mapping[str, Any]

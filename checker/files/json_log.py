@@ -27,7 +27,10 @@ _OBJECT = re.compile(r'\{\s*+(?=["}]|\Z)')
 _TRAILER = re.compile(r"(?:[^\S\n]++|,|\x1b\[[\d;]*+m)*+")
 """What may follow an object on its line: spaces, a comma and ANSI colour codes."""
 _PREFIX = re.compile(r"""^(?:[^\n{}"]++|"(?!:))++(?=\{\s*+(?:"|:[a-z]))""", re.MULTILINE)
-"""The text before a JSON object or an EDN map on its line, unless that text belongs to another object."""
+"""Matches a log prefix, such as a timestamp, in front of a JSON object or an EDN map.
+
+Text that is part of another object does not match.
+"""
 _CONTAINER = re.compile(r"(?:\x1b\[[\d;]*+m)*+\s*+(\[pod/[^\]\s]++\]|[\w.-]++(?=\s++\|))")
 
 
@@ -133,7 +136,7 @@ class JsonLog:
             start = end + 1
 
     def _read_objects(self, offset: int) -> Generator[Located, None, int]:
-        """Yield the objects from `offset` until one ends a line, and return the offset of that line's end."""
+        """Yield consecutive objects from `offset` up to the end of a line. Return the offset of that line end."""
         while True:
             value, end = self._decode_object(offset)
             yield value, offset
@@ -144,7 +147,7 @@ class JsonLog:
                 raise BadJson("something else follows it", offset)
 
     def _is_event(self, marker: re.Pattern[str], line_start: int, start: int, line_end: int) -> bool:
-        """True if the object at `start` is the payload of its line, and not just quoted in another program's message."""
+        """True if the object at `start` is an event, and not just JSON quoted in another program's message."""
         if not self._text[line_start:start].strip() or marker.search(self._text, start, line_end):
             return True
         if (decoded := self._try_decode(start, line_end)) is None:
@@ -166,7 +169,10 @@ class JsonLog:
             raise _locate(error, 0, offset) from error
 
     def _decode_object(self, offset: int) -> Located:
-        """Decode an object of a mixed log. If the next line starts another object, an error is reported on this line."""
+        """Decode one object in a log that other programs also write to.
+
+        If the object is truncated and the next line starts a new one, the error points to the truncated line.
+        """
         if not self._text.startswith("{", offset):
             raise BadJson("the array goes on with something else, or has no end", offset)
         try:
@@ -181,9 +187,10 @@ class JsonLog:
             raise
 
     def _try_decode(self, start: int, end: int) -> Located | None:
-        """Return the value at `start` and the offset after it, or None. `end` is the end of its first line.
+        """Return the value at `start` and the offset after it, or None if it is not valid JSON.
 
-        A JSONDecodeError counts all the lines before it, so the decoder gets a window that grows only as far as needed.
+        Decoding starts with the first line, which ends at `end`, and takes in more lines only as needed.
+        Passing the whole text would be slow, because every JSONDecodeError counts the lines before it.
         """
         while True:
             window = self._text[start:end]

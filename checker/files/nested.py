@@ -12,8 +12,9 @@ from checker.files.strict_json import DECODER
 
 
 def unwrap_field(name: str, data: Any, file: str) -> tuple[Any, str]:
-    """Return `data`, decoded if it is a string that contains an object, and the `jq` command that extracts
-    field `name` from `file`.
+    """Return the value of a wrapper's field, and a `jq` command that extracts that field from `file`.
+
+    `name` is the field and `data` its value. A string that holds a JSON object is decoded.
 
     Raises:
         ValueError: if the string starts like an object but is not JSON.

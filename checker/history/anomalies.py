@@ -25,8 +25,9 @@ CELLS = ("register", "cas-register", "kv")
 def explain_anomaly(
     spec: SequentialObject, core: Sequence[Operation], operations: Sequence[Operation]
 ) -> tuple[str, ...]:
-    """Explain why the contradictory operations `core` are not linearizable. `operations` is their key's whole
-    history.
+    """Explain in words why the operations in `core` are not linearizable.
+
+    `operations` is the whole history of their key.
     """
     anomaly = spec.find_anomaly(operations)
     if anomaly is not None and all(any(op is one for one in anomaly[1]) for op in core):
@@ -64,8 +65,9 @@ def explain_with_object(
     order: Callable[[SearchProblem], Order],
     meter: Meter,
 ) -> tuple[tuple[str, ...], list[Operation]]:
-    """Return the sequential specification's explanation of a violation, if any, and the completed operations,
-    reordered so that those involved come first.
+    """Ask the object's specification to explain a violation.
+
+    Return the explanation, which may be empty, and the completed operations with those involved listed first.
     """
     problem = build_problem(spec, completed, pending)
     try:
@@ -145,7 +147,7 @@ def _describe_false_empty(
 
 
 def _may_have_taken(dequeue: Operation, ahead: Operation, out: Operation) -> bool:
-    """True if `dequeue` may have removed the value that `ahead` enqueued before the operation `out` returned."""
+    """True if `dequeue` may have removed the value of the enqueue `ahead`, and done so before `out` returned."""
     if dequeue.f != "dequeue" or dequeue.outcome is Outcome.FAIL or dequeue.called > out.until:
         return False
     return not dequeue.known or same(dequeue.result) == same(ahead.value)

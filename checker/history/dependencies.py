@@ -33,7 +33,10 @@ Edge = tuple[int, int]
 
 @frozen
 class KeyAccess:
-    """A transaction's access to one key: whether it read the previous value, that value, and its writes in order."""
+    """What a transaction did with one key.
+
+    If `saw` is true, it read the key's previous value, `found`. `wrote` lists its writes in order.
+    """
 
     saw: bool = False
     found: Hashable = None
@@ -69,7 +72,11 @@ class _DuplicateWrite(Exception):
 def arrange(
     spec: Database, problem: SearchProblem, order: Order, meter: Meter
 ) -> tuple[Operation, ...] | Undecided | None:
-    """Return a serial order of the completed transactions and the observed pending ones, or None if none exists."""
+    """Return a valid serial order of the transactions, or None if none exists.
+
+    A pending transaction is included only if its writes were observed. Return UNDECIDED if a value was
+    written twice.
+    """
     transactions = (*problem.completed, *problem.pending)
     count = len(problem.completed)
     try:
@@ -84,7 +91,10 @@ def arrange(
 
 
 def _flat_index(index: int, count: int) -> int:
-    """Convert a search index (`~index` for a pending operation) to an index in which pending operations come last."""
+    """Return a transaction's position in the list of `count` completed transactions followed by the pending ones.
+
+    In `index`, pending transaction `i` is written `~i`.
+    """
     return index if index >= 0 else count + ~index
 
 
@@ -255,7 +265,10 @@ class _Dependencies:
 
 @frozen
 class _Conflict:
-    """A conflicting writer between a write and its reader. It must move before the write or after the reader."""
+    """A write that is ordered between another write and its reader, and so would hide the value that was read.
+
+    It must move either before the other write or after the reader.
+    """
 
     other: int
     read: _Read
@@ -345,10 +358,10 @@ class _Search:
         return followers
 
     def _implied_edges(self, order: Sequence[int], edges: Sequence[Edge]) -> list[Edge]:
-        """Infer edges from each read and the write that it saw (its source).
+        """Return the ordering edges that follow from the reads.
 
-        Another write to the key that follows the source must follow the read, and one that precedes the read
-        must precede the source.
+        If read R saw write W, no other write to that key can come between them. So a write known to follow W
+        must follow R, and a write known to precede R must precede W.
         """
         after = self._reachable(order[::-1], self._followers(edges))
         before = self._reachable(order, self._followers((other, one) for one, other in edges))
@@ -396,8 +409,9 @@ class _Search:
     def _resolve_greedily(
         self, order: list[int] | None, edges: Sequence[Edge], choices: Sequence[_Conflict]
     ) -> list[int] | None:
-        """Resolve each conflict by moving its writer the shorter distance. Return None if that yields no
-        valid order.
+        """Guess a valid order without backtracking. Return None if the guess fails.
+
+        Each conflicting write moves before the write that was read or after its reader, whichever is nearer.
         """
         for _ in range(MAX_GUESSES):
             if order is None or not choices:
@@ -410,7 +424,7 @@ class _Search:
 
 
 MAX_GUESSES = 20
-"""Number of greedy rounds that move all conflicting writers at once, before the search branches on one."""
+"""Maximum number of rounds of greedy conflict resolution before the search falls back to backtracking."""
 
 
 def _bits(number: int) -> Iterator[int]:
@@ -426,7 +440,8 @@ def explain(
 ) -> tuple[tuple[str, ...], tuple[Operation, ...]] | None:
     """Describe a serializability anomaly and return the transactions involved.
 
-    Return None if the reads and `order` do not show an anomaly without a search.
+    Only impossible reads and dependency cycles are detected, since they need no search. Otherwise return
+    None.
     """
     transactions = (*problem.completed, *problem.pending)
     try:
@@ -451,7 +466,9 @@ def explain(
 
 
 MAX_CYCLE_STARTS = 50
-"""Maximum number of components, and of transactions in each, from which to search for a shortest cycle."""
+"""Limits the search for a short cycle to this many strongly connected components, and this many starting
+points in each.
+"""
 
 
 def _find_cycle(edges: Mapping[int, Mapping[int, str]], meter: Meter) -> list[int] | None:

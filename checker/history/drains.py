@@ -31,7 +31,7 @@ def expand_drains(operations: Sequence[Operation], initial: Any) -> tuple[list[O
 
 
 def _count_remaining(operations: Sequence[Operation]) -> dict[Hashable, int]:
-    """Count, for each queue, the values not known to have been dequeued. A pending `drain` cannot have taken more."""
+    """Count the values that may still be in each queue. This bounds how many a pending `drain` can have taken."""
     left: defaultdict[Hashable, int] = defaultdict(int)
     for op in operations:
         if op.outcome is Outcome.FAIL:

@@ -77,8 +77,9 @@ class _Reader:
                 yield value, token.start(kind)
 
     def within(self, keyword: str) -> Iterator[tuple[Any, int]]:
-        """Yield the forms of the vector under `keyword` in the first map. The text must already be known to
-        be valid.
+        """Yield the elements of the vector that the text's first map holds under `keyword`.
+
+        The text must already have been validated.
         """
         next(token for token in self.tokens if token[OPEN] == "{")
         for token in self.tokens:
@@ -107,7 +108,7 @@ class _Reader:
         return (_atom(kind, text, at),)
 
     def _parse_one(self, at: int) -> Any:
-        """Parse the single form that the tag or reader macro at offset `at` requires."""
+        """Parse the form that follows a tag or reader macro. `at` is the offset of that tag or macro."""
         self._descend(at)
         while not (form := self._form(next(self.tokens))):
             pass

@@ -38,14 +38,14 @@ WITHOUT_ARGUMENT = ("read", "get", "dequeue", "acquire")
 """Operations that are invoked without a value, or with only a key."""
 
 QUERIES = ("read", "get", "dequeue")
-"""Operations whose result Knossos copies into the invocation when it completes a history."""
+"""Operations that return a value. Knossos may copy that value into the invocation event too."""
 
 
 WITH_ARGUMENT = ("write", "put", "append", "add", "enqueue")
 """Operations that are invoked with a value."""
 
 UNNAMED = ""
-"""The `f` of a response that names no operation. It belongs to its process's only outstanding invocation."""
+"""The `f` of a response that does not name its operation. The name is later taken from the matching invocation."""
 
 
 @frozen
@@ -63,7 +63,11 @@ class Event:
 
 
 def parse_event(raw: Any, at: Location, *, strict: bool) -> Event:
-    """Build an event from a parsed line. With `strict`, reject one whose value may be under an unknown field name."""
+    """Build an event from a parsed line.
+
+    With `strict`, reject an event that lacks a required `value` and has unknown fields, since one of them may
+    hold the value.
+    """
     if not isinstance(raw, dict):
         raise event_error("an event must be an object with named fields", at)
     try:
@@ -143,7 +147,11 @@ def _type(kind: Any, at: Location) -> str:
 
 
 def _infer_operation(kind: str, value: Any, others: tuple[str, ...], at: Location) -> str:
-    """Infer a missing `f`: micro-operations imply a transaction, and a response takes that of its invocation."""
+    """Infer the operation name of an event that has no `f`.
+
+    An invocation with a list of micro-operations is a transaction. A response stays `UNNAMED` until it is
+    paired.
+    """
     if kind != "invoke":
         return UNNAMED
     if isinstance(value, list) and value and all(map(_is_micro_op, value)):

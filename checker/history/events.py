@@ -183,7 +183,10 @@ def _find_time_regression(events: list[Event]) -> int | None:
 
 
 def _strip_prefilled_results(events: list[Event]) -> list[Event]:
-    """Remove results that Knossos copied into invocations. If all values are pairs, keep the key: `[key nil]`."""
+    """Remove the results that Knossos copied into the invocations of reads.
+
+    If all values are `[key value]` pairs, the invocation keeps its key and becomes `[key nil]`.
+    """
     calls: dict[int | str, int] = {}
     prefilled = []
     for index, item in enumerate(events):
@@ -203,9 +206,10 @@ def _strip_prefilled_results(events: list[Event]) -> list[Event]:
 
 
 def _has_keys_in_values(events: list[Event]) -> bool:
-    """True if every value is a `[key value]` pair, including `[key nil]` for operations without an argument.
+    """True if the history stores its keys inside the values, as `[key value]` pairs.
 
-    Old Jepsen versions write an error in place of the value of some failed operations.
+    An operation without an argument must then be invoked with `[key nil]`. A `fail` or `info` event need not
+    have a pair, because old Jepsen versions write the error there.
     """
     has_query = False
     for item in events:

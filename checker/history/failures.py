@@ -1,7 +1,7 @@
-"""Identify a failed operation whose effect was observed: a dirty read, or its equivalent for other objects.
+"""Detect an operation that reported failure but still took effect, as in a dirty read.
 
-The history is rechecked with that operation pending, and the operation is reported only if this explains the
-responses.
+The history is checked again with the failed operation treated as pending. The operation is reported only if
+the violation then disappears.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ def with_failure(
     impossible: Impossible,
     meter: Meter,
 ) -> Violation:
-    """Attach a failed operation that would explain the violation had it taken effect.
+    """Return the violation, annotated with a failed operation that seems to have taken effect, if there is one.
 
     `others` are the operations that are not part of the violation.
     """

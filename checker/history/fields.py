@@ -1,7 +1,7 @@
 """Match the field names of an event in any spelling: `process`, `:process`, `Process`.
 
-Unknown fields are ignored, unless one resembles a known field that is missing. Ignoring that one would
-silently drop a value and check a different history.
+Unknown fields are ignored. The exception is a likely typo, such as `vaule` in an event that has no `value`.
+Ignoring it would silently drop a value and check a different history.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ def resolve_fields(keys: tuple[Any, ...]) -> Shape:
 
 
 def _describe_non_event(names: set[str]) -> str:
-    """Return a hint if the field names identify a record without a `type` as something other than an event."""
+    """Return a hint for a record that is evidently not an event, such as Jepsen's analysis results; else ""."""
     if "type" in names:
         return ""
     if "valid?" in names:

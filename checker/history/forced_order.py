@@ -150,7 +150,10 @@ class _Graph:
         return edges
 
     def _next_write(self, read: _Reads, number: int, steps: list[int], clocks: list[list[int]]) -> int | None:
-        """Return the first write in a chain that follows the read's source, other than the reader's own."""
+        """Return the first write in chain `number` that comes after the write that `read` saw, or None.
+
+        A write by the reading operation itself is skipped.
+        """
         chain = self.nodes.chains[number]
         source = read.source
         first = (

@@ -116,13 +116,15 @@ NOTHING_ASKED = "no read completed, so nothing was checked"
 IN_REAL_TIME = ("linearizable", "strict-serialisable")
 
 Answer = Violation | str | None
-"""A violation, the reason for an unknown verdict, or None if the history satisfies the model."""
+"""The outcome of a check: None if the history is valid, a `Violation` if not, or a string that says why it is
+unknown.
+"""
 
 
 def _is_blind_write(operation: Operation) -> bool:
-    """True if the response only acknowledges a write, and so is valid in any order.
+    """True for a write whose response is a plain acknowledgement, which no ordering can contradict.
 
-    For a bank, this holds only if the initial balances are unknown.
+    A bank transfer qualifies only if the initial balances are unknown.
     """
     if operation.f == "txn" and isinstance(operation.value, dict):
         return not operation.value.get("get") and not operation.value.get("if")
@@ -207,7 +209,7 @@ class _Case:
         return self._check_non_local(meter)
 
     def with_failure(self, anomaly: Violation, meter: Meter) -> Violation:
-        """Attach a failed operation that would explain the violation had it taken effect, if there is one."""
+        """Return the violation, annotated with a failed operation that seems to have taken effect, if there is one."""
         subset = {id(op) for op in anomaly.operations}
         operations, failed = self.operations, self.failed
         if self.model in IN_REAL_TIME and self.name not in COUPLED:
@@ -321,8 +323,9 @@ class _Case:
         return Violation(core.operations, explanation or (why,), core.minimal, others)
 
     def _shrink(self, anomaly: Violation, product: ProductObject, meter: Meter) -> Violation:
-        """Shrink a violation found under a weaker consistency model, dropping operations that the requested
-        model does not need for a contradiction.
+        """Shrink a violation that was found by checking a weaker consistency model.
+
+        The requested model is stricter, so fewer operations may be enough to violate it.
         """
         in_core = {id(op) for op in anomaly.operations}
         pending = [op if not op.known else freed(op) for op in self.operations if id(op) not in in_core]

@@ -35,7 +35,7 @@ WORDS = {
 
 @frozen
 class Prefix:
-    """The longest valid prefix of a history, which ends just before `ends_at` returned."""
+    """The longest valid prefix of a history. The return of the operation `ends_at` is the first event after it."""
 
     completed: int
     order: tuple[Operation, ...]
@@ -70,8 +70,8 @@ class Violation:
 class Judgement(InNotebook):
     """The verdict on a history for one consistency model and one object.
 
-    `says_nothing` is true if the verdict is unknown because no response could have been wrong, rather than
-    because a limit was reached.
+    `says_nothing` marks a vacuous history, in which no response could have been wrong. Its verdict is unknown
+    although no limit was reached.
     """
 
     model: str

@@ -80,10 +80,10 @@ def find_linearization(
 
 @frozen
 class _Cut:
-    """A non-linearizable prefix of a history, ending at a return, with a linearization of what precedes that return.
+    """A history truncated just after the first response that makes it non-linearizable.
 
-    `before` is None if time ran out before the shortest such prefix was found. The last return then has no
-    significance.
+    `before` is a linearization of the history up to that response. It is None if time ran out while locating
+    the response. The prefix is then still invalid, but may be longer than necessary.
     """
 
     operations: Sequence[Operation]
@@ -98,7 +98,7 @@ class _Cut:
 
     @property
     def culprit(self) -> Operation | None:
-        """The last operation, if the history is known to be linearizable up to its return."""
+        """The operation whose response makes the history invalid, or None if time ran out before it was found."""
         return None if self.before is None else self.last
 
 
@@ -128,8 +128,9 @@ def build_violation(refuted: Sequence[Sequence[Operation]], make: Make, meter: M
 
 
 def _core(spec: SequentialObject, cut: _Cut, meter: Meter) -> tuple[Core, float]:
-    """Return a small set of contradictory operations, and the start time of the suffix of the history in
-    which they were found (-inf for the whole history).
+    """Find a small set of operations that contradict each other.
+
+    Also return the time from which the history was searched, or -inf if all of it was.
     """
 
     def impossible(some: Sequence[Operation], others: Sequence[Operation]) -> bool:
@@ -175,13 +176,16 @@ def rank_suspects(
 
 
 def first_culprit(refuted: Sequence[Sequence[Operation]], make: Make, meter: Meter) -> Operation:
-    """Return the first operation whose return cannot be linearized, or a later one if time runs out."""
+    """Return the operation whose response first makes the history non-linearizable.
+
+    If time runs out, a later operation may be returned.
+    """
     with meter.at_most(SHRINKING_S):
         return _first_cut(refuted, make, meter).last
 
 
 def _first_cut(refuted: Sequence[Sequence[Operation]], make: Make, meter: Meter) -> _Cut:
-    """Return the earliest invalid prefix among several keys, skipping keys that are linearizable up to that point."""
+    """Return the invalid prefix of the key whose violation happens first."""
     first = _cut(refuted[0], make, meter)
     for operations in refuted[1:]:
         completed = [op for op in operations if op.until <= first.last.until]
@@ -226,6 +230,6 @@ def _cut(operations: Sequence[Operation], make: Make, meter: Meter) -> _Cut:
 
 
 def _unfinished(operations: Sequence[Operation], completed: Sequence[Operation]) -> list[Operation]:
-    """Return, as pending, the operations that were in flight when the last of `completed` returned."""
+    """Return the operations still in flight when the last of `completed` returned, each marked as pending."""
     finished, end = {id(op) for op in completed}, completed[-1].until
     return [freed(op) for op in operations if op.called <= end and id(op) not in finished]

@@ -76,7 +76,10 @@ def _note_duplicates(spec: Set, reads: Sequence[Operation]) -> tuple[str, ...]:
 
 
 def _known_since(spec: Set, operations: Sequence[Operation]) -> dict[Hashable, float]:
-    """Map each value that was definitely added or read to the earliest return that proves it present."""
+    """Map each value to the time from which it is known to be in the set.
+
+    That is when the first successful add of the value, or the first read that saw it, returned.
+    """
     since: dict[Hashable, float] = {}
     for op in sorted(operations, key=lambda op: op.until):
         if op.f == "read" and op.known:
@@ -114,7 +117,7 @@ def explain_set_anomaly(
 def _called_after(
     spec: Set, read: Operation, before: Operation, operations: Sequence[Operation]
 ) -> frozenset[Hashable]:
-    """Return the values that `read` saw although no add of them had been invoked when `before` returned."""
+    """Return the values in `read` that can only have been added after the operation `before` returned."""
     begun = {same(op.value) for op in operations if op.f == "add" and op.called <= before.until}
     early: frozenset[Hashable] = spec.members(read) - spec.start - begun
     return early
@@ -131,7 +134,10 @@ def _describe_vanished(spec: Set, before: Operation, read: Operation) -> str | N
 def _describe_missing(
     spec: Set, add: Operation, read: Operation, operations: Sequence[Operation]
 ) -> str | None:
-    """Describe an added value that a read missed, although the add had returned or the read saw a later add."""
+    """Explain why `read` should have seen the value of `add`, or return None.
+
+    Either the add returned before the read began, or the read saw a value that was added later.
+    """
     value = same(add.value)
     if value in spec.members(read):
         return None

@@ -14,7 +14,7 @@ from checker.history.operations import Operation
 from checker.lang.errors import CallError, suggestion
 
 EQUIVALENT_OBJECTS = {("register", "cas-register"), ("kv", "text")}
-"""Pairs of objects that give the same verdict on any history that the first one supports."""
+"""Pairs of objects that need no choice between them: if a history fits both, they give the same verdict."""
 
 LOG_HINT = "Logs with offsets, such as Kafka's, are not supported; the closest object is a queue, with `enqueue` and `dequeue`."
 COUNTER_HINT = "The closest object is a counter: write `add` with the value 1, or `add-and-get` if the answer is the sum."
@@ -123,7 +123,7 @@ def _no_object_error(operations: Sequence[Operation], used: Mapping[str, Operati
 
 
 def _suggest_object(operations: Sequence[Operation], used: Mapping[str, Operation]) -> str:
-    """Format a hint that names the object supporting most of the operations, and those that it lacks."""
+    """Format a hint that names the closest matching object and the operations that it does not support."""
     name = max(OBJECTS, key=lambda name: sum(op.f in OBJECTS[name].operations for op in operations))
     missing = ", ".join(f"`{f}`" for f in used if f not in OBJECTS[name].operations)
     return f"The closest object is `{name}`, which does not have {missing}."

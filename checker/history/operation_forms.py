@@ -102,7 +102,11 @@ STORE = {"read": "get", "get": "get", "write": "put", "put": "put", "cas": "cas"
 
 
 def _versions(operations: Sequence[Operation]) -> Conversion | None:
-    """Convert registers invoked with `[nil value]` that return `[version value]`, optionally under a key, to `kv`."""
+    """Convert a history of versioned registers, as in Jepsen's etcd tests, to `kv` operations.
+
+    Such an operation is invoked with `[nil value]` and returns `[version value]`. Either pair may be nested
+    under a key.
+    """
     if not all(op.f in STORE and op.expects is None and op.version is None for op in operations):
         return None
     for candidates in (operations, _under_keys(operations)):
@@ -132,7 +136,7 @@ def _is_pair(value: Any) -> bool:
 
 
 def _has_version(operation: Operation) -> bool:
-    """True if the invocation leaves the version unset and the response could be a `[version value]` pair."""
+    """True if an operation fits the versioned format: invoked with `[nil value]`, and returning `[version value]`."""
     called, answer = operation.value, operation.result
     is_read = STORE[operation.f] == "get"
     if not (_is_pair(called) and called[0] is None) and not (is_read and called is None):
@@ -161,7 +165,10 @@ def _as_store(operation: Operation) -> Operation:
 
 
 def _rows(operations: Sequence[Operation]) -> Conversion | None:
-    """Convert single-value writes and multi-value reads, as of table rows, to operations on a set."""
+    """Convert a history of table rows to operations on a set.
+
+    In such a history each `write` inserts one value, and each `read` returns a list of them.
+    """
     reads = [op.result for op in operations if op.f == "read" and op.known and op.result is not None]
     writes = {same(op.value) for op in operations if op.f == "write"}
     several = all(isinstance(answer, list | tuple | set | frozenset) for answer in reads)

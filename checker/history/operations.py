@@ -95,9 +95,7 @@ def same(value: Any) -> Hashable:
 
 
 def at_first(initial: Mapping[Any, Any], key: Any) -> Any:
-    """Return a key's initial value. A non-string key may appear as its JSON text, since JSON object keys are
-    strings.
-    """
+    """Look up a key's initial value. The key `1` also matches `"1"`, since the keys of a JSON object are strings."""
     if isinstance(key, Hashable) and key in initial:
         return initial[key]
     return initial.get(json.dumps(key, default=str))

@@ -19,10 +19,11 @@ from checker.history.objects import SearchProblem
 from checker.history.operations import Operation
 
 Taken = tuple[int, int, int]
-"""The set of operations linearized so far.
+"""The operations linearized so far, encoded as three integers:
 
-It holds the index of the first operation not yet linearized, a bit set of the later ones that are (indexed as
-in `_slots`), and a bit set of the linearized pending operations.
+- the index of the first completed operation that is not yet linearized;
+- a bit set of the later ones that are linearized, indexed as in `_slots`;
+- a bit set of the linearized pending operations.
 """
 
 
@@ -98,7 +99,10 @@ class RealTime:
         return sorted(ready)
 
     def next_pending(self, done: Taken, among: Sequence[int] | None = None) -> list[int]:
-        """Return the pending operations invoked before the first operation not yet linearized returned."""
+        """Return the pending operations that may be linearized next.
+
+        They must have been invoked by the time that the first remaining completed operation returned.
+        """
         return self._pending.left(done[2], self._upto[done[0]], among)
 
     def after(self, done: Taken, index: int) -> Taken:
@@ -116,7 +120,10 @@ class RealTime:
         return done[0], done[1], done[2] | 1 << index
 
     def has(self, done: Taken, index: int) -> bool:
-        """True if the completed operation has been ordered. Slots are reused, so its invocation time is checked too."""
+        """True if the completed operation has been ordered.
+
+        Operations that do not overlap can share a bit (see `_slots`), so the invocation time is checked too.
+        """
         first, bits, _ = done
         if index < first:
             return True
@@ -154,9 +161,10 @@ def _parts(completed: Sequence[Operation]) -> dict[int, list[int]]:
 
 
 def _windows(completed: Sequence[Operation], parts: Mapping[int, Sequence[int]]) -> list[list[int]]:
-    """For each operation, list itself and the concurrent operations that returned later, in order of return.
+    """Precompute which operations may come next when operation `i` is the first one not yet linearized.
 
-    The first part of a multi-part call represents all of its parts.
+    Entry `i` lists that operation and the concurrent ones that returned later, in order of return. A call
+    that was split up (such as a `drain`) is represented by its first sub-operation.
     """
     windows: list[list[int]] = []
     later = {index for indices in parts.values() for index in indices[1:]}

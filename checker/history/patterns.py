@@ -74,7 +74,10 @@ def _try_assignments(
     options: Mapping[int, Sequence[int | None]],
     meter: Meter,
 ) -> BadPattern | None:
-    """Return None if some assignment of writers has no bad pattern, and otherwise a pattern that covers them all."""
+    """Try every way to match the ambiguous reads with writes. Return None if one of them is causally consistent.
+
+    Otherwise return a bad pattern made of all completed operations.
+    """
     open_reads = [read for read in options if read not in unambiguous]
     waiting: list[dict[int, int | None]] = [dict(unambiguous)]
     while waiting:
@@ -93,7 +96,11 @@ def _try_assignments(
 def _possible_writers(
     operations: Sequence[Operation], completed_count: int, initial: Mapping[Hashable, Any]
 ) -> dict[int, list[int | None]]:
-    """Return the possible writers of each read, starting with the latest one invoked before the read returned."""
+    """Map each read to the writes that it may have seen, likeliest first.
+
+    The likeliest is the latest write that was invoked before the read returned. None represents the initial
+    value.
+    """
     writes: defaultdict[Any, list[int]] = defaultdict(list)
     for index, op in enumerate(operations):
         for value in values_written(op):

@@ -72,11 +72,11 @@ class ProductObject(SequentialObject):
         ]
 
     def overwrites(self, one: Operation, other: Operation) -> bool:
-        """True if there is only one key and, for its object, `other` erases every effect of `one`."""
+        """True if `other` erases every effect of `one`. Always false if there are several keys."""
         return self._only is not None and self._only.overwrites(one, other)
 
     def swaps(self, one: Operation, other: Operation) -> bool:
-        """True if there is only one key and, for its object, `one` can be moved after `other`."""
+        """True if `one` can be moved after `other`. Always false if there are several keys."""
         return self._only is not None and self._only.swaps(one, other)
 
     def _key(self, operation: Operation) -> Hashable:

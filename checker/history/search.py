@@ -160,10 +160,11 @@ class _Moves:
                 yield (~index,), self.order.after_pending(done, index), new
 
     def _if_it_lasts(self, done: Done, state: State) -> Iterator[Move]:
-        """Yield sequences of pending operations followed by a completed one, in which each step depends on the last.
+        """Yield the moves for `Deferral.LASTS`: one or more pending operations, then a completed one.
 
-        A step depends on its predecessor if it was illegal without it, resolves an unknown, or preserves an
-        effect that could not come later. Pending operations that commute are taken in index order.
+        Each operation must depend on the one before it. It does so if it would be illegal without it, if it
+        reveals an unknown value, or if it preserves an effect that could not come later. Pending operations
+        that commute are taken in index order.
         """
         problem, order = self.problem, self.order
         steps, pending_steps, spec = problem.steps, problem.pending_steps, problem.object
@@ -198,10 +199,11 @@ class _Moves:
                 stack.append((extended, new, current, path))
 
     def _just_in_time(self, done: Done, state: State, blocked: list[int]) -> Iterator[Move]:
-        """Yield sequences of pending operations followed by a completed one that the last of them enables.
+        """Yield moves that take pending operations only when a completed operation needs them.
 
-        The completed operation may instead resolve an unknown, which could disable a pending operation that
-        needs another value.
+        Each move is one or more pending operations, then the completed one that they make legal. A read that
+        reveals an unknown value counts too: after it, a pending operation that needs another value would be
+        illegal.
         """
         order, steps, pending_steps = self.order, self.problem.steps, self.problem.pending_steps
         pure = self.problem.pure

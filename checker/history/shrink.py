@@ -76,7 +76,7 @@ def shrink(
 def _shortest_prefix(
     suspects: Sequence[Operation], still: Callable[[Sequence[Operation]], bool | None]
 ) -> list[Operation]:
-    """Return the shortest contradictory prefix whose length is a power of two, or else all suspects."""
+    """Try the first 2, 4, 8, ... suspects, and return the first set that is contradictory, or else all suspects."""
     size = 2
     while size < len(suspects) and not still(suspects[:size]):
         size *= 2

@@ -96,7 +96,7 @@ def _cells(names: list[str], row: list[str], at: Location) -> dict[str, Any]:
 
 
 def _is_rounded(cell: str) -> bool:
-    """True if a number in scientific notation has more integer digits than it shows."""
+    """True if scientific notation hides some digits of an integer, as in `1.23E+15`."""
     match = SCIENTIFIC.fullmatch(cell)
     return match is not None and int(match[2]) > len(match[1] or "")
 

@@ -23,10 +23,10 @@ from checker.history.shrink import Impossible
 
 @frozen
 class Window:
-    """A suffix of a history, starting at time `moment`.
+    """The part of a history from time `moment` onwards.
 
-    It holds the operations invoked from then on, the pending ones that may have taken effect since, and a
-    predicate that is true if they have no valid order.
+    `completed` holds the operations invoked from then on, and `pending` those that may have taken effect
+    since. `impossible` tests whether such operations have no valid order.
     """
 
     completed: Sequence[Operation]

@@ -1,10 +1,13 @@
-"""Check linearizability of a register in O(n log n), if each value that was read was written once.
+"""Check linearizability of a register in O(n log n). This requires that every value that is read was written
+only once.
 
-A write and the reads of its value form a group that is contiguous in every linearization. The group follows
-whatever returned before its last invocation, and precedes whatever was invoked after its first return. Two
-groups conflict if each must precede the other. Without a conflict a linearization exists: the groups whose
-first return precedes their last invocation (forward zones) do not overlap, and every other group fits between
-them.
+A write and the reads of its value form a group, which is contiguous in every linearization. Group A must
+precede group B if some operation of A returned before some operation of B was invoked. Two groups conflict if
+each must precede the other.
+
+Without a conflict, a linearization exists. A group's zone is the time between its first return and its last
+invocation, and is a forward zone if the return comes first. Forward zones then do not overlap, and every
+other group fits between them.
 """
 
 from __future__ import annotations
@@ -60,7 +63,11 @@ def linearize_by_zones(
     touched: Touched,
     meter: Meter,
 ) -> tuple[Operation, ...] | Contradiction | Undecided:
-    """Return a linearization of the completed operations and the pending writes that they read, or a contradiction."""
+    """Return a linearization of a register's history, or a contradiction.
+
+    A pending write is included only if its value was read. Return UNDECIDED if a value that was read has
+    several writers.
+    """
     groups = _groups(completed, pending, initial, touched, meter)
     if not isinstance(groups, list):
         return groups

@@ -46,7 +46,7 @@ CA_KEY_USAGE = x509.KeyUsage(
     decipher_only=False,
 )
 CLUSTER = "urn:quorate:cluster:"
-"""Prefix of the URI that carries the cluster identity in the certificate of a rotated CA."""
+"""Prefix of the URI that holds the cluster's identity. A replacement CA has this URI in its certificate."""
 
 
 @frozen
@@ -128,9 +128,10 @@ def save_key(key: ec.EllipticCurvePrivateKey, stem: Path) -> None:
 
 
 def identity(authority: Path) -> str:
-    """Return a cluster's identity: the hash of its first CA's public key, which later CAs carry over.
+    """Return a cluster's identity, which is the hash of its original CA's public key.
 
-    Returns an empty string if the file is missing, as it may be in a cluster without TLS.
+    A replacement CA stores that hash in its certificate. Returns an empty string if the file is missing, as
+    it may be in a cluster without TLS.
     """
     if not authority.exists():
         return ""

@@ -20,7 +20,7 @@ from impl.cluster.places import place_of
 from impl.services.assembly import NodeConfig
 
 ABSENT_S = 1.0
-"""Seconds after which a client gives up if every node refuses connections and none is starting on this machine."""
+"""Seconds for which all nodes must refuse connections before a client concludes that the cluster is down."""
 SILENT = "does not answer"
 """The role reported for an unreachable node."""
 UNKNOWN = ("Not Found", "there is nothing at this path")
@@ -216,8 +216,10 @@ class Client:
         return [*responses.values()]
 
     def _all_down(self, refused: Mapping[str, float]) -> bool:
-        """True if all nodes have refused connections for `ABSENT_S`, and no local node process might be about
-        to listen.
+        """True if the cluster is evidently down.
+
+        All nodes must have refused connections for `ABSENT_S`. No node process may be running on this machine
+        either, since it could be about to listen.
         """
         return (
             len(refused) == len(self._order)
@@ -226,10 +228,10 @@ class Client:
         )
 
     def _follow_redirect(self, answer: httpx.Response) -> str:
-        """Follow a redirect by trying its target next, unless the client is pinned to one node. Returns a
-        hint that names the target.
+        """Make the target of a redirect the next node to try, and return a hint such as "ask n2".
 
-        The target may have joined after `cluster.toml` was written.
+        A target that is not in `cluster.toml` may have joined later, so it is added, unless the client is
+        pinned to one node.
         """
         target = httpx.URL(answer.headers["Location"])
         leader = target.netloc

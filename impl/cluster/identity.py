@@ -124,8 +124,8 @@ class Identities:
     def introduction(self, nodes: Collection[str]) -> Introduction:
         """Build this node's introduction. A node that has lost its data shares no identities.
 
-        `knows` is included only for the current `nodes`. Otherwise the size would be quadratic in the number
-        of nodes that the cluster has ever had.
+        For former members, which are not in `nodes`, only their own ids are sent. Sending what each of them
+        knew would make the size quadratic in the number of nodes that the cluster has ever had.
         """
         if self.has_lost_data():
             return Introduction(self.me, self.cluster, lost=True)
@@ -178,8 +178,9 @@ class Identities:
         return DataLost(name, self.refused[name])
 
     def record_data_loss(self, introduction: Introduction) -> Changes:
-        """Record that an introduction proves this node has lost its data. Returns records that preserve the
-        fact across restarts.
+        """Record that this node has lost its data, as a peer's introduction has shown.
+
+        Returns the records to write, so that the node still knows after a restart.
         """
         own = self.known[self.me]
         return self.learn({self.me: evolve(own, born=union(own.born, introduction.known[self.me].born))})
@@ -195,8 +196,9 @@ class Identities:
         return {f"{PREFIX}{name}": CODEC.pack(identity, Identity) for name, identity in news.items()}
 
     def refusal(self, name: str) -> DataLost | None:
-        """Return the error for a node that is known to have had an earlier incarnation, or None. The node may
-        have been admitted before.
+        """Return the error that refuses a node if it is known to have lost its data, or else None.
+
+        This can also apply to a node that was admitted earlier.
         """
         known = self.known.get(name)
         return self._refusal(name) if known and len(known.born) > 1 else None

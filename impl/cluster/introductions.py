@@ -83,10 +83,10 @@ class Introductions:
 
 
 def create_guard(host: Host, disk: SQLiteDisk, owner: Owner, log: Log) -> Introductions:
-    """Create the guard for a starting node. At its first start the node gets an incarnation id and is held
-    until `Host.resume`.
+    """Create the guard for a starting node.
 
-    That gives its peers time to report that they knew an earlier incarnation.
+    At its first start, the node gets an incarnation id and sends no messages until `Host.resume`. That gives
+    its peers time to report that they knew an earlier incarnation.
 
     Raises:
         DiskError: if the id cannot be written.

@@ -152,7 +152,7 @@ def listens(folder: Path, name: str) -> bool:
 
 
 def refusals(folder: Path, names: Sequence[str]) -> dict[str, str]:
-    """Return the reason for each of these local nodes that its peers have refused."""
+    """Return the local nodes among `names` that their peers have refused, each with the reason."""
     return {
         name: (folder / name / REFUSED).read_text(encoding="utf-8")
         for name in names

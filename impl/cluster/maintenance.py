@@ -25,9 +25,7 @@ MIN_STREAK = 3
 SIZE_THRESHOLDS = (50, 75, 90, 95)
 """Percentages of the size limit at which a warning is logged."""
 HYSTERESIS = 5
-"""Hysteresis: percentage points by which the size must fall below a threshold before that warning can be
-logged again.
-"""
+"""Percentage points by which the size must drop below a warning threshold before that warning can repeat."""
 DAYS = (30, 14, 7, 3, 1, 0)
 """Days before certificate expiry at which a warning is logged."""
 

@@ -235,7 +235,11 @@ def _join(operator: Operator, name: str, host: str | None, old: str | None, say:
 def _addresses(
     folder: Path, cluster: Settings, membership: MembershipView, name: str, host: str | None
 ) -> Iterator[NodeSettings]:
-    """Yield a new node's addresses: those it already joined with, those of the node it replaces, or fresh ones."""
+    """Choose the peer and client addresses of a new node.
+
+    A node that has already joined keeps its addresses, and a replacement takes those of the old node. Any
+    other node gets unused ports.
+    """
     known = [
         member for label in membership.labels_of(name) if "peers" in (member := membership.members[label])
     ]

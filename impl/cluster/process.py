@@ -52,8 +52,10 @@ from impl.system import die_with_parent, raise_file_limit
 PEER_WAIT_S = 2.0
 """Seconds that a starting node waits for its peers, which may be starting too."""
 SWITCH_INTERVAL_S = 0.0002
-"""The interpreter's thread switch interval. It is short so that request handling does not delay disk writes,
-nor snapshots delay requests.
+"""The interpreter's thread switch interval.
+
+It is short so that no thread holds up another: requests must not delay disk writes, and snapshots must not
+delay requests.
 """
 MEGABYTE = 1_000_000
 DISK_FAILS = "the disk cannot be used: this node stops"

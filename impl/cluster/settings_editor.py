@@ -47,7 +47,7 @@ def edit_nodes(text: str, cluster: Settings) -> str:
 
 
 def _is_unchanged(table: str, before: Mapping[str, object], cluster: Settings) -> bool:
-    """True if a table can be kept as it is: it describes no node, or an unchanged one."""
+    """True if a TOML table needs no edit, because it is not a node's table or that node has not changed."""
     node = NODE.match(table)
     return node is None or cluster.nodes.get(node[1]) == before.get(node[1])
 

@@ -31,7 +31,7 @@ OPENAPI = "/openapi.json"
 PUBLIC = frozenset({OPENAPI, LIVE, READY, LEADS})
 """The paths that need no token."""
 ON_AUTHENTICATED = "welcome"
-"""Key in the ASGI state of a callback to invoke once the client has authenticated."""
+"""The ASGI state key for a callback that runs once the client has authenticated."""
 BYTES = "application/octet-stream"
 
 
@@ -90,10 +90,10 @@ def application(
 
 
 class ExactRoute(Route):
-    """A route that must match the whole path.
+    """A route that handles line feeds in a path correctly.
 
-    Starlette's patterns do not match a line feed inside a name and ignore one at the end of a path, which
-    would make two different names equal.
+    Starlette's patterns reject a line feed inside a name, and ignore one at the end. The names "a" and "a"
+    plus a line feed would then be the same.
     """
 
     def __init__(self, path: str, endpoint: Callable[..., Any], *, include_in_schema: bool = True) -> None:

@@ -180,7 +180,7 @@ class Connection(asyncio.Protocol):
             raise TooManyHeaders
 
     def on_headers_complete(self) -> None:
-        """Count the request, if uvicorn can parse its URL and will therefore pass it to the application."""
+        """Count a new request. One with an invalid URL is not counted, because uvicorn never passes it on."""
         httptools.parse_url(self._url).path.decode("ascii")
         self._requests += 1
 

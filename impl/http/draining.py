@@ -16,7 +16,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 DRAIN_BODY_S = 1.0
 """Seconds spent draining the body of a rejected request. A client that is still sending does not read the response."""
 ANSWERED = "answered"
-"""Key in the ASGI state of a callback to invoke once the request has been answered."""
+"""The ASGI state key for a callback that runs once the request has been answered."""
 ERRORS = 400
 """The lowest HTTP status that counts as an error."""
 

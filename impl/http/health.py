@@ -30,8 +30,10 @@ class Health:
         self._vitals = vitals
 
     def current(self) -> Vitals:
-        """Return the current health. A node whose disk write has outlasted the client timeout is not ready,
-        whatever its service says.
+        """Return the node's current health.
+
+        If a disk write has been stuck for longer than the request timeout, the node is not ready, whatever
+        its service reports.
         """
         figures = self._host.metrics
         vitals = self._vitals() if self._vitals else Vitals("" if figures.turns else STARTS)
@@ -77,8 +79,8 @@ class Health:
 def health_response(trouble: str) -> Response:
     """Build the response to a health check.
 
-    The response closes the connection. A full server evicts unauthenticated connections, which could fail the
-    next check on a reused one.
+    The response closes the connection, so that the next check opens a new one. A reused connection could
+    fail, because a full server evicts unauthenticated connections.
     """
     text = f"not ready: {trouble}\n" if trouble else "ok\n"
     return PlainTextResponse(text, 503 if trouble else 200, {"Connection": "close"})

@@ -29,8 +29,9 @@ def parse_page_query(request: Request) -> tuple[str, str, int]:
 def select_keys(
     keys: Iterable[tuple[str, int | None]], prefix: str, after: str, limit: int
 ) -> dict[str, Any]:
-    """Return the first `limit` keys after `after` that start with `prefix`, with their revisions and a flag
-    for further pages.
+    """Return one page of a key listing: up to `limit` keys that start with `prefix` and sort after `after`.
+
+    In the result, `keys` maps them to their revisions, and `more` is true if another page follows.
     """
     matching = (item for item in keys if item[0].startswith(prefix) and item[0] > after)
     first = nsmallest(limit + 1, matching, key=itemgetter(0))

@@ -142,8 +142,9 @@ class FrameWriter:
         self._writer.write(bytes(HEADER))
 
     def end_cooldown(self, heard_since: float) -> None:
-        """End the resend cooldown if the message predates the peer's current connection, since the reply may
-        have been lost.
+        """Allow the last large message to be resent at once if the peer has reconnected since it was sent.
+
+        The peer's reply may have been lost with the old connection.
         """
         if self._streamed_at <= heard_since:
             self._cooldown_until = 0.0

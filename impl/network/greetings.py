@@ -13,10 +13,10 @@ from impl.network.frames import FrameType, header
 VERSION = 1
 """The version of the wire format. Nodes with different versions refuse each other."""
 GREETS_AS = 1.0
-"""`VERSION` as a float. Older releases send an integer, and accept the float as equal.
+"""`VERSION` as a float, which marks this node as a newer release.
 
-The type thus tells a node whether its peer supports introductions, chunked messages and the newer message
-types, without older releases rejecting the greeting.
+Older releases send an integer, and still accept the greeting because 1.0 == 1. A peer that sends a float
+supports introductions, chunked messages and the newer message types.
 """
 MAX_GREETING = 1024
 REMOVED = b"removed"

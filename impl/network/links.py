@@ -47,8 +47,10 @@ ACK_TIMEOUT_MS = 5000
 MAX_QUEUED = 1 << 17
 """Maximum unsent bytes in the kernel's buffer. Without a limit, heartbeats would queue behind megabytes of snapshot."""
 LASTS_S = 1.0
-"""A connection that closes within this many seconds counts as refused. In TLS 1.3 the client's handshake
-completes before the server checks its certificate.
+"""A connection that closes within this many seconds counts as refused.
+
+A successful handshake is not enough: in TLS 1.3, the client finishes it before the server checks the client's
+certificate.
 """
 REMOVED_REASON = "it says that this node was removed from the cluster"
 
@@ -201,10 +203,10 @@ class Links:
             writer.transport.abort()
 
     async def _answer_introduction(self, frame_writer: FrameWriter, name: str, introduction: bytes) -> None:
-        """Check a peer's introduction and reply with this node's, so that even a refused peer learns why.
+        """Check a peer's introduction, and reply with this node's own.
 
-        A different node with the expected name gets no reply, since it would mistake this connection for its
-        link from this node.
+        A refused peer gets the reply too, so that it learns why. The exception is a different node that has
+        the expected name (`Namesake`), which would conclude that this node is connected to it.
         """
         try:
             await self._meet(name, introduction)

@@ -130,8 +130,9 @@ class Outbox:
         return writer.write(message, *parts)
 
     def _encode(self, writer: FrameWriter, message: Any) -> Sequence[bytes] | None:
-        """Return the encoded message. If it is still being encoded or was just sent, send a keepalive and
-        return None.
+        """Return the encoded message, or send a keepalive in its place and return None.
+
+        The keepalive is sent for a large message that is still being encoded or was sent only recently.
         """
         try:
             if not writer.is_duplicate(message):

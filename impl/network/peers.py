@@ -73,7 +73,7 @@ class Roster(Protocol):
         """
 
     def meet(self, name: str, address: str) -> None:
-        """Record the address of an unknown node that joined later and has just connected."""
+        """Record the address of a new member that has connected before this node learnt that it joined."""
 
     def is_former(self, name: str) -> bool:
         """True if a node has been permanently removed."""

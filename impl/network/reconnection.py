@@ -18,8 +18,9 @@ from impl.network.tls import Refused, Security, explain_connect_error, fetch_cer
 RETRY_S = (0.05, 1.0)
 """The range of seconds before another attempt to connect: exponential backoff, with jitter."""
 MAX_OPERATOR_BACKOFF_S = 10.0
-"""Maximum backoff in seconds when the operator must first replace a certificate or node. An incoming
-connection from the peer ends the wait.
+"""Maximum backoff in seconds after a failure that needs the operator to replace a certificate or node.
+
+An incoming connection from the peer ends the wait.
 """
 TRIES = 5
 """Failed attempts before a peer is logged as down. Nodes that start together need several."""

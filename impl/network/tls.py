@@ -161,7 +161,9 @@ class Security:
         )
 
     def accepts(self, error: Exception) -> bool:
-        """True if a connection error was not caused by a certificate, which only the operator could fix."""
+        """True if a connection error may be temporary. False for a certificate error, which only the operator
+        can fix.
+        """
         mine = isinstance(error, Refused) and self.mine is not None and self.mine.validity_problem("", "")
         return not mine and not isinstance(error, ssl.SSLCertVerificationError)
 

@@ -101,8 +101,10 @@ class Cluster:
                 self.scheduler.after(fault.lasts, lambda: self._partitions.remove(cut))
 
     def _lose_disk(self, fault: LostDisk) -> None:
-        """Wipe a node's disk. The fault is postponed while it could go undetected, and skipped unless a
-        majority of disks would survive.
+        """Wipe a node's disk.
+
+        The fault is postponed until the cluster is able to detect it. It is skipped unless a majority of the
+        disks would survive.
         """
         victim, lost = self._host_at(fault.node), sum(host.disks - 1 for host in self.hosts.values())
         if victim.up and any(host.up and host.memory.is_guarded() for host in self.hosts.values()):

@@ -81,7 +81,8 @@ class Partition:
 class LostDisk:
     """A node crashes and restarts on an empty disk.
 
-    The fault waits until some node reports that all nodes know each other, so the data loss must be detected.
+    The fault is delayed until some node reports that all nodes know each other. From then on, the cluster is
+    required to detect the loss.
     """
 
     at: float
@@ -114,14 +115,14 @@ def draw(faults: Faults, nodes: int, seconds: float, rng: Random) -> tuple[Fault
 
 
 BEFORE, DOWN = (0.1, 1.0), (0.5, 2.0)
-"""Ranges, in seconds, of the partition before a disk loss and of the downtime of other nodes after it."""
+"""Duration ranges in seconds: of the partition before a disk loss, and of the crashes after it."""
 
 
 def worst_case_disk_loss(at: float, nodes: int, rng: Random) -> list[Fault]:
-    """Build the worst case for a disk loss: one node has missed the latest writes, and the others that have
-    them then crash.
+    """Return the sequence of faults that makes a disk loss most dangerous.
 
-    In a cluster of three, the wiped node and the lagging node then form a majority that lacks those writes.
+    One node is partitioned and misses some writes. A second node then loses its disk, and all the others
+    crash. In a cluster of three, the first two now form a majority that lacks those writes.
     """
     victim, lagging, *others = rng.sample(range(nodes), nodes)
     missed = round(min(at, rng.uniform(*BEFORE)), 4)

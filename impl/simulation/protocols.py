@@ -52,7 +52,7 @@ def with_large_bounds(cls: type[Any]) -> Any:
 
 
 def with_constants_of(cls: type[Any], other: Any) -> Any:
-    """Instantiate a protocol with the constants that it shares with `other`."""
+    """Instantiate the protocol `cls`, copying from `other` the value of every constant that both declare."""
     names = {attribute.name for attribute in attrs.fields(cls)}
     constants = attrs.asdict(other, recurse=False)
     return cls(**{name: value for name, value in constants.items() if name in names})
@@ -80,8 +80,8 @@ class ClientRequest:
 class ProtocolSubject:
     """Simulates a protocol on its own, without a service on top.
 
-    Its disks store whole states, and `recover` decides what survives a crash, because a broken protocol may
-    rely on fields that it has not declared durable.
+    The simulated disks store all fields, and the protocol's `recover` decides which survive a crash. This is
+    needed because a broken protocol may rely on fields that it has not declared durable.
     """
 
     def __init__(self, protocol: NodeProtocol[Any, Any, Any, Any, Any, Any]) -> None:

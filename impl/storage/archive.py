@@ -100,7 +100,9 @@ class Archive:
         return fields
 
     def _divided(self, name: str, value: Any) -> Splitter[Any] | None:
-        """Return how a field is split into chunks, or None if it is not. A sequence has one record per item instead."""
+        """Return the `Splitter` that stores a field in chunks, or None. Sequences have none: they get one
+        record per item.
+        """
         return None if isinstance(value, SEQUENCES) else self._codec.splitter(plain_type(self._fields[name]))
 
     # -- to records --
@@ -160,7 +162,10 @@ class Archive:
         return changes
 
     def _items(self, field: tuple[Instance, str], key: str, old: Items, new: Items) -> Changes:
-        """Return deletions for the items removed from either end of a sequence, and records for the appended items."""
+        """Return the record changes that turn the sequence `old` into `new`.
+
+        Items removed from either end are deleted, and appended items are written.
+        """
         first = self._first.get(field, 0)
         cut = count_removed_prefix(old, new)
         same = common_prefix_length(old[cut:], new)

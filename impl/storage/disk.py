@@ -75,8 +75,9 @@ ONE_RECORD = (
     f"{COUNT.format(writes=1, more='new.checksum', keys='new.key')}; "
     f"{INSERT.format('(new.key, new.value, new.checksum)')}; end",
 )
-"""A temporary view that turns a single-record write into one statement instead of four, to cut latency for a
-lone client.
+"""SQL for a temporary view through which one record is written in one statement instead of four.
+
+This cuts latency when there is only one client.
 """
 
 PAGE = 1 << 12
@@ -119,8 +120,10 @@ class Disk(Protocol):
 
 
 class SQLiteDisk:
-    """Stable storage in `node.db`, in a directory that is locked by one process, belongs to `owner`, and is
-    private to the user.
+    """Stable storage in the SQLite database `node.db`.
+
+    The database must belong to the node `owner`. Its directory is locked by one process, and is private to
+    the user.
     """
 
     def __init__(self, directory: Path, owner: Owner = UNKNOWN_OWNER) -> None:
@@ -267,8 +270,8 @@ class SQLiteDisk:
     def _count(self, length: int) -> None:
         """Count a durable write of `length` bytes, and checkpoint if the WAL is large.
 
-        The first write to a new WAL also syncs the write count. The count then exceeds that of the database
-        without its WAL, even after a power failure, so a deleted WAL is detected.
+        After the first write to a new WAL, the write count file is synced too. If the WAL is later deleted,
+        that file is ahead of the database, which reveals the loss even after a power failure.
         """
         self._writes += 1
         self._write_count.set(self._writes, wait=self._log_begins)

@@ -71,7 +71,7 @@ class Files:
 
     @property
     def needs_log(self) -> Path:
-        """Marker that tells older versions the WAL is required. It is removed on a clean shutdown."""
+        """A marker file that tells older versions not to start without the WAL. A clean shutdown removes it."""
         return self.folder / "node.db-needs-wal"
 
     def write_count(self) -> WriteCount:

@@ -165,8 +165,8 @@ class Journal:
     def add(self, batch: Batch) -> Changes:
         """Record the steps of a batch before it is written. Returns records to include in the same write.
 
-        Messages may be sent early only if their steps are in the journal. Otherwise a failed write would
-        leave no record of them.
+        If the steps cannot be journalled, this clears `batch.early`. Otherwise a failed write could leave
+        messages that were sent but never recorded.
         """
         if not batch.steps:
             return {}
@@ -214,8 +214,8 @@ class Journal:
     def _end(self, size: int, why: str) -> None:
         """Truncate the journal to `size` bytes and stop writing it.
 
-        The final line is a start preceded by a gap, so that `quorate validate` does not expect to see the
-        messages that this node sends later.
+        A last line is added that looks like a restart after lost lines. `quorate validate` then accepts that
+        this node's later messages are not in the journal.
         """
         self._file.truncate(size)
         self._ended = True
@@ -238,7 +238,10 @@ class Journal:
 
 
 class NullJournal:
-    """Replaces `Journal` when journalling is off. Each start counts as one line, so a later journal shows a gap."""
+    """Replaces `Journal` when journalling is off.
+
+    Each start of the node still uses up a line number, so a journal that is resumed later shows a gap.
+    """
 
     def __init__(self, folder: Path) -> None:
         self._last = repair_tail(folder / FILE)
@@ -249,7 +252,7 @@ class NullJournal:
         self._pending = {LAST: b"%d" % (max(self._last, int(records.get(LAST, 0))) + 1)}
 
     def add(self, batch: Batch) -> Changes:
-        """Return the updated line counter for the first batch, and nothing afterwards."""
+        """Return the record with the last line number, once per start. Later batches get no records."""
         pending, self._pending = self._pending, {}
         return pending
 
@@ -267,7 +270,9 @@ def repair_tail(file: Path) -> int:
 
 
 def rename_if_outdated(file: Path) -> None:
-    """Rename a journal written by an older version, because the steps that follow belong to a different protocol."""
+    """Move aside a journal written by an older version. This version's steps follow a different protocol and
+    need a new file.
+    """
     if file.exists():
         with file.open("rb") as opened:
             heading = opened.readline()

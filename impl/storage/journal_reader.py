@@ -93,7 +93,10 @@ def read(path: Path, script: JournalCodec) -> list[JournalEntry]:
 
 
 def _turn(path: Path, position: int, step: Stepped, number: int, before: int) -> int:
-    """Validate and return a step's `turn`: either its own line number, or the previous step's turn (`before`)."""
+    """Validate and return a step's `turn`, the line number at which its batch starts.
+
+    It must be the step's own line `number`, or the `turn` of the previous step, `before`.
+    """
     if step.turn in (number, before):
         return step.turn
     why = (

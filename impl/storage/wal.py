@@ -65,7 +65,10 @@ def is_header(header: bytes) -> bool:
 
 
 def has_lost_writes(log: Path, known: WalExtent = WalExtent()) -> bool:
-    """True if a WAL with a valid header has fewer frames than `known`, or has a write after an invalid one."""
+    """True if SQLite would silently drop durable writes from this WAL, whose header must be valid.
+
+    That is so if the WAL has fewer frames than `known` records, or if another write follows a corrupt one.
+    """
     with log.open("rb") as file:
         header = file.read(HEADER.size)
         magic, _, page_size, _, *salts, first, second = HEADER.unpack(header)

@@ -27,7 +27,7 @@ class Clients:
     def __init__(
         self, folder: Path, count: int, seed: int, draw: Callable[[Random, str], op.Operation] | None = None
     ) -> None:
-        """`draw` returns the next operation, which writes the given value if it writes any."""
+        """`draw(rng, value)` returns a random operation. If that is a write, it must write `value`."""
         self._draw = draw or draw_operation
         self.history: list[Event] = []
         self._folder = folder

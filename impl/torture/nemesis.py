@@ -41,8 +41,10 @@ class Nemesis:
         self._left: list[Callable[[str], None]] = []
 
     def strike(self) -> None:
-        """Inject one fault, wait, and heal it. Every type of fault occurs once before any repeats. The
-        method's name is its label in reports.
+        """Inject one fault, wait, and heal it.
+
+        Every type of fault occurs once before any repeats. Reports name a fault after the method that injects
+        it, such as `kills`.
         """
         if not self._left:
             self._left = [self.kills, self.pauses, self.cuts_off, self.slows, self.fills_the_disk_of]
@@ -71,8 +73,8 @@ class Nemesis:
     def adds_one_and_removes(self, name: str) -> None:
         """Add a node, then remove the node `name`.
 
-        The new node takes an unused name for which proxies already exist. Otherwise the cluster would
-        eventually have no proxied link left to cut.
+        The new node takes a free name that already has proxies. With brand-new names, the nodes would
+        eventually all connect directly, and no link could be cut.
         """
         new = min({sender for sender, _ in self._proxies.ways} - self._cluster.nodes.keys())
         self._change(partial(membership.add, self._folder, new, None, tied=True))

@@ -17,7 +17,10 @@ from impl.network.addresses import Address
 
 CHUNK = 1 << 16
 Target = Address | Callable[[], Address | None]
-"""A node's address. For a node that may join or leave, a function that returns the address or None."""
+"""Where a proxy forwards to: an address, or a function that looks it up for a node that may join or leave.
+
+The function returns None if the node has no address.
+"""
 
 
 @define

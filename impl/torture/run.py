@@ -55,10 +55,10 @@ def torture(
     wipe: bool = False,
     tell: Callable[[str], None] = lambda text: None,
 ) -> TortureResult:
-    """Create a cluster in a new folder, and inject faults for some seconds, or until it is stopped, while clients work.
+    """Run a torture test: create a cluster in a new folder, and inject faults while clients send requests.
 
-    With `members`, nodes are also replaced, added and removed. With `wipe`, nodes also lose their disks. `tell` gets a line
-    of progress each minute.
+    The test lasts `seconds`, or until `stopped` returns True. With `members`, nodes are also replaced, added
+    and removed. With `wipe`, nodes also lose their disks. `tell` gets a line of progress each minute.
 
     Raises:
         CallError: on any system but Linux.

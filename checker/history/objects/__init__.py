@@ -41,8 +41,7 @@ UNDECIDED: Final = Undecided.UNDECIDED
 class Contradiction:
     """Operations that have no valid order, whatever the other operations did.
 
-    With `by_answers`, the contradiction relies on the results of the other operations, though not on their
-    timing.
+    If `by_answers` is true, the results of the other operations matter too, but their timing does not.
     """
 
     operations: tuple[Operation, ...]
@@ -57,8 +56,8 @@ Apply = Callable[[State], State]
 class Step:
     """The effect of an operation on a state.
 
-    A `pure` step is read-only, but may resolve a part of the state that was unknown. If it returns the
-    identical state object, it has resolved nothing.
+    A `pure` step is read-only. It may still return a new state, when a read reveals a value that was unknown
+    until then. If it reveals nothing, it returns the same state object.
     """
 
     apply: Apply
@@ -66,17 +65,15 @@ class Step:
 
 
 class Deferral(Enum):
-    """When the search may defer a pending operation, which keeps the search small.
+    """Says when the search may postpone a pending operation, which keeps the search small.
 
-    If a pending operation is followed by one that was legal without it, it could equally have come later or
-    never:
+    Suppose that pending operation P is followed by Q, and Q would also be legal without P. The search can
+    skip this order if P could just as well come later, or never. That depends on the object:
 
-    - FORGETS: always, even if the next operation is also pending, because its write is overwritten or never
-      read.
+    - FORGETS: always, even if Q is pending too, because P's write is overwritten or never read.
     - COMMUTES: pending operations can be reordered among themselves.
-    - LASTS: only if the next operation overwrites all of its writes or commutes with it, as the object
-      decides.
-    - ORDERED: never, because other operations depend on its position.
+    - LASTS: only if Q overwrites all of P's writes or commutes with P, as the object decides.
+    - ORDERED: never, because other operations depend on P's position.
     """
 
     FORGETS = "forgets"
@@ -161,14 +158,19 @@ class SequentialObject(ABC):
         return None
 
     def touches(self, operation: Operation) -> tuple[int | None, set[Any], set[Any]] | None:
-        """Return the state component accessed (None for the whole state), the values read and the values written.
+        """Return what an operation accesses, as (state component, values read, values written).
 
-        Return None if the object cannot be described in this way.
+        The component is None for the whole state. The result is None if the object cannot be described in
+        this way.
         """
         return None
 
     def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
-        """Return states that represent every possible state before `operations`, or None if there are too many."""
+        """Return the starting states to try when nothing is known about what preceded `operations`.
+
+        States that these operations cannot tell apart need only one representative. Return None if there are
+        too many.
+        """
         return None
 
     def freed(self, operation: Operation) -> Operation:
@@ -182,15 +184,18 @@ class SequentialObject(ABC):
         return False
 
     def swaps(self, one: Operation, other: Operation) -> bool:
-        """True if operation `one` can be moved after operation `other`, which is known to be legal without `one`."""
+        """True if `one` followed by `other` can be reordered. The caller knows that `other` is legal without `one`."""
         return False
 
     def needs(self, operation: Operation) -> Hashable:
-        """Return a precondition of a pending operation, as one of the values that `facts` yields, or None."""
+        """Return what must hold for a pending operation to take effect, such as the old value of a compare-and-swap.
+
+        The search looks the result up in `facts`. None means that there is no precondition.
+        """
         return None
 
     def facts(self, state: State) -> Iterable[Hashable]:
-        """Return the preconditions that a state satisfies, without duplicates, for matching against `needs`."""
+        """Return the distinct facts that hold in a state, in the form that `needs` uses for preconditions."""
         return ()
 
     def related(self, one: Operation, other: Operation) -> bool:
@@ -224,7 +229,10 @@ class SequentialObject(ABC):
     def arrange(
         self, problem: SearchProblem, order: Order, meter: Meter
     ) -> tuple[Operation, ...] | Undecided | None:
-        """Return the search's result by a faster, object-specific algorithm, or UNDECIDED if none applies."""
+        """Find a valid order with an algorithm specific to this object, which is faster than the general search.
+
+        Return None if no order exists, or UNDECIDED if no such algorithm applies.
+        """
         return UNDECIDED
 
     def explain(

@@ -29,7 +29,10 @@ from checker.history.wording import format_value
 
 @frozen(cache_hash=True)
 class _Unknown:
-    """An account with an unknown initial balance: the net change so far, and a lower bound on that balance."""
+    """An account whose initial balance is unknown.
+
+    `added` is the net change so far, and `least` is a lower bound on the initial balance.
+    """
 
     added: int = 0
     least: int = 0

@@ -22,8 +22,8 @@ from checker.history.versions import UnknownVersion, lowest_next, may_be
 class Lock(SequentialObject):
     """A lock that one process holds at a time.
 
-    `acquire` may return a fencing token, which increases with each holder. A `release` whose value is a token
-    releases the lock held under that token, so an expired lease is a `release` by another process.
+    `acquire` may return a fencing token, which increases with each holder. Any process may `release` the lock
+    by passing the holder's token. This is how a history records that a lease expired.
     """
 
     name: ClassVar[str] = "lock"
@@ -58,7 +58,7 @@ class Lock(SequentialObject):
         return Step(lambda state: (None, token) if state[0] and may_be(state[1], token) else NO)
 
     def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
-        """Return the states in which the lock is free, or held by one of these processes or by any other."""
+        """Return one state for each possible holder: none, each process in `operations`, and some other process."""
         holders = dict.fromkeys([*(op.process for op in operations), "somebody else"])
         return [(None, UnknownVersion(-1)), *((("held", holder), UnknownVersion(-1)) for holder in holders)]
 
@@ -69,9 +69,10 @@ class Lock(SequentialObject):
     def relevant_pending(
         self, pending: Sequence[Operation], completed: Sequence[Operation]
     ) -> Sequence[Operation]:
-        """Return the pending acquires that a completed release needs, and the releases of locks that may be held.
+        """Return the pending acquires and releases that could explain a completed operation.
 
-        An acquire followed by its release explains nothing, unless another acquire found the lock held.
+        An acquire matters if a completed release needs it, and a release matters if its lock may be held. If
+        any acquire found the lock taken, all pending operations matter.
         """
         if any(op.f == "acquire" and op.result is False for op in completed):
             return pending

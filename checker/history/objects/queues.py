@@ -74,10 +74,10 @@ class Queue(SequentialObject):
         return None if self.start else QueuePruning(completed, pending)
 
     def freed(self, operation: Operation) -> Operation:
-        """Make an operation pending but keep its dequeued value.
+        """Make an operation pending, but keep the value that it dequeued.
 
-        This is sound because removing all operations on a value from a valid queue history leaves a valid
-        one.
+        This cannot create a false violation: a valid queue history stays valid if all operations on one value
+        are removed.
         """
         was_empty = operation.f == "dequeue" and operation.known and operation.result is None
         return evolve(operation, outcome=Outcome.FAIL if was_empty else Outcome.UNKNOWN)
@@ -89,9 +89,10 @@ class Queue(SequentialObject):
     def relevant_pending(
         self, pending: Sequence[Operation], completed: Sequence[Operation]
     ) -> Sequence[Operation]:
-        """Drop pending enqueues whose value was never seen dequeued, and dequeues of values never enqueued.
+        """Return the pending operations that could explain a completed one.
 
-        Such an enqueue could only block other values.
+        An enqueue is dropped if no completed dequeue returned its value, since it could only block other
+        values. A dequeue is dropped if its value was never enqueued.
         """
         dequeued = {same(op.result) for op in completed if op.f == "dequeue"}
         values = dequeued.union(self.start, (same(op.value) for op in completed if op.f == "enqueue"))

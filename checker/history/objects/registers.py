@@ -84,7 +84,10 @@ class Cell(SequentialObject):
     def relevant_pending(
         self, pending: Sequence[Operation], completed: Sequence[Operation]
     ) -> Sequence[Operation]:
-        """Return the pending writes whose value is read by a completed operation, or by another such write."""
+        """Return the pending writes whose value was observed.
+
+        A completed operation may observe the value directly, or through a chain of pending compare-and-swaps.
+        """
         if any(map(is_rejected, completed)):
             return pending  # any other value could explain a failed condition
         wanted = {value for op in completed for value in values_read(op)}
@@ -143,7 +146,7 @@ class VersionedKeyValue(KeyValue):
         self.start = (same(initial), 0 if initial is None else UnknownVersion(1))
 
     def step(self, operation: Operation) -> Step | None:
-        """Return the step on the value, extended with the constraints on its version."""
+        """Return the step of an operation, which checks and updates both the value and its version."""
         plain = super().step(operation)
         if plain is None:
             return None

@@ -113,7 +113,9 @@ class Set(SequentialObject):
         return growth.schedule(_in_real_time([*completed, *growth.needed(pending)], reached), reached)
 
     def _simplify(self, contradiction: Contradiction, completed: Sequence[Operation]) -> Contradiction:
-        """Simplify two incomparable reads to an add and a later read that misses it, if possible."""
+        """Replace a contradiction between two reads with a clearer one, if possible: an add, and a later read
+        that misses it.
+        """
         if len(contradiction.operations) == 2:
             one, other = contradiction.operations
             for read, beside in ((one, other), (other, one)):
@@ -200,14 +202,16 @@ Link = tuple[Any, Operation, Iterable[Any]]
 """An operation's identifier, the operation, and the identifiers of its predecessors."""
 
 Reached = dict[Any, tuple[int, Operation]]
-"""For each operation, a lower bound on its position (rank) in the set's growth order, and the operation that
-forces that bound.
-"""
+"""Maps each operation to its earliest possible rank (see `Growth`) and the operation that forces that rank."""
 
 
 @frozen
 class Growth:
-    """The order in which reads saw a set grow. A rank is a position in that order: even for values, odd for reads."""
+    """The order in which a grow-only set gained its values, as its reads reveal.
+
+    A rank is a position in that order. The values of the first read have rank 0 and the read has rank 1. The
+    new values of the second read have rank 2, and so on.
+    """
 
     spec: Set
     ranks: Mapping[Hashable, int]
@@ -281,17 +285,17 @@ class Growth:
         return tuple(op for _, _, op in sorted(order, key=lambda item: item[:2]))
 
     def _too_late(self, add: Operation, witness: Operation) -> Contradiction:
-        """Return the operations showing that an add was forced to come after the first read of its value."""
+        """Return the contradiction for an add that must come after a read that already saw its value."""
         if witness.f == "read":
             return Contradiction((witness,))
         return Contradiction((witness, self.reads[self._rank(add) // 2]))
 
 
 def _in_real_time(operations: Iterable[Operation], reached: Reached) -> Iterator[Link]:
-    """Yield each operation with the real-time predecessor that is latest in the growth order, which subsumes
-    the others.
+    """Yield each operation with the one predecessor that constrains it most.
 
-    The caller fills in `reached` during the iteration.
+    Of the operations that returned before it was invoked, that is the one with the highest rank. The caller
+    fills in `reached` during the iteration.
     """
     running: list[tuple[float, int]] = []
     highest: int | None = None

@@ -203,7 +203,10 @@ def _compose(parts: Sequence[Part], name: Hashable) -> Apply:
 
 
 def _propagate_version(cells: list[Any], old: Version, new: Version, *, read_only: bool) -> bool:
-    """Propagate new information about a shared version to the other keys. Return False on a contradiction."""
+    """Copy what was learnt about one key's unknown version to the keys that the same transaction wrote.
+
+    Return False on a contradiction.
+    """
     if not isinstance(old, UnknownVersion) or old.shared is None or old == new:
         return True
     if not read_only:  # a later version

@@ -126,7 +126,10 @@ class Transactions(SequentialObject):
         return by_key
 
     def _seen(self, read: Access, before: KeyAccess) -> KeyAccess | None:
-        """Merge a read into the transaction's earlier accesses to its key. Return None if they are inconsistent."""
+        """Add a read to the record of what the transaction has done with that key.
+
+        Return None if the read contradicts the transaction's own earlier reads or writes.
+        """
         observed: Any = read.value
         if read.key in self.lists:
             own_writes = len(before.wrote)
@@ -173,7 +176,7 @@ class Transactions(SequentialObject):
     def relevant_pending(
         self, pending: Sequence[Operation], completed: Sequence[Operation]
     ) -> Sequence[Operation]:
-        """Return the pending transactions that wrote a value that a completed one read."""
+        """Return the pending transactions that have a write which some completed transaction observed."""
         read: set[tuple[Hashable, Hashable]] = set()
         for op in completed:
             for access in self.accesses(op):

@@ -12,7 +12,7 @@ class Pruning(Protocol):
     """False if the rule does not apply to this history; its methods are then not called."""
 
     def is_dead_end(self, order: Any, done: Any, index: int, state: Any, new: Any) -> bool:
-        """True if taking the completed operation at index `index`, from `state` to `new`, is a dead end."""
+        """True if no valid order can continue with completed operation `index`, which changes `state` to `new`."""
 
     def is_dead_end_pending(self, order: Any, done: Any, index: int, state: Any, new: Any) -> bool:
-        """True if taking the pending operation at index `index`, from `state` to `new`, is a dead end."""
+        """True if no valid order can continue with pending operation `index`, which changes `state` to `new`."""

@@ -44,7 +44,11 @@ def find_overtaking(
 def _witnesses(
     completed: Sequence[Operation], pending: Sequence[Operation], enqueued: Counter[Hashable]
 ) -> list[tuple[float, Operation]]:
-    """Pair each dequeue with the invocation time of its value's enqueue, or its own if it found the queue empty."""
+    """Return (time, dequeue) pairs: any value enqueued before that time must leave the queue before that dequeue.
+
+    The time is when the dequeued value's enqueue was invoked. If the dequeue found the queue empty, it is
+    when the dequeue itself was invoked.
+    """
     called = {same(op.value): op.called for op in chain(completed, pending) if op.f == "enqueue"}
     witnesses = []
     for op in completed:
@@ -56,7 +60,9 @@ def _witnesses(
 
 
 class _Later:
-    """An index of timestamped operations, for finding the earliest return among those after a given time."""
+    """An index of (timestamp, operation) pairs. It finds the first operation to return among those with a
+    later timestamp than a given one.
+    """
 
     def __init__(self, entries: Iterable[tuple[float, Operation]]) -> None:
         ordered = sorted(entries, key=lambda entry: entry[0])

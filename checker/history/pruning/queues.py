@@ -47,8 +47,9 @@ class QueuePruning:
         self._skip = self._all_before(len(completed))
 
     def _all_before(self, count: int) -> list[int]:
-        """For each operation index, count the leading entries of `_deadlines` that belong to earlier
-        operations and can be skipped.
+        """Precompute where a scan of `_deadlines` can start for each operation index.
+
+        The entries before that point all belong to earlier operations.
         """
         skip, at = [], 0
         for index in range(count + 1):
@@ -58,11 +59,15 @@ class QueuePruning:
         return skip
 
     def is_dead_end(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
-        """True if an operation not yet linearized must finish before this operation's value can be dequeued."""
+        """True if this enqueue comes too early.
+
+        Its value would block the queue: some remaining operation must finish before that value can be
+        dequeued.
+        """
         return self._early(order, done, self._from[index], index, -1)
 
     def is_dead_end_pending(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
-        """True if an operation not yet linearized must finish before this pending operation's value can be dequeued."""
+        """True if this pending enqueue comes too early, by the same test as `is_dead_end`."""
         return self._early(order, done, self._from_pending[index], -1, index)
 
     def _early(self, order: Any, done: Any, begins: float, index: int, pending_index: int) -> bool:

@@ -1,7 +1,7 @@
-"""Prune an order that overwrites a value that a later operation must read and no remaining operation writes.
+"""Prune an order that overwrites a value too early.
 
-This makes long register histories fast to check: a write that is ordered too early is detected immediately,
-rather than at the read that misses the value.
+A value is overwritten too early if a remaining operation must read it and none can write it again. Detecting
+this at the write, rather than at the read that misses the value, makes long register histories fast to check.
 """
 
 from __future__ import annotations
@@ -50,12 +50,13 @@ class RegisterPruning:
                 self._values[part, value].written_pending.append(index)
 
     def is_dead_end_pending(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
-        """Return False: a pending operation is only taken just before one that needs it, so it is never too early."""
+        """Return False. A pending write is never too early, because the search takes it only when it is needed."""
         return False
 
     def is_dead_end(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
-        """True if taking this completed operation now overwrites a value that must still be read and cannot
-        be rewritten.
+        """True if this completed operation overwrites a value that is still needed.
+
+        A value is still needed if a remaining operation must read it and none can write it again.
         """
         part = self._parts[index]
         value = state if part is None else state[part]

@@ -1,8 +1,8 @@
-"""Prune an order in which a later read of a string cannot return its value.
+"""Prune an order of string writes that makes a later read impossible.
 
-If each value is written once and a read splits into written values in only one way, the read determines the
-string after each of those writes. A prefix of such a read must not be overwritten before the read, because it
-cannot be restored.
+Suppose that "a" and "b" are each written once, and a read returns "ab". The string must then be "a" after the
+first write and "ab" after the second. It must not be overwritten before the read, because it cannot be
+restored. The rule applies only if a read splits into written values in exactly one way.
 """
 
 from __future__ import annotations

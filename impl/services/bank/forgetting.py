@@ -28,7 +28,9 @@ def marker_cutoff(instance: Instance) -> str | None:
 
 
 def timestamp_of(instance: Instance) -> str | None:
-    """Return the timestamped number of a transfer or end marker, or None if the transaction is kept forever."""
+    """Return the UUIDv7 that dates a transfer or an end marker. A transaction without one gives None and is
+    kept forever.
+    """
     return marker_cutoff(instance) or date_of(instance)
 
 
@@ -55,7 +57,7 @@ class Forgetting:
         return date is not None and date <= self._rejected_through and not self._is_known(instance)
 
     def may_end(self, end: Instance) -> bool:
-        """True if no transaction that this end marker would delete is still undecided here."""
+        """True if this bank has decided every transaction that the end marker would delete."""
         last = marker_cutoff(end)
         return last is not None and all(date > last for date in self._undecided.values())
 
@@ -97,8 +99,9 @@ class Forgetting:
         return instance in self._undecided or instance in self._decided
 
     def _update_rejected(self, instance: Instance) -> None:
-        """Update the cutoff up to which transactions are rejected, so that it covers every end marker that
-        has not aborted.
+        """Recompute the transfer number up to which new transactions are rejected.
+
+        It is the highest cutoff of any end marker that has committed or may still commit.
         """
         if marker_cutoff(instance):
             ends = (date for name, date in self._undecided.items() if marker_cutoff(name))

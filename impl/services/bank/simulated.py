@@ -33,7 +33,10 @@ class Customer(User):
 
     @classmethod
     def over(cls, cluster: Cluster, history: History) -> bool:
-        """Return True once all transfers are decided, and then add the auditor's reads to the history."""
+        """Return True if the run can end: all banks are up and all transfers are decided.
+
+        In that case, also add the auditor's reads to the start and the end of the history.
+        """
         banks = [cast(BankService, host.parts.service) for host in cluster.hosts.values()]
         decided = all(
             host.up and not bank.undecided for host, bank in zip(cluster.hosts.values(), banks, strict=True)

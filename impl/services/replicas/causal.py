@@ -36,10 +36,11 @@ UNBOUNDED = 1 << 62
 """An effectively unlimited number of writes per replica. Only a model needs a real bound."""
 BATCH = 1000
 MAX_SIZE = 128 << 20
-"""Byte limit for the latest writes to all keys, and separately for writes that other replicas may be missing.
+"""Size limit in bytes for each of a replica's two tables.
 
-Client writes beyond the limit are rejected. Replicated writes are always accepted, since their origin
-enforced the same limit.
+One table holds the latest write to each key, and the other the writes that peers may be missing. Client
+writes beyond the limit are rejected. Replicated writes are always accepted, since their origin enforced the
+same limit.
 """
 OVERHEAD = 1000
 """Memory overhead of a write in bytes, beyond its key and value, rounded up."""
@@ -139,7 +140,7 @@ def status(host: Host) -> dict[str, Any]:
 
 
 def vitals(host: Host) -> Vitals:
-    """Return the replica's health. Of its two size-limited tables, the fuller one is reported."""
+    """Return the replica's health. The reported size is that of the larger of its two tables (see `MAX_SIZE`)."""
     local = host.node.states.get("")
     if local is None or not host.metrics.turns:
         return Vitals(STARTS, limit=MAX_SIZE)

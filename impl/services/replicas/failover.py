@@ -95,7 +95,9 @@ class Backups(ReplyService):
         return None if primary is None else self._urls[self._names[primary]]
 
     def after_write(self, batch: Batch) -> Iterable[Input]:
-        """Record the sender of the latest write in the current epoch as the register's primary."""
+        """Update the known primary of each register. It is the node that last replicated a write in the
+        current epoch.
+        """
         for step in batch.steps:
             instance = step.instance
             if step.after.epoch != step.before.epoch:

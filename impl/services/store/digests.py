@@ -26,8 +26,9 @@ have no digest.
 
 @frozen(eq=False)
 class OpaqueState:
-    """A placeholder for a state that is known only by its digest, or not at all. It equals any state that it
-    could represent.
+    """A placeholder for a store state, with at most a digest of its contents.
+
+    It compares equal to another state unless both have digests and they differ.
     """
 
     digest: str | None = None

@@ -39,11 +39,9 @@ FIRST_TERM = 1
 MIN_GAP = 1 << 32
 """Minimum number of revisions to skip, since the old cluster may have kept running after the export."""
 LAP = 1 << 42
-"""The increment, in microseconds (51 days), that is added to the clock-derived revision until it is far
-enough ahead of the export's revision.
-"""
+"""The step, in microseconds (51 days), by which `next_revision` moves a starting revision that is too low."""
 MAX_TIME_US = 1 << 52
-"""Cap on the clock-derived revision, because some languages round integers above 2^53."""
+"""Upper limit on the timestamp used as a starting revision, because some languages round integers above 2^53."""
 
 
 def next_revision(revision: int, now_us: int) -> int:

@@ -24,7 +24,7 @@ WATCH = "watch"
 MAX_KEY = "\U0010ffff"
 """A string that sorts after every key."""
 OBJECTS = {COUNTS: "counter", "transfer": "bank", "read": "bank"}
-"""Maps each operation that is not on keys to its history object."""
+"""Maps operation names to the object that they are checked against. All other operations belong to `kv`."""
 
 
 def invocation_event(process: int, time: float, operation: op.Operation) -> Event:
@@ -221,8 +221,9 @@ def find_token_violation(history: list[Event]) -> str | None:
 
 
 def watch_event(process: str, time: float, after: int, upto: int, changes: Iterable[Change]) -> Event:
-    """Return the history event for a watcher of all keys that received the changes from `after` (exclusive)
-    to `upto`.
+    """Return the history event for the changes that a watcher of all keys received.
+
+    The event covers the revisions above `after`, up to and including `upto`.
     """
     items = [
         (change.revision, change.key, None if change.value is None else change.value.decode())

@@ -29,8 +29,8 @@ RETRY_S = 1.0
 def wait_ms(state: State, clock: int, read_ms: int) -> int | None:
     """Return the milliseconds until the next clock update is due, or None if there are no leases.
 
-    If the log's latest reading came from another clock, an update is due at once, because time is measured
-    only between two readings of the same clock.
+    An update is due at once if the log's latest reading came from another clock, such as the previous
+    leader's. Time only advances between two readings of the same clock.
     """
     if not state.due:
         return None

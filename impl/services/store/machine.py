@@ -114,13 +114,16 @@ def apply(state: State, request: op.Request) -> Outcome:
 
 
 def cached_bytes(answer: op.Answer) -> int:
-    """Return the bytes that a cached result adds to its session, beyond `RECORD_BYTES`."""
+    """Return the size of the values in a session's cached result. They are charged on top of `RECORD_BYTES`."""
     entries = answer.found if isinstance(answer, op.Committed | op.Unmet) else ()
     return sum(len(entry.value) for entry in entries if entry is not None)
 
 
 def advance_clock(state: State, request: op.Request) -> State:
-    """Advance the state's time by however much the request's clock has advanced since its last reading."""
+    """Advance the store's time to the request's clock reading, and expire any keys that are due.
+
+    The first reading from a different clock only sets a new baseline.
+    """
     if request.clock != state.clock:
         return evolve(state, clock=request.clock, read_ms=request.read_ms)
     elapsed = request.read_ms - state.read_ms
@@ -144,8 +147,10 @@ def perform(state: State, operation: op.Operation) -> Outcome:
 
 
 def is_read(operation: op.Operation, session: int = 0) -> bool:
-    """True if an operation never changes the state. In a session, even adding 0 counts as a write, since its
-    serial number is recorded.
+    """True if an operation never changes the state.
+
+    Adding 0 to a counter is a read only outside a session, because a session records the request's serial
+    number.
     """
     match operation:
         case op.Get() | op.List() | op.Transact(writes=()):

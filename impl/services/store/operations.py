@@ -139,7 +139,9 @@ class Entry:
 
 @frozen
 class Everything:
-    """The result of `List`. Only the node that received the request filters it, so other nodes do no work."""
+    """The result of `List`: all entries, unfiltered. Only the node that replies to the client spends time
+    filtering them.
+    """
 
     entries: Table[str, Entry]
     revision: int = 0  # of the store

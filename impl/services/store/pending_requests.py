@@ -42,7 +42,9 @@ class PendingRequests:
             caller.refuse(done=False)  # overwritten by another leader's entry
 
     def skipped(self, last: int) -> None:
-        """Report an unknown outcome for all requests up to index `last`, which an installed snapshot covers."""
+        """Fail the requests up to index `last` with an unknown outcome, because a snapshot has replaced their
+        entries.
+        """
         for index in [index for index in self._bytes if index <= last]:
             self._release_bytes(index)
         for index in [index for index in self._requests if index <= last]:

@@ -38,10 +38,10 @@ def with_store_log(
     *,
     journal: int = VERSION,
 ) -> type[SnapshotServer]:
-    """Subclass a Raft server so that a snapshot of the store's state replaces the prefix of its log.
+    """Return a subclass of the Raft server `server` whose snapshots hold the store's state.
 
-    The result also inherits the behaviour of `usual`, except where `server` overrides it. `journal` selects
-    the protocol of that journal version.
+    The subclass inherits from `usual` too, but `server` takes precedence. `journal` is a journal version, and
+    selects the protocol that nodes of that version ran.
     """
 
     # Other server classes do not track responsive peers or learners.
@@ -109,7 +109,10 @@ def encode_command(
 
 
 ENCODED: dict[bytes, op.Request] = {}
-"""Short writes that this process has encoded but not yet applied, so that the leader need not decode them again."""
+"""A cache from encoded commands to their requests, so that the leader need not decode its own commands.
+
+It holds short writes until they are applied.
+"""
 MAX_ENCODED = 10_000
 MAX_CACHED_BYTES = 1000
 """Maximum size in bytes of a command that is cached."""

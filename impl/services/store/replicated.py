@@ -89,8 +89,10 @@ class Replicated(Service):
             self._roster.follow(log_of(server).configuration, is_settled=is_committed)
 
     def before_write(self, batch: Batch) -> Iterable[Input]:
-        """Replicate new requests immediately. A learner that is far behind compacts first, so it writes only
-        the resulting state.
+        """Trigger a heartbeat, so that a leader replicates new requests immediately.
+
+        A learner that is far behind triggers a compaction instead, so that it writes a snapshot and not every
+        entry.
         """
         if self._roster is not None:
             for step in batch.steps:  # a step may send to nodes that only its own log names
@@ -111,10 +113,10 @@ class Replicated(Service):
         return early_steps(batch)
 
     def during_write(self, batch: Batch) -> None:
-        """Reply to committed requests while the batch is being written.
+        """Reply to committed requests without waiting for the current write.
 
-        This happens only if the batch's messages are sent before the write, in which case the committed
-        entries are already durable on this node.
+        This applies only to a batch whose messages are sent early. Its committed entries are then known to be
+        durable on this node already.
         """
         if batch.early:
             self._apply(server_of(self._node))
@@ -154,10 +156,10 @@ class Replicated(Service):
         return [*elections, *heartbeats(server, self._sent), *self._compactions(server)]
 
     def _compactions(self, server: StoreState) -> list[Input]:
-        """Return a compaction timeout if one is due.
+        """Return a timeout that triggers log compaction, if one is due.
 
-        Before a long compaction, a leader tries once to transfer leadership, because its followers have been
-        compacting all along.
+        A leader that faces a long compaction first tries once to transfer leadership. Its followers have been
+        compacting all along, so they can serve clients meanwhile.
         """
         due = compactions(self._node.me, server, *self._limits(server))
         if not due or server.role is not Role.LEADER or self._earlier_keys < MANY_KEYS:
@@ -192,10 +194,10 @@ class Replicated(Service):
         return any(names.get(node) in connected for node in lagging)
 
     def _entries_to_retain(self, server: StoreState) -> int:
-        """Return how many entries are cheaper to retain than to send another snapshot: two per key or
-        kilobyte of the store.
+        """Return how many log entries the leader should keep for a lagging peer.
 
-        Otherwise a node that installs a large snapshot would need the next one as soon as it finished.
+        Without them, a peer that installs a large snapshot would need another one as soon as it finished.
+        Entries are cheaper than a snapshot up to about two per key, or per kilobyte, of the store.
         """
         is_short = 2 * (server.commit_index - server.covered) < self.max_log * self.patience
         if is_short or not self._has_lagging_peer(server):

@@ -70,7 +70,7 @@ class Roster:
             self._callback(self._addresses)
 
     def expect(self, members: Configuration | None) -> None:
-        """Add the nodes of a configuration that is not durable yet. No node is dropped until it commits."""
+        """Add the nodes of a new configuration before it is written to disk. Removals wait until it commits."""
         if members is not None and members is not self.members:
             self.follow(members, is_settled=False)
 
@@ -82,7 +82,7 @@ class Roster:
             self._callback(self._addresses)
 
     def is_former(self, label: str) -> bool:
-        """True if a node was permanently removed, or its label claims a number assigned to another node."""
+        """True if a label no longer belongs to a member: the node was removed, or its number went to another node."""
         if not self.is_settled:
             return False
         if number := number_in(label):

@@ -57,7 +57,7 @@ class RunningMembership(Rules):
         return super().is_quorum(server, nodes & self.voters(server))
 
     def advance_commit(self, leader: StoreState) -> StoreState:
-        """Advance the commit index, with a fast path for when no majority has the next entry."""
+        """Advance the commit index. As a fast path, return at once if the next entry is not on a majority."""
         if not self.is_replicated(leader, leader.commit_index + 1):
             return leader
         return super().advance_commit(leader)

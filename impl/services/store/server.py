@@ -117,8 +117,10 @@ class StoreNode:
             caller.refuse(done=False)
 
     async def is_current(self, beats: int) -> bool:
-        """True if this node is in contact with the cluster: it is a confirmed leader, or has received more
-        than `beats` heartbeats.
+        """True if this node is still in contact with the cluster.
+
+        A leader must get its leadership confirmed. Any other node must have received a heartbeat since its
+        count of them was `beats`.
         """
         if server_of(self.host.node).role is not Role.LEADER:
             return self.service.beats > beats

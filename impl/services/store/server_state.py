@@ -60,8 +60,9 @@ def to_stored(server: Compacted) -> StoredServer:
 
 
 def representation_of(state_type: type[Compacted]) -> Representation[Any]:
-    """Return the serialised representation for a server state class. Fields that earlier versions lack are
-    volatile and omitted.
+    """Return the conversion between a Raft server's state and `StoredServer`.
+
+    Fields added since earlier versions are all volatile, so they are not stored.
     """
 
     def from_stored(record: StoredServer) -> Compacted:

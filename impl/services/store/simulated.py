@@ -174,8 +174,10 @@ class SimulatedWatcher:
         self._watcher: Watcher | None = None
 
     def poll(self) -> None:
-        """Poll for changes, first switching nodes if necessary or at random. The new node must have reached
-        the same revision.
+        """Fetch new changes and record them in the history.
+
+        The watcher first switches nodes if it has to, and sometimes at random. It only picks a node that has
+        reached its revision.
         """
         self._cluster.scheduler.after(self._cluster.rng.uniform(*POLL_S), self.poll)
         services = [cast(Replicated, host.parts.service) for host in self._cluster.hosts.values() if host.up]
@@ -225,8 +227,9 @@ class SimulatedStore(ServiceSubject):
         super().__init__("store", Client, server)
 
     def pace(self, rng: Random) -> Delays:
-        """Add timers for leadership transfers and for elections without pre-vote, which operators and
-        upgrades cause.
+        """Return the timeout ranges, with extra timers for leadership transfers and elections without pre-vote.
+
+        In a real cluster, operators and upgrades cause those events.
         """
         return {**super().pace(rng), Transfer.TRANSFER: TRANSFER_S, Candidacy.AT_ONCE: AT_ONCE_S}
 

@@ -131,8 +131,10 @@ class CompactedLog:
         return hash((self.snapshot, self.entries))
 
     def __getitem__(self, key: Any) -> Any:
-        """Index or slice the log. Supports the last covered entry, later entries and slices of them, and
-        prefixes of the log.
+        """Index or slice the log as if it were a tuple of all entries.
+
+        Of the entries in the snapshot, only the last can be read. A slice must start after the snapshot, or
+        be a prefix that includes all of it.
         """
         covered, entries = self.snapshot.length, self.entries
         if isinstance(key, int):

@@ -89,8 +89,9 @@ def find_node_folders(folder: Path) -> list[Path]:
 
 @frozen
 class Survivors:
-    """What survives of a cluster: the node with the most up-to-date log, and the nodes that never lost a
-    write or a disk.
+    """The nodes that could be read from a stopped cluster.
+
+    `best` has the most up-to-date log. `whole` holds the intact nodes, which never lost a write or a disk.
     """
 
     best: StoppedNode

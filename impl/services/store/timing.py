@@ -23,21 +23,23 @@ MAX_LOG = 1024
 MAX_BYTES = 16 << 20
 """Size in bytes of the applied entries that triggers a compaction."""
 KEY_BYTES = 2000
-"""Bytes charged for each key that a multi-key entry changes. Compaction writes one record per changed key
-while all clients wait.
+"""Bytes that each key of a multi-key entry counts towards `MAX_BYTES`.
+
+Keys are counted because compaction writes one record per changed key, while all clients wait.
 """
 LAG_FACTOR = 16
 """Factor by which a leader's log may exceed the compaction limits while a peer is lagging."""
 MANY_KEYS = 50_000
-"""Number of changed keys that take about a second to write. A leader that retained its log for a peer may
-have far more.
+"""Number of changed keys from which a compaction counts as long: writing them takes about a second.
+
+A leader that delayed compaction for a lagging peer may have far more.
 """
 MAX_RETAINED = 1 << 18
 """Maximum number of entries that a leader retains for a peer that is catching up."""
 MAX_LAG = 1000
 """Maximum lag, in entries, at which a node counts as nearly caught up. Clients may be appending all the time."""
 MAX_BATCH = 256
-"""Number of batched requests at which a leader writes even though it cannot send them yet."""
+"""Maximum number of requests that a leader collects while it waits to send them. It then writes them anyway."""
 
 
 def is_better_candidate(step: Step, node: Node, leader: NodeId | None) -> bool:
@@ -60,16 +62,19 @@ def is_better_candidate(step: Step, node: Node, leader: NodeId | None) -> bool:
 
 
 def heartbeats(server: StoreState, sent: int) -> list[Input]:
-    """Return a heartbeat timeout to fire now if the leader has unsent entries and its log is committed up to
-    index `sent`.
+    """Return a timeout that makes the leader send its new entries now, or an empty list.
+
+    `sent` is the last index already sent. New entries wait until that index is committed.
     """
     should_send = server.role is Role.LEADER and len(server.log) > sent <= server.commit_index
     return [Input("", Timeout(Timer.HEARTBEAT))] if should_send else []
 
 
 def is_still_batching(steps: Sequence[Step], sent: int) -> bool:
-    """True if the leader can keep batching: the batch is small, only appends requests, and index `sent` is
-    not yet committed.
+    """True if the leader should collect more requests before it writes the batch.
+
+    It does so while the entries already sent, up to index `sent`, are uncommitted. The batch must be small
+    and hold only client writes.
     """
     return (
         0 < len(steps) < MAX_BATCH
