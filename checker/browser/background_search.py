@@ -126,7 +126,7 @@ class BackgroundSearch:
 
 
 def _describe_no_violation(result: Result) -> str:
-    """Describe what a search without a violation does and does not establish."""
+    """Return the message for a search that found no violation, including any limit that weakens the result."""
     states = 0 if result.states is None else result.states.distinct
     explored = f"{counted(states, 'state')} explored"
     if result.stopped:

@@ -19,7 +19,7 @@ MAX_DIFFERENCES = 12
 
 
 def alike(model: Model[Any], cls: type[Model[Any]]) -> Model[Any]:
-    """Instantiate another model class with the constants that it shares with `model`."""
+    """Instantiate `cls` for a comparison with `model`, copying the constants that both have."""
     try:
         return with_shared_constants(cls, constants_of(model))
     except Exception as error:  # the class validates its own constants, and may raise anything
@@ -46,7 +46,7 @@ def compare_trace(game: Simulator, moments: Sequence[TraceState], other: Simulat
 
 
 def _describe_refusal(moments: Sequence[TraceState], parted: RefusedStep) -> dict[str, Any]:
-    """Describe the step that the other model cannot take, using this model's label for it."""
+    """Describe the step that the compared model cannot take. The step keeps its label from the user's trace."""
     event = moments[parted.step].event
     where = "" if event.at is None else f"{show(event.at)}: "
     return {"step": parted.step, "what": f"take the step “{where}{event.label}”", "why": parted.why}

@@ -48,7 +48,7 @@ REQUESTS = (
 """The methods of Explorer that the page may call."""
 
 MAX_CACHED_MODELS = 8
-"""Maximum number of cached models, one for each choice of constants."""
+"""Maximum number of model instances to cache. Each choice of constants is a separate instance."""
 
 
 @define(eq=False)
@@ -119,7 +119,7 @@ class Explorer:
         return self._build_response(run, game, played, at)
 
     def lose(self, request: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the view of the trace in which a message in flight was lost instead."""
+        """Rewrite the trace so that the selected message is lost, and return the new view."""
         run, game, played, at = self._replay(request)
         arrival = next(
             action for action in game.system.declaration.actions if action.name == "network_delivers"
@@ -129,7 +129,7 @@ class Explorer:
         return self._build_response(run, game, game.follow(steps), at)
 
     def choose(self, request: Mapping[str, Any]) -> dict[str, Any]:
-        """Replay the trace with other constants, as far as it remains possible."""
+        """Change the constants and replay the trace, up to the first step that is no longer possible."""
         run, _, _, at = self._replay(request)
         constants = {str(name): str(value) for name, value in dict(request.get("constants") or {}).items()}
         run = evolve(run, constants={**run.constants, **constants})

@@ -120,7 +120,7 @@ class Worker:
     # -- checks --
 
     def check(self, spec: str, request: Mapping[str, Any]) -> dict[str, Any]:
-        """Check a spec with the constants in an explorer link, and return the result with links to its traces."""
+        """Check a spec, using the constants from the page's link. The result has a link to each trace."""
         constants = decode_link(str(request.get("run") or "")).constants
         cls = _find_library_spec(spec)
         assignments = [f"{name}={value}" for name, value in constants.items()]

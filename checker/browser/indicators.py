@@ -38,7 +38,10 @@ def build_indicators(game: Simulator, moments: Sequence[TraceState], *, stuck: b
 
 
 def find_deciding_step(prop: Property, moments: Sequence[TraceState]) -> int | None:
-    """Return the index of the first state in which a `sometimes` is true or another property is false, or None."""
+    """Return the index of the first state that violates the property, or None.
+
+    For a `sometimes` property, return the first state that satisfies it instead.
+    """
     wanted = prop.kind == "sometimes"
     return next(
         (index for index, moment in enumerate(moments) if moment.truth.get(prop.name) is wanted), None
@@ -85,7 +88,7 @@ def format_status(prop: Property, why: Reason | None, since: int | None) -> str:
 
 
 def _witnesses(why: Reason) -> list[tuple[str, Any]]:
-    """Return up to four quantifier witnesses that decide a property."""
+    """Return up to four quantified variables, with the values that make a property true or false."""
     bindings = dict(why.bindings)
     for part in why.parts:
         bindings = {**dict(_witnesses(part)), **bindings}

@@ -43,7 +43,10 @@ def list_messages(moments: Sequence[TraceState]) -> list[Sent]:
 
 
 def _find_send_step(moments: Sequence[TraceState], packet: Packet[Any, Any]) -> int:
-    """Return the step since which a message has been in flight continuously."""
+    """Return the index of the step that sent a message which is still in flight.
+
+    If the message was sent several times, this is the last step before which no copy was in flight.
+    """
     index = len(moments) - 1
     while index > 0 and any(other == packet for other, _ in iter_in_flight(moments[index - 1].state)):
         index -= 1
@@ -103,7 +106,7 @@ def lose_message(
 
 
 def _find_trigger(moment: TraceState) -> tuple[Any, frozenset[Any]]:
-    """Return the event that triggered a node's step, and the messages of that step that are already lost."""
+    """Return the event that triggered a node's step, and the set of outputs that the step already loses."""
     name, arguments = moment.taken[0], moment.arguments
     match name:
         case "network_loses":

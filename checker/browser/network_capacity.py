@@ -28,7 +28,10 @@ def raise_capacity(model: Model[Any], chosen: Collection[str]) -> Model[Any]:
 
 
 def fit_capacity(model: Model[Any], default: Model[Any], state: Any) -> Model[Any]:
-    """Return the model for a search from `state`: its capacity is that of a check, or larger if the state needs it."""
+    """Return the model with the smallest network capacity that a search from `state` needs.
+
+    The capacity fits the messages in flight in `state`, and is never below that of `default`.
+    """
     if not isinstance(model, Cluster) or not isinstance(default, Cluster) or not isinstance(state, World):
         return model
     links = max(map(len, state.links.values()), default=0)

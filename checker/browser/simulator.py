@@ -104,7 +104,7 @@ class Simulator:
     _cache_size: int = field(init=False, default=0)
 
     sorts: frozenset[type[Sort]] = field(init=False)
-    """The sorts that index a map in the state."""
+    """The sorts that are used as map keys in the state, such as `RM` in `Map[RM, Phase]`."""
 
     def __attrs_post_init__(self) -> None:
         self.system = ReferenceSystem(declare(self.model))
@@ -195,7 +195,7 @@ class Simulator:
         return self._build_state(before.state, index, arguments, state)
 
     def is_out_of_bounds(self, state: State) -> bool:
-        """True for the last state of a counterexample that leaves the bounds of a type."""
+        """True if a state exceeds the bounds of its type. Only the last state of a counterexample can."""
         return self.system.fault(state, None) is not None
 
     def _forbidding_bound(self, before: State, index: int, arguments: Arguments, state: State) -> str:
@@ -255,8 +255,10 @@ class Simulator:
                 )
 
     def _event(self, index: int, arguments: Arguments, state: State) -> Event:
-        """Return a step's lane and label. If the model gives none, the lane is the first argument that
-        indexes a map in the state.
+        """Return the lane and the label of a step in the sequence chart.
+
+        If the model gives none, the lane is the first argument whose sort is a map key in the state, such as
+        a node.
         """
         name = self.system.action_names[index]
         named = dict(zip(self.system.parameter_names[index], arguments, strict=True))

@@ -298,7 +298,7 @@ def _render_family(shelf: Family) -> str:
 
 
 def _root(entry: Entry, by_class: dict[type, Entry]) -> Entry | None:
-    """Return the original model that an entry is a direct or indirect variant of, or None if it is not a variant."""
+    """Return the original model at the top of an entry's chain of variants; None if it is not a variant."""
     parent = by_class.get(entry.variant_of) if entry.variant_of else None
     return None if parent is None else _root(parent, by_class) or parent
 

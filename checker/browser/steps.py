@@ -27,8 +27,9 @@ DELIVER_COPY = "network_delivers_a_copy"
 
 
 def group_enabled_steps(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any]:
-    """Return the steps from the last state of a trace, grouped by position on the page. `moves` is true if
-    any of them changes the state.
+    """Return the enabled steps at the end of a trace, grouped by where the page shows their buttons.
+
+    The `moves` entry is true if any of these steps changes the state.
     """
     state = moments[-1].state
     cluster = isinstance(game.model, Cluster)

@@ -44,8 +44,9 @@ def _is_blocked_by_bound(game: Simulator, steps: dict[str, Any]) -> bool:
 
 
 def build_chart(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any]:
-    """Return the trace as a sequence chart: its lanes, and a row per step that refers to the step that sent
-    its message.
+    """Return the trace as a sequence chart, with one row per step.
+
+    The row for a message delivery refers to the step that sent the message.
     """
     lanes = [show(lane) for lane in game.model.lanes(moments[0].state)]
     if not lanes:

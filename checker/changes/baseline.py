@@ -111,7 +111,7 @@ def _baseline_error(file: Path, what: str) -> CallError:
 
 
 def with_reasons(tried: Iterable[MutantResult], accepted: Sequence[Accepted]) -> list[MutantResult]:
-    """Attach the baseline's reason to each surviving or undecided mutant that it accepts."""
+    """Mark the surviving or undecided mutants that the baseline accepts, by attaching its reason."""
     return [
         evolve(mutant, accepted=next((entry.reason for entry in accepted if entry.matches(mutant)), None))
         if mutant.fate in (*SURVIVES, "undecided")

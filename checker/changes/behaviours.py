@@ -55,11 +55,11 @@ def with_identity_refinement(
     constants: Mapping[str, str] | None = None,
     state: RecordType | None = None,
 ) -> type[Any]:
-    """Derive a model with the property `same_state`, which asserts that each of its steps is a step of `other`.
+    """Derive a model with the extra property `same_state`: every step is also a step of `other`.
 
-    `constants` gives, as expressions, the constants whose values differ in `other`. `state` is the state type
-    of `other` if it has the same shape but different classes; only the Python engine can convert between
-    them.
+    `constants` sets the constants whose values differ in `other`, as expressions. Pass `state`, the state
+    type of `other`, if it has the same shape but different classes. Only the Python engine can convert
+    between such classes.
     """
     other_state = declared.state if state is None else state
     names = {CONVERTED: lambda value: decode(encode(value, declared.state), other_state)}

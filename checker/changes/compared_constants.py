@@ -16,7 +16,7 @@ from checker.library.constants import name_in
 
 
 def select_assignments(assignments: Sequence[str], cls: type[Any], other: type[Any]) -> list[str]:
-    """Return the assignments that apply to `cls`, omitting constants that only `other` has."""
+    """Return the `-c` assignments for the version `cls`, dropping those for constants that only `other` has."""
     elsewhere = names_of_constants(other) - names_of_constants(cls)
     return [text for text in assignments if name_in(text) not in elsewhere]
 
@@ -24,7 +24,7 @@ def select_assignments(assignments: Sequence[str], cls: type[Any], other: type[A
 def given_to_one(
     assignments: Sequence[str], old: type[Any], new: type[Any]
 ) -> tuple[tuple[str, Literal["old", "new"]], ...]:
-    """Return the assigned constants that only one version has, each with that version."""
+    """Return the `-c` constants that only one version has, as (name, "old" or "new") pairs."""
     names, old_names, new_names = (
         dict.fromkeys(map(name_in, assignments)),
         names_of_constants(old),
@@ -40,9 +40,10 @@ def given_to_one(
 def with_bounds(
     own: Model[Any], like: Model[Any], free: Collection[str], raised: Mapping[str, Any]
 ) -> Model[Any]:
-    """Return the model `own` with the search bounds of `like`, since search bounds are not part of a protocol.
+    """Copy the search bounds of the model `like` to the model `own`, so that both are searched equally far.
 
-    `free` names the bounds that may be copied, and `raised` overrides their values.
+    Search bounds are not part of a protocol. Only those named in `free` are copied, and `raised` overrides
+    their values.
     """
     fields = names_of_constants(type(own))
     values = constants_of(like)

@@ -14,7 +14,7 @@ from checker.lang.types import EnumType, FiniteType, IntType, RecordType, SortTy
 from checker.lang.values import Bag, Map, Sort, number_of
 
 Counterparts = Mapping[type[Any], type[Any]]
-"""The old class for each class in the new state that differs from it."""
+"""Maps each changed class in the new version's state to the corresponding old class."""
 
 
 def classes_in(state: RecordType) -> list[type[Any]]:
@@ -26,7 +26,11 @@ def classes_in(state: RecordType) -> list[type[Any]]:
 
 
 def pair_classes(old: RecordType, new: RecordType) -> Counterparts:
-    """Pair the state classes, and each new class with the old class that it shares a name with or extends."""
+    """Map each changed class in the new state to its old counterpart.
+
+    The two state classes always correspond. Any other class is matched by its name, or by the name of a base
+    class.
+    """
     before = classes_in(old)
     by_name = {cls.__name__: cls for cls in before}
     pairs = {}

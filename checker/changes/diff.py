@@ -61,16 +61,22 @@ from checker.result.larger import WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
 
 MAX_STATES = 300_000
-"""State limit for checking all properties of the old version, unless twice the new version's count is larger."""
+"""State limit for checking all properties of the old version.
+
+The limit rises to twice the new version's state count if that is larger.
+"""
 
 FURTHER_STATES_FACTOR = 1
-"""After a violation, the search for further ones may visit this multiple of the old version's state count."""
+"""State limit for finding more violations after the first, as a multiple of the old version's state count."""
 
 MIN_FURTHER_STATES = 50_000
 """Minimum state limit of the search for further violations, however small the old version is."""
 
 UNREDUCED_FACTOR = 10
-"""An old definition may be checked without symmetry, so its search gets this multiple of the reduced states."""
+"""Factor on the state limit when an old property is checked on the new steps.
+
+That search may have to run without symmetry reduction, and so visit more states.
+"""
 
 
 def compare_versions(old: Version, new: Version, asked: ComparisonRequest) -> Difference:
@@ -108,7 +114,7 @@ class _Comparison:
             )
 
     def _old_with(self, raised: Mapping[str, Any]) -> Model[Any]:
-        """Instantiate the old version with the new version's adjustable search bounds, overridden by `raised`."""
+        """Instantiate the old version with the new version's search bounds. Values in `raised` take precedence."""
         return with_bounds(self.original.model, self.new_model, self.free, raised)
 
     def difference(self) -> Difference:
@@ -120,7 +126,7 @@ class _Comparison:
 
     @cached_property
     def larger(self) -> PropertyMatcher | None:
-        """A property matcher for both versions with their search bounds raised; None if they cannot be raised.
+        """A matcher that compares the properties at larger search bounds; None if the bounds cannot be raised.
 
         Raising the bounds distinguishes `Between(0, "most")` from `Between(0, 3)`.
         """
@@ -200,7 +206,7 @@ class _Comparison:
         return matches
 
     def _is_unchanged(self, same_program: bool) -> bool:
-        """True if neither steps nor properties have changed, so that larger bounds cannot tell the versions apart."""
+        """True if both versions have the same steps and properties. Trying larger bounds is then pointless."""
         return same_program and all(
             self.matches.get(name) is Match.SAME for name in names_of(self.declared[1])
         )
@@ -242,7 +248,7 @@ class _Comparison:
     def _with_old_definitions(
         self, compared: list[ComparedProperty], budget: int
     ) -> Iterator[ComparedProperty]:
-        """Check the old definition on the new steps, for each property that is not known to be the same."""
+        """Check the old definitions of possibly changed properties against the new version's steps."""
         names = [
             prop.name
             for prop in compared
@@ -264,7 +270,11 @@ class _Comparison:
             yield with_old_definition(one, verdicts[one.name], restated=is_weaker)
 
     def _with_old_definitions_at(self, larger: WithLarger, diff: Difference) -> Difference:
-        """Recheck the old property definitions that hold so far, at the larger bounds used for the new definitions."""
+        """Repeat the check of the old property definitions with larger bounds.
+
+        The bounds are those at which the new definitions were checked. Only definitions that hold so far are
+        rechecked.
+        """
         names = [
             prop.name
             for prop in diff.properties
@@ -323,7 +333,7 @@ class _Comparison:
         return diff, new.larger_bounds
 
     def _exposed(self, diff: Difference) -> tuple[str, ...]:
-        """Return the properties that fail in both versions, but are not known to fail within the old version's own bounds."""
+        """Return the properties that the old version was seen to violate only with the new version's bounds."""
         names = [one.name for one in diff.still_failing]
         own = self.searching.check(
             self.original.model, properties=names, keep_going=True, max_states=MAX_STATES
@@ -339,11 +349,10 @@ class _Comparison:
     def _check_old_to_same_depth(
         self, new: Mapping[str, PropertyResult], constants: dict[str, Any]
     ) -> dict[str, PropertyResult]:
-        """Check the properties that the new version violates on the old one, with the same bounds and to the
-        same depth.
+        """Check whether the old version also has the violations that were found in the new one.
 
-        This is needed if the violation appeared only with larger bounds, or if the search of the old version
-        did not finish.
+        The search uses the same bounds and goes to the same depth. It is needed if a violation appeared only
+        with larger bounds, or if the first search of the old version did not finish.
         """
         failing = {
             one.name: len(one.trace.steps)
@@ -395,7 +404,11 @@ class _Comparison:
         return {prop.name: prop for prop in result.properties}
 
     def _with_evidence(self, diff: Difference) -> Difference:
-        """Look for a property that tests the change: one that observes it, or else one that needs each changed condition."""
+        """Look for evidence that the properties actually test the change, and add it to the result.
+
+        First look for a property that reads a field which the change affects. Failing that, remove each
+        changed condition and see whether a property fails.
+        """
         holding = [prop for prop in diff.properties if prop.new is not None and prop.new.holds]
         if not diff.undecided and not diff.still_failing and (diff.differs or diff.behaviours is not None):
             only_removes_steps = diff.only_new is None and diff.behaviours is None
@@ -422,7 +435,7 @@ class _Comparison:
         )
 
     def _with_new_assumptions(self, diff: Difference) -> Difference:
-        """Add the assumptions that only the new version needs to the result."""
+        """Find the assumptions that only the new version needs, and record them in the result."""
         both = [prop.name for prop in diff.properties if prop.old is not None and prop.new is not None]
         names = [name for name in both if name != DEADLOCK]
         needs, decided = newly_needed(
@@ -487,7 +500,10 @@ def _list_releasable_methods(methods: Sequence[ChangedMethod]) -> list[str]:
 
 
 def _title(version: Version, other: Version) -> str:
-    """Return a version's id, or the user's spelling if both versions have the same id."""
+    """Return the name under which a version is reported: its model id.
+
+    If both versions have the same id, return the name as the user typed it.
+    """
     own_id, other_id = identify(version.cls), identify(other.cls)
     return version.given if own_id == other_id else own_id
 

@@ -22,7 +22,7 @@ BASES = {"Model", "Cluster"}
 COLLECTIONS = (ast.List, ast.Tuple, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictComp)
 
 Carriers = dict[str, set[str]]
-"""Maps each module's unqualified name to those of its globals that hold or may return a model class."""
+"""For each module (by unqualified name), the globals that hold or may return a model class."""
 
 
 @frozen
@@ -30,9 +30,13 @@ class Discovery:
     """The files of one tree that are, or may be, specs."""
 
     specs: set[str]
-    """The files that define a model, derive from one, build one with a factory, or configure or re-export an imported one."""
+    """The files that are specs.
+
+    Such a file defines a model, derives from one, builds one with a factory, or configures or re-exports an
+    imported one.
+    """
     uncertain: dict[str, set[str]]
-    """The files that may be specs or scripts, each with the files that it may read, including itself."""
+    """The files that could be either specs or scripts. Each maps to the files it may read, itself included."""
     reexports: dict[str, set[str]]
     """For each file, the models that it imports and never uses."""
 
@@ -90,7 +94,7 @@ def _carriers(sources: Mapping[str, _Source], models: Set[str], factories: Set[s
 
 
 def _mentioned(file: str, sources: Mapping[str, _Source], by_name: Mapping[str, set[str]]) -> set[str]:
-    """Return a file and, transitively, the files that it names in an import or a string."""
+    """Return a file and all the files that it refers to, directly or indirectly, in imports or strings."""
     reached, pending = set(), {file}
     while pending:
         reached.add(current := pending.pop())
@@ -185,7 +189,7 @@ class _Source:
         return names
 
     def may_bind_model(self, models: Set[str], carriers: Carriers) -> bool:
-        """True if a module-level assignment may bind a model class in a way that `extend` cannot follow."""
+        """True if a module-level assignment may produce a model class indirectly, which `extend` would miss."""
         return any(
             self._yields_model(value, models, carriers)
             for targets, value in self._bindings()
@@ -200,7 +204,10 @@ class _Source:
                 yield [node.target], node.value
 
     def _yields_model(self, node: ast.AST, models: Set[str], carriers: Carriers) -> bool:
-        """True if the code handles a model class, other than to instantiate it, name its type or pass it to Quorate."""
+        """True if an expression may evaluate to a model class.
+
+        Instantiating a model, naming it as a type or passing it to Quorate does not count.
+        """
         children = list(ast.iter_child_nodes(node))
         match node:
             case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)):
@@ -222,7 +229,10 @@ class _Source:
         return any(self._yields_model(child, models, carriers) for child in children)
 
     def root_models(self, classes: Set[str]) -> set[str]:
-        """Return the classes that look like models, whatever other files define. `classes` are those of the repository."""
+        """Return the classes that look like models, judging by this file alone.
+
+        `classes` holds the names of all classes in the repository.
+        """
         packages = {package for package, _ in self.imports.values()}
         for node in self.classes:
             bases = self._names(node.bases)
@@ -308,7 +318,7 @@ def _module_name(file: Path) -> str:
 
 
 def _is_declaration(node: ast.AST) -> bool:
-    """False for a module-level node that runs or defines code."""
+    """True unless a node is a call, a class definition or a function definition."""
     return not isinstance(node, ast.Call | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef)
 
 

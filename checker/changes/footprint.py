@@ -57,11 +57,14 @@ class Footprint:
     attributes: set[str] = field(factory=set)
     """The names of all attributes read from objects other than the model, including fields of the state."""
     enumerates: bool = False
-    """True if the method calls `every` on a type other than a sort, whose bounds may depend on any constant."""
+    """True if the method calls `every` on a type other than a sort. The result may then depend on any constant."""
     incomplete: bool = False
     """True if the method passes `self` to other code, or reads attributes by computed names."""
     hidden_inputs: bool = False
-    """True if the method imports or looks up globals at run time, and so may see those of the other version."""
+    """True if the method imports modules or looks up globals at run time.
+
+    It might then see the modules or globals of the other version.
+    """
 
 
 def footprint(declaration: Declaration, name: str) -> Footprint:
@@ -228,7 +231,7 @@ class _Collector(Walker):
         return isinstance(function, FunctionType) and "super" in function.__code__.co_names
 
     def implicit_members(self, cls: type[Any]) -> None:
-        """Record what operators use without naming it: special methods, and how values compare."""
+        """Record the members of a class that operators use implicitly: special methods and comparison settings."""
         for owner in cls.__mro__:
             for name, _ in () if is_trusted_module(owner.__module__) else declared_attributes(owner):
                 if name.startswith("__") and name not in ("__repr__", "__str__", "__match_args__"):

@@ -34,16 +34,19 @@ class Snapshot:
     submodules: tuple[str, ...]
 
     def relative(self, path: str) -> Path | None:
-        """Return a path of the working tree or snapshot relative to its root, or None if it is in neither.
+        """Return a path relative to the root of the working tree or snapshot; None if it is in neither.
 
-        Links are resolved only until the path enters the tree, since those inside may differ between revisions.
+        Symbolic links inside the tree are not resolved, because they may differ between revisions.
         """
         if is_within(os.path.normpath(path), str(self.folder)) and Path(path).is_relative_to(self.folder):
             return Path(path).relative_to(self.folder)
         return _relative(Path(path).absolute(), self.repository)
 
     def varies(self, relative: str | Path) -> bool:
-        """False for Quorate itself and for a virtual environment in the repository, which all revisions share."""
+        """True if a file can differ between revisions.
+
+        All revisions share Quorate itself and any virtual environment in the repository.
+        """
         return owner_of(str(self.repository / relative)) in (Owner.USER, Owner.LIBRARY)
 
     def locate(self, path: str) -> str:
@@ -142,7 +145,7 @@ def _check_out(repository: Path, commit: str, name: str) -> Snapshot:
 
 
 def _retarget(snapshot: Snapshot, file: str) -> None:
-    """Repoint a link that is absolute or leaves the tree, so that it keeps the meaning it had in the repository."""
+    """Fix a symbolic link that points outside the snapshot, so that it resolves as it did in the repository."""
     link = snapshot.folder / file
     target = os.readlink(link)
     if not is_within(os.path.normpath(link.parent / target), str(snapshot.folder)):

@@ -31,7 +31,10 @@ class InheritedSteps:
         self.old_marks = lru_cache(maxsize=16)(self._old_marks)
 
     def inherited(self, fair: Fair[Any]) -> tuple[Pattern, ...]:
-        """Return patterns for the steps of added actions that an old fairness assumption covers."""
+        """Return patterns that extend an old fairness assumption to the added actions.
+
+        They match only the steps that the assumption already covered in the old version.
+        """
         bit = 1 << self.letters.mark(fair.steps)
 
         def is_old_step(before: State, after: State) -> bool:
@@ -58,7 +61,7 @@ class InheritedSteps:
         return evolve(fair, steps=Taken(tuple(patterns)))
 
     def _marks(self, before: State, after: State) -> int:
-        """Return a bit mask of the old fairness patterns that a step matches; 0 if the old version has no such step."""
+        """Return a bit mask of the old fairness assumptions that cover a step; 0 if the step is new."""
         try:
             before, after = translate((before, after), self.counterparts)
         except KeyError:  # a new member of an enumeration

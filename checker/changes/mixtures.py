@@ -46,8 +46,9 @@ def mixed_by(
 
 
 def patched(old: type[Any], new: type[Any], names: Iterable[str]) -> type[Any]:
-    """Build an intermediate release: the old version with the named methods, and their new helpers, from the
-    new one.
+    """Build an intermediate release: the old version, with the named methods taken from the new one.
+
+    Helpers that those methods call are included if only the new version has them.
     """
     methods = [method for name in names if (method := find_method(new, name)) is not None]
     only_new = (helper for helper in methods_reached(new, names) if find_method(old, helper.name) is None)
@@ -121,7 +122,7 @@ class Versions:
         )
 
     def draft(self, cls: type[Any], method: Method, name: str) -> Draft:
-        """Draft a copy of a version's method under `name`, which calls the methods of the same version."""
+        """Draft a copy of one version's method under `name`. Calls in the copy stay within that version."""
         return renamed(cls, method, partial(self._called, cls), name)
 
     def draft_renamed(self) -> list[Draft]:
@@ -134,7 +135,7 @@ class Versions:
         return drafts
 
     def _called(self, cls: type[Any], target: Method) -> str | None:
-        """Return the name by which a version calls `target` in the merged class, or None if the name is unchanged."""
+        """Return the new name of the method `target` in the merged class, or None if it keeps its name."""
         is_visible = find_method(cls, target.name) == target
         if is_visible and (target.name in HANDLERS or target.is_of_language):
             return None  # the handler dispatches again, to the same version

@@ -21,15 +21,15 @@ from checker.frontend.owners import Owner, file_of, owner_of, owner_of_module
 from checker.library.interception import Call
 
 State = dict[str, list[object]]
-"""For each global of a module, a flat copy of everything that is reachable from it."""
+"""A snapshot of a module: maps each global to a flat list of the objects reachable from it."""
 
 _ATOMS = (type(None), bool, int, str, bytes)
 
 _mutated: WeakKeyDictionary[ModuleType, set[str]] = WeakKeyDictionary()
-"""The globals of each module that a spec has modified.
+"""For each module, the globals that a spec has modified.
 
-Kept for the whole process: an installed module stays loaded, so repeating a change to it has no visible
-effect.
+This is kept for the whole process. An installed module stays loaded, so making the same change again would go
+undetected.
 """
 
 
@@ -130,7 +130,10 @@ def _attributes(namespace: Any) -> dict[str, Any]:
 
 
 def _parts(value: Any, module: ModuleType, referenced: list[ModuleType | None]) -> list[object]:
-    """Return the objects that a value holds. A class or function of another module belongs to that module's state."""
+    """Return the objects that a value refers to directly.
+
+    Classes and functions of other modules are not followed, since they are part of those modules' state.
+    """
     cls = type(value)
     if issubclass(cls, type | FunctionType):
         home = sys.modules.get(value.__module__)

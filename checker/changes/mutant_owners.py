@@ -30,7 +30,7 @@ from checker.result.mutation import InheritedCoverage
 def find_other_owners(
     cls: type[Any], changes: Sequence[Mutant], changes_of: Callable[[type[Any]], Sequence[Mutant]]
 ) -> dict[Mutant, type[Any]]:
-    """Map each of a model's mutants that another model tests to that model."""
+    """Find the mutants of `cls` that are tested in another model, and map each to that model."""
     owners: dict[Mutant, type[Any]] = {}
     if all(mutant.method.owner is cls for mutant in changes):
         return owners
@@ -69,7 +69,7 @@ def _file(cls: type[Any]) -> str | None:
 
 
 def count_by_spec(skipped: Mapping[Mutant, type[Any]]) -> tuple[InheritedCoverage, ...]:
-    """Count the skipped methods by the spec that tests them."""
+    """For each other spec, count the skipped methods that its own mutation run tests."""
     methods: dict[str, set[tuple[type[Any], str]]] = {}
     for mutant, owner in skipped.items():
         methods.setdefault(spec_of(owner), set()).add((mutant.method.owner, mutant.method.name))

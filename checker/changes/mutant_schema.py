@@ -24,7 +24,7 @@ from checker.lang.bounds import Between
 from checker.lang.errors import QuorateError
 
 NARROWS = ("isinstance(", "is None", "is not None", "None in", "in (None")
-"""Source fragments that indicate a type-narrowing condition.
+"""Source fragments that mark a condition as narrowing a type, as `x is None` does.
 
 The compiler cannot narrow a type through a branch on `running_mutant`.
 """

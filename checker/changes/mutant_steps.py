@@ -26,9 +26,10 @@ SAME = "its steps are the same: the change matters with larger constants only, o
 def describe_difference(
     original: Model[Any], mutant: Model[Any], stopped: Callable[[], bool] = lambda: False
 ) -> str:
-    """Describe the nearest step or initial state that the mutant adds, or else one that it lacks.
+    """Describe how a mutant's behaviour first differs from the original's.
 
-    Return an empty string if a limit is reached first.
+    An added step or initial state is preferred to a missing one, and the nearest is chosen. Return an empty
+    string if a limit is reached first.
     """
     try:
         return _difference(ReferenceSystem(declare(original)), ReferenceSystem(declare(mutant)), stopped)

@@ -121,7 +121,7 @@ def _not_persisted(cls: type[Any]) -> Iterator[Mutant]:
 
 
 def _is_rewritable(parts: _MethodGroups, method: Method) -> bool:
-    """True if a method can be rewritten: it does not both call `super()` and pass `self` to other code."""
+    """True if a method can be mutated. It cannot if it both calls `super()` and passes `self` to other code."""
     try:
         _MutantWriter(parts, [Mutant(method, "", "", "", None)]).drafts()
     except SpecError:
@@ -151,7 +151,10 @@ def field_of(mutant: Mutant) -> str:
 
 
 def with_volatile_fields(cls: type[Any], fields: Mapping[str, str]) -> type[Any]:
-    """Derive a protocol whose nodes lose `fields` on recovery. Each field maps to a condition, or to "" for always."""
+    """Derive a protocol whose nodes lose the given fields in a crash.
+
+    `fields` maps each name to the source of a condition under which it is lost; "" means always.
+    """
     recover = find_method(cls, "recover")
     assert recover is not None
     like = recover.function
@@ -227,7 +230,7 @@ class _MutantWriter:
             self._names[method] = self._new_name(method) if parts.needs_new_name(method) else method.name
 
     def _affected(self) -> list[Method]:
-        """Return the mutated methods and every method that must call one of them by a new name."""
+        """Return the methods that need a new copy: the mutated ones, and the callers of any that are renamed."""
         affected = dict.fromkeys(self._changes)
         grown = True
         while grown:
@@ -296,7 +299,7 @@ class _MutantWriter:
         return not by_model or self._naming(target) != target.name
 
     def domain(self, model: type[Any], default: Any) -> Any:
-        """Return a parameter's default, with its domain replaced by the mutated method if there is one."""
+        """Redirect a parameter's domain, as in `one_of(method)`, to the mutated copy of the method, if any."""
         if not isinstance(default, Choice) or not isinstance(default.domain, FunctionType):
             return default
         target = find_method(self._parts.cls, default.domain.__name__)

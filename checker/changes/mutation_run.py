@@ -201,7 +201,7 @@ def _baseline_of(request: MutationRequest) -> Path | None:
 
 
 def accepted_for(request: MutationRequest, cls: type[Any], about: MutationTarget) -> list[Accepted]:
-    """Return the baseline's entries for mutants of steps or of properties, as `about` selects."""
+    """Return the spec's baseline entries for one mutation target: "steps" or "properties"."""
     file = _baseline_of(request)
     if file is None:
         return []
@@ -291,13 +291,16 @@ def _constants(cls: type[Any], texts: Sequence[str]) -> dict[str, Any]:
 
 
 def _drop_skipped(accepted: Sequence[Accepted], skipped: Iterable[Mutant]) -> list[Accepted]:
-    """Drop the baseline entries for skipped mutants, which matter only if inherited methods are mutated too."""
+    """Drop the baseline entries that match skipped mutants. They apply only when inherited methods are mutated."""
     others = [as_tried(entry, "undecided") for entry in skipped]
     return [entry for entry in accepted if not any(entry.matches(other) for other in others)]
 
 
 def _select_mutants(cls: type[Any], request: MutationRequest) -> tuple[list[int], dict[Mutant, type[Any]]]:
-    """Return the numbers of the selected mutants, and the skipped mutants with the spec that tests each."""
+    """Choose the mutants to run, and return their numbers.
+
+    Also return the skipped mutants, each mapped to the other model that tests it.
+    """
     selected = [
         (number, mutant)
         for number, mutant in enumerate(every_mutant(cls), 1)

@@ -45,9 +45,9 @@ def observers(
     shared: Sequence[State],
     stopped: Callable[[], bool],
 ) -> tuple[str, ...]:
-    """Return the properties, among `names` in the new version, that first observe a difference.
+    """Return the properties in `names` that are the first to observe a difference between the versions.
 
-    `shared` are states that both versions reach and from which their steps are known to differ.
+    `shared` are states that both versions reach, and from which their steps are known to differ.
     """
     known = properties_of(new)
     reads = {name: footprint(new, method_name(known[name])).attributes for name in names}
@@ -75,9 +75,9 @@ class _Lockstep:
         self.unshared_actions = {*self.systems[0].action_names} ^ {*self.systems[1].action_names}
         self.reads = reads
         self.writers: dict[tuple[str, Any], set[str]] = {}
-        """For each type of step, the properties whose fields it was seen to change."""
+        """For each type of step, the properties that read a field which such a step has changed."""
         self.affected: set[tuple[str, Any]] = set()
-        """The types of steps that a difference between two states was seen to enable or disable."""
+        """The types of steps that were enabled in one state of a pair but not in the other."""
 
     def search(self, shared: Sequence[State], stopped: Callable[[], bool]) -> tuple[str, ...]:
         starts = [
@@ -110,9 +110,10 @@ class _Lockstep:
         return ()
 
     def controlled(self, pair: Pair, steps: Steps) -> tuple[str, ...]:
-        """Return the properties that depend on a step enabled in only one state of some pair seen so far.
+        """Return the properties that the change affects indirectly, by enabling or disabling a step.
 
-        The old code runs on both states, so that only the difference between the states matters.
+        Such a step writes a field that the property reads, and is enabled in only one state of a pair seen so
+        far. The old code runs on both states, so that only the difference between the states matters.
         """
         for label, after in steps.items():
             self.writers.setdefault(label[:2], set()).update(self.noticing((pair[0], after)))
@@ -132,10 +133,10 @@ class _Lockstep:
         }
 
     def match(self, steps: Sequence[Steps], before: Pair | None) -> Iterator[Pair]:
-        """Pair each step of either version with the other version's best matching step.
+        """Yield pairs of successor states, matching each step of one version with a step of the other.
 
-        In order of preference, that is a step with the same result, the same (possibly renamed) action, or
-        the closest step or stutter.
+        The best match is a step with the same result. Next is a step of the same action, which may have been
+        renamed. The last resort is the step, or stutter, with the closest result.
         """
         for side, other in ((0, 1), (1, 0)):
             options = [*([] if before is None else [before[other]]), *steps[other].values()]
@@ -152,7 +153,7 @@ class _Lockstep:
                 yield (state, answer) if side == 0 else (answer, state)
 
     def distance(self, one: State, other: State) -> tuple[bool, int]:
-        """Return whether a property can distinguish two states, and the number of fields in which they differ."""
+        """Return a sort key for how different two states are: (a property can tell, number of differing fields)."""
         return bool(self.noticing((one, other))), len(self.view(one)[1] - self.view(other)[1])
 
     def noticing(self, pair: Pair) -> tuple[str, ...]:
@@ -169,7 +170,10 @@ class _Lockstep:
         )
 
     def view(self, value: Any, fields: Collection[str] = ()) -> Any:
-        """Project a value onto what both versions share. A record that has some of `fields` is reduced to those."""
+        """Convert a value to a form that can be compared across versions, keeping only the fields that both have.
+
+        If a record has any of `fields`, only those are kept.
+        """
         kind = type(value)
         if isinstance(value, Enum):
             return value.name
@@ -191,7 +195,10 @@ class _Lockstep:
 
 
 def _shape(value: Any) -> Any:
-    """Return the classes and enumeration members in a value, which distinguish, say, a vote from a heartbeat."""
+    """Return the record classes and Enum members in a value, ignoring all other data.
+
+    This is enough to tell a vote from a heartbeat, for example.
+    """
     if isinstance(value, Enum):
         return value.name
     if attrs.has(type(value)):

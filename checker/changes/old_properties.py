@@ -52,10 +52,11 @@ from checker.temporal.refinement.abstract import abstract_of
 def check_old_properties(
     names: Sequence[str], old: Declaration, shared: PropertyMatcher, searching: Searching, max_states: int
 ) -> dict[str, PropertyResult]:
-    """Return the verdict of each old property on the new steps, or `unknown` if it cannot be evaluated on them.
+    """Check the old version's properties against the new version's steps, and return their results by name.
 
-    `old` has its own constants. In `shared` it has the new version's search bounds, to which its `@final` and
-    `@boundary` predicates refer.
+    A property that cannot be evaluated on those steps is `unknown`. `old` is the old version with its own
+    constants. `shared` holds the old version with the new search bounds, which its `@final` and `@boundary`
+    predicates use.
     """
     try:
         hybrid = _Hybrid(old, shared)
@@ -89,7 +90,7 @@ class _Hybrid:
         self.is_compilable = not self.counterparts
         self.is_symmetric = True
         self.unclear: str | None = None
-        """Why some added actions were denied their fairness, so that a liveness violation proves nothing."""
+        """The reason if the fairness of some added actions was dropped. A liveness violation then proves nothing."""
 
     def declaration(self, names: Sequence[str]) -> Declaration:
         known = properties_of(self.old)
@@ -218,7 +219,10 @@ class _Hybrid:
         return call
 
     def _refinement(self, refinement: Refinement) -> Refinement:
-        """Pin the constants of the abstract model, which would otherwise be derived from those of the new version."""
+        """Return an old refinement with the constants of its abstract model fixed at their old values.
+
+        They would otherwise be derived from the new version's constants.
+        """
         original = next(one for one in self.old.refinements if one.name == refinement.name)
         wanted = constants_of(abstract_of(self.old, original).model)
         current = constants_of(self.new.model)
@@ -244,7 +248,7 @@ class _Hybrid:
         return evolve(action, fair=old.fair, per=tuple(names[name] for name in old.per))
 
     def _unclear_origins(self) -> dict[str, str]:
-        """Return the added fair actions that may have inherited an old action's steps, each with the reason.
+        """Find the added fair actions that may have taken over steps of a removed action, each with a reason.
 
         Such an action may replace a removed action that had different fairness, or may be split off from one.
         """
@@ -348,7 +352,7 @@ def _rename_values(node: ast.FunctionDef, method: Method, names: Collection[str]
 
 
 def _instance(fair: Fair[Any]) -> tuple[str, ...]:
-    """Return the arguments to which a per-parameter fairness condition (`per=`) applies.
+    """Return the argument values of one instance of `per=` fairness, such as `("n1",)`.
 
     They are formatted as text, because each version has its own classes.
     """
@@ -362,7 +366,10 @@ def _action_names(declaration: Declaration) -> set[str]:
 
 
 def _assumed_of(action: Action, declaration: Declaration) -> list[tuple[Any, ...]]:
-    """Return the fairness that `@fairness` methods assume for an action, regardless of its name."""
+    """Return an action's fairness conditions from `@fairness` methods.
+
+    The action's name is removed from them, so that renamed actions can be compared.
+    """
     return [
         (fair.strength, len(fair.steps.patterns), evolve(pattern, action=None))
         for fair in _assumptions(declaration)

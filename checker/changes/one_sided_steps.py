@@ -30,7 +30,10 @@ MAX_CONVERTED = 500
 
 @frozen
 class OneSidedSteps:
-    """Compares the steps of two versions. The search of the new one may raise the `free` constants."""
+    """Finds steps that only one of two versions can take.
+
+    `free` names the bounds that may be raised when searching the new version.
+    """
 
     old: Model[Any]
     new: Model[Any]

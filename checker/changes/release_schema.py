@@ -44,8 +44,10 @@ class Mixtures:
     def of(
         self, old_nodes: Collection[Any], before: Collection[str] = (), after: Collection[str] = ()
     ) -> Model[Any]:
-        """Return the cluster whose old nodes run the new methods in `before`, and whose new nodes run those
-        in `after`.
+        """Instantiate the cluster in which `old_nodes` run the old version.
+
+        `before` names the new methods that the old nodes already have, and `after` those that the other nodes
+        have.
         """
         on_old = [name in before for name in self.methods]
         on_new = [name in after for name in self.methods]
@@ -63,10 +65,11 @@ def mixtures_of(
     same: SameCode,
     methods: Sequence[str] = (),
 ) -> Mixtures | None:
-    """Build all mixed-version clusters; with `methods`, also those in which only some of these are released.
+    """Build one model class that covers every mix of old and new nodes.
 
-    Return None if they cannot be compiled together, so that each needs its own model. That is the case for
-    partial releases if one version has messages, timers or commands that the other lacks.
+    With `methods`, it also covers partial releases, which contain only some of these methods. Return None if
+    the mixes cannot be compiled together, so that each needs its own model. That happens for partial releases
+    if one version has messages, timers or commands that the other lacks.
     """
     if methods and type_arguments(old, NodeProtocol) != type_arguments(new, NodeProtocol):
         return None
@@ -93,7 +96,10 @@ def mixtures_of(
 def _partial_release(
     old: type[Any], new: type[Any], methods: Sequence[str], start: int, bits: Any
 ) -> type[Any]:
-    """Derive the old version, switching to each new method whose bit, counted from `start`, is set."""
+    """Derive a model from the old version in which each of `methods` can be switched to its new code.
+
+    The switches are bits of `running_mutant`, starting at bit `start`.
+    """
     drafts: list[Draft] = []
     hidden: dict[tuple[type[Any], Method], str] = {}
     for index, name in enumerate(methods, start):
@@ -123,7 +129,7 @@ def _renamed(cls: type[Any], method: Method, hidden: dict[tuple[type[Any], Metho
 
 
 def _name(cls: type[Any], target: Method, hidden: dict[tuple[type[Any], Method], str]) -> str | None:
-    """Return a new name for a call of the overridden method `target`; None if it is not overridden.
+    """Return a unique name for the overridden method `target`; None if it is not overridden.
 
     A method that keeps its name is dispatched on the bits of `running_mutant`.
     """

@@ -41,10 +41,11 @@ Naming = Callable[[Method], str | None]
 
 @frozen
 class Draft:
-    """A function to generate: its syntax tree, and the function `like` whose environment it keeps.
+    """A function that is yet to be generated from its syntax tree.
 
-    If `marked` is true, it also keeps that function's role, such as property or action. `around` is the
-    descriptor that wraps it in its class: `property`, `staticmethod` or None.
+    It gets the globals and closure variables of the function `like`. If `marked` is true, it also gets that
+    function's role, such as property or action. `around` is the descriptor that wraps it in its class:
+    `property`, `staticmethod` or None.
     """
 
     node: ast.FunctionDef
@@ -206,7 +207,10 @@ def derived(
 
 
 def _type_parameters(cls: type[Any], function: Any) -> dict[str, Any]:
-    """Resolve the type parameters that a method uses, since they are out of scope in another class's body."""
+    """Map the type parameters that a method can use to their arguments in `cls`.
+
+    A copy of the method needs them, because they are out of scope in another class's body.
+    """
     owner = next((base for base in cls.__mro__ if function in vars(base).values()), None)
     arguments = {} if owner is None else type_arguments(cls, owner)
     names = {**function.__globals__, **type_parameters_in_scope(function)}
@@ -238,7 +242,10 @@ class _NameMangler(ast.NodeTransformer):
 def _function(
     code: CodeType, draft: Draft, title: str, module: str, extra_names: Mapping[str, Any]
 ) -> FunctionType:
-    """Create a function with the environment of the draft's original, plus `extra_names`."""
+    """Create the function for a draft from its compiled code.
+
+    It sees the globals and closure variables of the original function, plus `extra_names`.
+    """
     like = draft.like
     seen = zip(like.__code__.co_freevars, like.__closure__ or (), strict=True)
     enclosed = {name: cell.cell_contents for name, cell in seen if name != "__class__" and cell != CellType()}

@@ -42,8 +42,10 @@ Clusters = Callable[[Collection[Any]], Model[Any]]
 
 @frozen
 class Rolling:
-    """A rolling upgrade: two versions of a protocol, the new model with its constants, and the properties
-    that each version satisfies on its own.
+    """Checks a rolling upgrade from the protocol `old` to `new`.
+
+    `model` is the new version with its constants. `properties` are those that each version satisfies on its
+    own.
     """
 
     old: type[Any]
@@ -94,11 +96,11 @@ class Rolling:
         return self._check_mixtures(clusters, self._groups_of_nodes()[:1], depth).refuted is not None
 
     def _can_be_upgraded(self, first: tuple[str, ...], steps: Sequence[Clusters]) -> bool:
-        """True if it is safe to release the methods `first` and then the rest, before the cluster starts or
-        while it runs.
+        """True if an upgrade in two releases is safe: the methods in `first`, and then the rest.
 
-        An upgrade ends with all nodes on the same version, so these searches also cover the intermediate
-        version on its own.
+        Each release is checked with nodes that are mixed from the start, and with nodes that are upgraded
+        while running. An upgrade ends with all nodes on the same version, so the intermediate version is also
+        covered on its own.
         """
         between = patched(self.old, self.new, first)
         releases = ((self.old, between), (between, self.new))
@@ -123,8 +125,8 @@ class Rolling:
         return model
 
     def _covers_mixtures(self, model: Model[Any], clusters: Clusters) -> bool:
-        """True if the live-upgrade model can reach each mixed cluster's initial states, so that searching it
-        covers them all.
+        """True if searching the live upgrade also covers every mixed cluster, because it reaches their
+        initial states.
         """
         return all(
             reaches_initial_state(
@@ -152,8 +154,9 @@ class Rolling:
         return constants_of(self.model)
 
     def _check_live_upgrade(self, build: Callable[[], Model[Any]], mixture: Mixture) -> Mixture:
-        """Check a cluster that starts on the old version and is upgraded while it runs. If it passes, return
-        `mixture`.
+        """Check a cluster that starts on the old version and is upgraded while it runs.
+
+        `mixture` is the result so far, and is returned unchanged if this check passes.
         """
         try:
             result = self._check(build())

@@ -49,8 +49,9 @@ def _steps_only(declaration: Declaration) -> Declaration:
 
 
 def _normalise(declaration: Declaration, terms: Terms, named: Collection[str]) -> tuple[Any, ...]:
-    """Return a version's normalised program. Only the `named` actions keep their names; the others may have
-    been renamed.
+    """Return a version's program in a normal form that can be compared with the other version's.
+
+    Actions that are not in `named` lose their names, because they may have been renamed.
     """
     program = compile_model(_steps_only(declaration))
     numbering = Numbering(program, terms)

@@ -79,7 +79,10 @@ class PropertyMatcher:
         return self._group(shared, self.new.boundary) is Match.SAME
 
     def same_fairness(self) -> bool:
-        """True if both versions assume the same fairness. An added action may take over steps, and so change it."""
+        """True if both versions are known to assume the same fairness.
+
+        If either assumes any, an added action makes this false: it may take over steps of an old action.
+        """
         if self.renaming.added and any(
             one.fairness or any(action.fair for action in one.actions) for one in (self.old, self.new)
         ):
@@ -142,7 +145,7 @@ class PropertyMatcher:
         ]
 
     def implies_old(self, name: str) -> bool:
-        """True if a reworded predicate is at least as strong as the old one, on every value of the state's type."""
+        """True if the new definition of a property implies the old one, for all well-typed states."""
         if name == DEADLOCK:
             old, new = self.old.final, self.new.final
         else:
@@ -173,7 +176,10 @@ class PropertyMatcher:
 
 
 def all_inputs(state: RecordType, fields: Collection[str], kind: str) -> Iterator[tuple[Any, ...]] | None:
-    """Return every argument list of a predicate of this kind that reads only these fields; None if there are too many."""
+    """Enumerate the inputs of a predicate that reads only `fields`; None if there are too many.
+
+    Each input is a tuple of one state, or of two for a step property.
+    """
     arity = 2 if kind == "step" else 1
     types = {name: part for name, part in state.fields if name in fields}
     try:
@@ -198,7 +204,10 @@ def all_inputs(state: RecordType, fields: Collection[str], kind: str) -> Iterato
 
 
 class _Unread:
-    """A placeholder for a field that should not be read. It raises if compared, as when whole states are."""
+    """A placeholder for a field that a predicate should not read.
+
+    Comparing it raises an exception, which exposes a predicate that compares whole states.
+    """
 
     def __eq__(self, other: object) -> bool:
         raise TypeError("the field matters")

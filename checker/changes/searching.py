@@ -35,7 +35,7 @@ class ComparisonRequest:
     stopped: Callable[[], bool] | None = None
     assumptions: bool = False
     old_constants: Sequence[str] | None = None
-    """The constants of the old version, unless `constants` applies to both."""
+    """The constants of the old version; None if `constants` applies to both versions."""
     lemmas: Collection[str] = ()
     """Lemmas with these names are compared along with the default properties."""
     workers: int | None = None

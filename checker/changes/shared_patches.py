@@ -19,7 +19,7 @@ from checker.lang.model import Universe
 from checker.library.inputs import Aspect
 
 ISOLATED = ("sys", "os")
-"""The globals that cannot conflict, because each version gets its own `sys.path` and `os.environ` while it loads."""
+"""Modules that are ignored, because each version gets its own `sys.path` and `os.environ` while it loads."""
 
 
 def conflicting_patches(old: Version, new: Version) -> list[str]:
@@ -48,7 +48,10 @@ def _mutations(old: Version, new: Version, agreed: set[str]) -> set[str]:
 
 
 def _reachable(version: Version, other: Version) -> set[ModuleType | None]:
-    """Return the modules that a version uses, excluding the other version's copies that shared classes lead to."""
+    """Return the modules that a version uses.
+
+    The other version's copies of its modules are excluded, although shared classes may refer to them.
+    """
     own = _modules(version)
     copies = {module for name, module in _modules(other).items() if name in own}
     watched = () if version.modules is None else version.modules.imports.states
@@ -56,8 +59,9 @@ def _reachable(version: Version, other: Version) -> set[ModuleType | None]:
 
 
 def _setup(version: Version) -> tuple[set[str], set[str]]:
-    """Return what determines the effects of loading a version: its code, minus model method bodies, and the
-    data read.
+    """Return a version's load-time code and the data files that it read, for comparison with the other version.
+
+    The bodies of model methods are left out, because loading does not run them.
     """
     code = set()
     for module in {version.main, *_modules(version).values()}:
@@ -83,7 +87,10 @@ def _modules(version: Version) -> dict[str, ModuleType]:
 
 
 def _patches(version: Version, other: Version) -> Iterator[tuple[str, str | None]]:
-    """Yield the assignments that `version`'s own modules make to shared ones: each target, and its value if literal."""
+    """Yield a version's assignments to shared modules, such as `base.LIMIT = 5`, as (target, value) pairs.
+
+    The value is None unless it is a literal.
+    """
     shared = {other.main, *_modules(other).values()}
     own = {name: module for name, module in _modules(version).items() if module not in shared}
     for module in {version.main, *own.values()} - shared:

@@ -43,9 +43,9 @@ MAX_STATES = 20_000
 """State limit for running a non-compilable model to record its inputs. A larger model counts as changed."""
 
 SAMPLE_STATES = 50
-"""State limit of the short search that records a compilable model's inputs.
+"""State limit of the short search that records which inputs a compilable model reads.
 
-Its steps read no external input, so only the code that prepares a check needs to run.
+Compiled steps read no external input, so only the code that prepares a check needs to run.
 """
 
 
@@ -67,14 +67,14 @@ class Listed:
 
 @frozen
 class Pair:
-    """Two versions to compare, as `two_versions` takes them, and the constants of each."""
+    """Two versions of a spec to compare, each with its constants. The names are in the form of `two_versions`."""
 
     old: str
     new: str
     constants: tuple[str, ...]
     old_constants: tuple[str, ...]
     properties: frozenset[str]
-    """The properties that either `[tool.quorate]` names for the file, which may include lemmas."""
+    """The properties listed for this file in either version's `[tool.quorate]`. They may include lemmas."""
 
 
 def changed_specs(
@@ -201,7 +201,8 @@ class _Survey:
     def _exported(self, file: str, module: ModuleType, version: VersionModules) -> Set[str]:
         """Return the names of the imported models that count as specs of this file.
 
-        These are its re-exports, or all of its globals if loading the file modifies another module.
+        Normally these are its re-exports. If loading the file modifies another module, all of its globals
+        count.
         """
         names = self.reexports.get(file, set())
         return vars(module).keys() if "*" in names or any(version.imports.mutated()) else names
@@ -209,7 +210,10 @@ class _Survey:
     def _configured_models(
         self, module: ModuleType, entries: Sequence[Listed], exported: Set[str]
     ) -> tuple[Models, Constants]:
-        """Return the models of a file, including imported ones that `[tool.quorate]` names, and their constants there."""
+        """Return a file's models, and the constants that `[tool.quorate]` gives for each.
+
+        An imported model is included if `[tool.quorate]` names it.
+        """
         models = _models(module, exported)
         constants: Constants = {}
         for entry in entries:
@@ -268,9 +272,10 @@ class _Survey:
 def _pair_instances(
     new: Sequence[tuple[str, ...]], old: Sequence[tuple[str, ...]]
 ) -> Iterator[tuple[tuple[str, ...], tuple[str, ...]]]:
-    """Pair each set of constants in the new version with the old set that it equals or replaces.
+    """Yield (new, old) pairs of constants, one for each instance of the new version.
 
-    An added set is paired with the first old one.
+    An unchanged instance is paired with itself, a changed one with the instance that it replaces, and an
+    added one with the first old instance.
     """
     replaced = (constants for constants in old if constants not in new)
     for constants in new:
@@ -287,7 +292,10 @@ def _model_named(module: ModuleType, name: str) -> type[Model[Any]] | None:
 
 
 def _models(module: ModuleType, exported: Set[str]) -> Models:
-    """Return the models that a file defines, builds with a factory or exports, or else those that it imports."""
+    """Return a file's own models: those that it defines, builds with a factory or exports.
+
+    If there are none, return the models that it imports.
+    """
     models = {name: cls for name in vars(module) if name[0] != "_" and (cls := _model_named(module, name))}
     own = {
         name: cls

@@ -38,7 +38,7 @@ LARGE_STATES = 200_000
 """The state count at which a mutant becomes worth a slower, optimised compilation."""
 
 LARGE_SCHEMA_STATES = 30_000
-"""The equivalent of `LARGE_STATES` for a library that many mutants share."""
+"""The state count at which a library shared by many mutants is worth a slower, optimised compilation."""
 
 Constants = Mapping[str, Any]
 
@@ -70,7 +70,7 @@ class MutationLimits:
 
 @frozen
 class ReferenceRun:
-    """The result of checking the unmutated model with some constants, against which mutants are compared."""
+    """The result of checking the unmutated model on one instance. Mutants are compared with it."""
 
     constants: Constants
     failing: frozenset[str]
@@ -115,8 +115,8 @@ def check_mutant(
 ) -> MutantResult:
     """Check a mutant on each instance in turn until it is killed, and return the outcome.
 
-    `among` is a mutant schema and this mutant's number in it. Large instances use the schema, which is
-    compiled only once.
+    `among` is a model that combines many mutants, with this mutant's number in it. Large instances use that
+    model, because it is compiled only once.
     """
     mutant_cls = mutated(cls, [mutant])
     fate: Fate = "same states"
@@ -198,7 +198,10 @@ def _check(
 
 
 def _failing(result: Result) -> list[str]:
-    """Return the violated properties or, after a complete search without any, the unreached `sometimes` properties."""
+    """Return the names of the properties that fail.
+
+    Unreached `sometimes` properties count only if the search finished without any other violation.
+    """
     violated = refuted(result)
     if violated or result.stopped is not None:
         return violated

@@ -21,7 +21,7 @@ from checker.lang.model import Universe
 TWINS = "__quorate_twins__"
 
 Twins = Mapping[str, Mapping[str, type[Any]]]
-"""For each file, the other version's classes that replace its own."""
+"""The classes to reuse from the other version, by file and class name."""
 
 
 class TwinLoader(SourceFileLoader):

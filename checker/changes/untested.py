@@ -33,9 +33,10 @@ class Conditions:
 def untested_conditions(
     old: type[Any], model: Model[Any], properties: Sequence[str], check: Callable[..., Result]
 ) -> Conditions:
-    """Remove each condition that the change added, and check whether one of the passing `properties` then fails.
+    """Test whether the passing `properties` depend on the conditions that the change added.
 
-    If none does, larger bounds are also tried, to find the bounds that a meaningful check needs.
+    Each condition is removed in turn. If no property then fails, larger bounds are tried, to find the bounds
+    that a meaningful check needs.
     """
     conditions = changed_conditions(old, type(model)) if properties else []
     outcomes = [_test_condition(model, item, properties, check) for item in conditions[:MAX_CONDITIONS]]
@@ -47,7 +48,7 @@ def untested_conditions(
 def _test_condition(
     model: Model[Any], mutants: Sequence[Mutant], properties: Sequence[str], check: Callable[..., Result]
 ) -> Unnoticed | Literal["noticed", "no time", "raises"]:
-    """Check the mutants that remove one condition. Return Unnoticed if none is killed within the current bounds."""
+    """Remove one condition and recheck. Return `Unnoticed` if no property fails within the current bounds."""
     constants, needed = constants_of(model), None
     for mutant in mutants:
         changed = mutated(type(model), [mutant])(**constants)

@@ -72,7 +72,7 @@ def build_rolling_upgrade(old: type[Any], new: type[Any]) -> type[Any]:
 
 
 def reaches_initial_state(model: Model[Any], upgraded: Iterable[Any], mixture: Model[Any]) -> bool:
-    """True if upgrading these nodes before any other step yields the initial state of the mixed-version cluster.
+    """True if upgrading the given nodes at the very start leads to the initial state of the cluster `mixture`.
 
     In that case the rolling upgrade includes every behaviour of that cluster, so one search covers both.
     """
@@ -101,7 +101,7 @@ def _fields(record: Any) -> dict[str, Any]:
 
 
 def _extended_bases(cls: type[Any], state: type[Any], larger: type[Any]) -> Iterator[Any]:
-    """Yield a class's generic protocol bases, with the extended record as the node state."""
+    """Yield the generic protocol bases of `cls`, with the node state type `state` replaced by `larger`."""
     for base in cls.__mro__:
         parameters = getattr(base, "__parameters__", ())
         if parameters and issubclass(base, NodeProtocol) and base is not NodeProtocol:
@@ -138,7 +138,7 @@ def _no_upgrade_error(what: str) -> SpecError:
 
 
 class _Upgrading(Versions):
-    """Merges the methods of two versions into one class, such that each preserves its node's version field."""
+    """Merges the methods of two versions into one class. The merged methods preserve each node's version field."""
 
     def __init__(self, old: type[Any], new: type[Any], state: type[Any]) -> None:
         super().__init__(old, new, SameCode())
@@ -198,7 +198,9 @@ class _Upgrading(Versions):
         return method.function.__globals__.get(node.func.id) is self.state.__mro__[1]
 
     def _called(self, cls: type[Any], target: Method) -> str | None:
-        """Bind calls of `boot` to the caller's version, so that recovery does not use the old version's `boot`."""
+        """Return the new name of a called method. Each version calls its own `boot`, so that recovery uses
+        the right one.
+        """
         return self.name_of(cls, target) if target.name == "boot" else super()._called(cls, target)
 
 

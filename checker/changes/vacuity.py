@@ -42,7 +42,7 @@ PART = "part of a property left out"
 def check_vacuity(
     request: MutationRequest, progress: Progress | None = None, stopped: Callable[[], bool] | None = None
 ) -> Mutation:
-    """Determine which parts of the properties matter for at least one of the checked instances."""
+    """Find the vacuous parts of a spec's properties: those that no checked instance needs."""
     start = time.monotonic()
     cls = find(request.spec)
     accepted = accepted_for(request, cls, "properties")
@@ -86,7 +86,7 @@ def check_vacuity(
 
 
 def parts_of(cls: type[Any]) -> list[Mutant]:
-    """Return a mutant for each part of an invariant whose removal strengthens the invariant."""
+    """Return mutants that each make an invariant stricter by removing one of its parts."""
     mutants = []
     for name, (_, role) in marked_methods(cls).items():
         method = find_method(cls, name)
@@ -111,7 +111,7 @@ def strengthenings(function: ast.FunctionDef) -> Iterator[Change]:
 
 
 def _parts(node: ast.expr, holds: bool) -> Iterator[Change]:
-    """Yield the removals that strengthen a condition if `holds` is true, or weaken it otherwise."""
+    """Yield the ways to strengthen a condition by removing a part. If `holds` is false, weaken it instead."""
     match node:
         case ast.UnaryOp(op=ast.Not(), operand=inner):
             yield from _parts(inner, not holds)
@@ -144,8 +144,9 @@ def _needed(
     request: MutationRequest,
     stopped: Callable[[], bool] | None,
 ) -> tuple[dict[Mutant, str], str | None]:
-    """Return the parts whose removal violates a property, each with a note, and the reason if the search
-    stopped early.
+    """Find the parts that a property cannot hold without.
+
+    Return a dict from each such part to a note, and the stop reason if the search did not finish.
     """
     named = {f"{part.method.name}_{number}": part for number, part in enumerate(parts)}
     model = derived(cls, cls.__name__, [_draft(part, name) for name, part in named.items()])

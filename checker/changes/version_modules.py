@@ -37,10 +37,10 @@ _numbers = itertools.count(1)
 
 
 class VersionModules:
-    """The modules of one version, and what loading them has read.
+    """The modules of one version of a spec, and the inputs that they read while loading.
 
-    `snapshot` is None for the working tree. `shared` maps files to the modules that another version has loaded from them: a
-    file that both versions import has one module.
+    `snapshot` is None for the working tree. `shared` maps files to the modules that the other version has
+    already loaded, so that a file which both import is loaded only once.
     """
 
     def __init__(
@@ -78,7 +78,9 @@ class VersionModules:
 
     @contextmanager
     def importing(self, call: Call) -> Iterator[None]:
-        """Activate the version for an import. While it loads, watch the modules that it gets."""
+        """Activate this version during an import. If the spec is still loading, watch the imported modules
+        for changes.
+        """
         with nullcontext() if _current else self.active():
             yield
         if self._loading:
@@ -127,7 +129,7 @@ class VersionModules:
         }
 
     def _collect(self, before: set[str]) -> None:
-        """Move this version's modules in `sys.modules` to unique names, so that the other version cannot
+        """Rename this version's entries in `sys.modules` to unique names, so that the other version cannot
         import them.
         """
         added = {name: sys.modules[name] for name in sys.modules.keys() - before}
@@ -243,7 +245,7 @@ def _on_access(
 
 
 def _version_of(versions: Sequence[VersionModules], innermost: FrameType) -> VersionModules | None:
-    """Return the active version, or else the one whose code is nearest on the stack."""
+    """Return the version that a call belongs to: the active one, or else the one with the innermost stack frame."""
     if _current:
         return _current[-1]
     frame: FrameType | None = innermost

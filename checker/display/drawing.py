@@ -35,8 +35,9 @@ def draw_value(model: Model[Any], value: Any) -> str:
 def draw_event(
     model: Model[Any], action: str, arguments: dict[str, Any], after: Any
 ) -> tuple[Any, str, Any] | None:
-    """Return a step's lane, its label, and the sender's lane if it is a message; None if the model does not
-    place it.
+    """Return (lane, label, sender's lane) for a step; None if the model gives it no lane event.
+
+    The sender's lane is None unless the step delivers a message.
     """
     event = model.lane_event(action, arguments, after)
     if not event:

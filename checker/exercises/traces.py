@@ -96,8 +96,9 @@ def parse_steps(
 
 
 def _label_steps(game: Simulator, state: State) -> dict[str, NamedStep]:
-    """Return the enabled steps of a state, keyed both by their text in counterexamples and by their label in
-    the explorer.
+    """Map the names that a student may type to the enabled steps of a state.
+
+    Each step is listed under its text in a counterexample, and under its label in the explorer.
     """
     steps: dict[str, NamedStep] = {}
     actions = game.system.declaration.actions

@@ -38,7 +38,7 @@ def written_constants(cls: type[Any]) -> frozenset[str]:
 
 
 def _attributes_in_calls(node: ast.AST, self_name: str, *, inside: bool) -> Iterator[str]:
-    """Yield the attributes of `self_name` that occur in call arguments, except in comparisons and as limits."""
+    """Yield each `self.x` that is passed to a call. Uses in comparisons and in `LIMIT_FUNCTIONS` do not count."""
     match node:
         case ast.Attribute(value=ast.Name(id=name), attr=attribute) if name == self_name:
             if inside:

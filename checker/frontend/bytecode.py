@@ -55,7 +55,7 @@ class Reference:
     line: int
     code: CodeType = field(repr=False)
     index: int
-    """The instruction in `code` that loads the last attribute of the path, or the name if the path is empty."""
+    """The index in `code` of the reference's last instruction: for `limits.MOST`, the one that loads `MOST`."""
 
     def location(self, depth: int) -> Location:
         """Return the location of the name and the first `depth` attributes of its path."""
@@ -203,7 +203,7 @@ def _callee(steps: Sequence[dis.Instruction], call: int) -> dis.Instruction | No
 
 
 def _parent(steps: Sequence[dis.Instruction], index: int) -> int | None:
-    """Return the index of the next instruction whose expression contains the expression at `index`."""
+    """Return the index of the instruction for the expression that encloses the one at `index`, or None."""
     span = _span(steps[index])
     if span is None:
         return None
@@ -215,7 +215,7 @@ def _parent(steps: Sequence[dis.Instruction], index: int) -> int | None:
 
 
 def _path_end(steps: Sequence[dis.Instruction], index: int) -> int:
-    """Return the index of the first instruction after the attribute loads that follow a name.
+    """Return the index just past the attribute loads that follow a name, such as `.b.c` in `a.b.c`.
 
     The chain ends at a jump target: in `(a if c else b).x`, `x` does not belong to `b` alone.
     """

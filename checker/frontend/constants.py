@@ -26,7 +26,7 @@ def names_of_constants(cls: type[Any]) -> set[str]:
 
 
 def with_shared_constants(cls: type[M], constants: Mapping[str, Any], **own: Any) -> M:
-    """Instantiate `cls` with those of `constants` that it declares, plus the constants in `own`.
+    """Instantiate `cls` from `constants`, ignoring those that it does not declare. `own` adds further values.
 
     Any exception from the class's constructor propagates.
     """

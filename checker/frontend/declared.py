@@ -139,5 +139,5 @@ class Declaration:
         return tuple(problem.what for problem in self.diagnostics)
 
     def without_lemmas(self, *, but: Collection[Property] = ()) -> Declaration:
-        """Return a copy with only the lemmas in `but`, so that unused lemmas are not compiled."""
+        """Return a copy without lemmas, except those in `but`. This avoids compiling unused lemmas."""
         return attrs.evolve(self, lemmas=tuple(lemma for lemma in self.lemmas if lemma in but))

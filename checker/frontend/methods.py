@@ -84,9 +84,9 @@ def name_of_model(method: Method) -> str | None:
 
 
 def hands_model_on(method: Method) -> bool:
-    """True if a method lets the model escape to other code, which could then call any of its methods.
+    """True if a method passes `self` to other code, which could then call any method of the model.
 
-    The language's own methods are exempt, because they never call a method that a spec defines in this way.
+    Quorate's own methods are exempt, because they never call a spec's methods in this way.
     """
     node, me = method.node, name_of_model(method)
     if node is None or me is None or method.is_of_language:
@@ -118,13 +118,20 @@ def _named(cls: type[Any], method: Method, node: ast.Attribute, me: str) -> Meth
 
 
 def _before(cls: type[Any], owner: type[Any]) -> type[Any] | None:
-    """Return the class that precedes `owner` in the MRO, so that `Raft.merge` also resolves to an inherited method."""
+    """Return the class just before `owner` in the MRO of `cls`, or None.
+
+    A `super()` lookup from there starts at `owner`, which is how `Raft.merge` resolves even if `merge` is
+    inherited.
+    """
     index = cls.__mro__.index(owner)
     return cls.__mro__[index - 1] if index else None
 
 
 def methods_reached(cls: type[Any], names: Iterable[str], without: Collection[str] = ()) -> list[Method]:
-    """Return the named methods and all that they reach, callers first, without passing through those in `without`."""
+    """Return the named methods and all methods that they call, directly or not, with callers first.
+
+    Calls to the methods in `without` are not followed.
+    """
     queue = [callee for name in names if (callee := find_method(cls, name)) is not None]
     reached = dict.fromkeys(queue)
     while queue:

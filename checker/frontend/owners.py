@@ -100,7 +100,7 @@ def is_spec_code(file: str) -> bool:
 
 
 def file_of(frame: FrameType) -> str:
-    """The file of a frame. Generated code belongs to the module whose globals it uses."""
+    """Return the source file of a frame. For generated code, return the file of the module whose globals it uses."""
     file = frame.f_code.co_filename
     if file.startswith("<") and not file.startswith("<frozen "):
         return str(frame.f_globals.get("__file__") or file)

@@ -32,11 +32,11 @@ from checker.lang.types import (
 
 @frozen
 class Parameter:
-    """A parameter of an action, with its type and its domain.
+    """A parameter of an action, with its type and the values that it ranges over (its domain).
 
-    The domain is the state field `field`, or the result of calling `function` with `arguments` (where ""
-    means the state), or else the whole type. With `subsets`, the parameter ranges over the subsets of the
-    domain.
+    If `field` is set, the domain is that field of the state. If `function` is set, the domain is its result
+    for `arguments`, in which "" means the state. Otherwise it is the whole type. With `subsets`, the
+    parameter ranges over the subsets of the domain.
     """
 
     name: str
@@ -183,7 +183,7 @@ def _require_state(signature: Signature, name: str) -> None:
 def _domain_arguments(
     signature: Signature, name: str, domain: Callable[..., Any], earlier: tuple[str, ...]
 ) -> tuple[str, ...]:
-    """Return the arguments to pass to a domain function after `self`: "" for the state, or a parameter name."""
+    """Return the names of the arguments that a domain function takes after `self`; "" means the state."""
     hints = method_hints(signature.cls, domain)
     names, state = (
         list(introspection.signature(domain).parameters),

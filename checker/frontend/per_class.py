@@ -17,7 +17,10 @@ T = TypeVar("T")
 
 
 def once_per_class(analyse: Callable[[Subject], T]) -> Callable[[Subject], T]:
-    """Cache a function of a class, or of a declaration by the class of its model. Exceptions are not cached."""
+    """Decorator that runs an analysis once per model class. Exceptions are not cached.
+
+    The analysis takes either the class or a declaration of one of its instances.
+    """
     results: WeakKeyDictionary[type[Any], T] = WeakKeyDictionary()
 
     @wraps(analyse)

@@ -31,7 +31,10 @@ _LOOKUPS = frozenset(
     {"globals", "eval", "exec", "__import__", "import_module", "modules", "__globals__", "_getframe", "currentframe",
      "__doc__", "getdoc", "__annotations__", "get_annotations", "get_type_hints"}
 )  # fmt: skip
-"""Reflective names that can reach a global or module indirectly, or read details that code comparison ignores."""
+"""Names that indicate reflection, which can hide a function's inputs.
+
+They reach globals or modules indirectly, or read details that code comparison ignores, such as docstrings.
+"""
 
 
 def is_mangled(name: str) -> bool:
@@ -46,7 +49,10 @@ def free_paths(function: FunctionType) -> list[tuple[str, ...]]:
 
 
 def resolve(function: FunctionType, reference: Reference) -> tuple[Any, tuple[str, ...]]:
-    """Resolve a reference through modules, and return its value with the remaining attributes of its path."""
+    """Return the value that a reference names, and the attributes that are left to look up.
+
+    Only modules are followed: `limits.Config.MOST` gives the class `Config` and `("MOST",)`.
+    """
     value: Any
     if reference.scope == "import":
         value = sys.modules.get(reference.name, MISSING)
@@ -92,7 +98,7 @@ def content(cell: CellType) -> Any:
 
 
 def member(owner: Any, name: str) -> Any:
-    """Return an attribute of a module or class if it can be used independently of its owner; otherwise MISSING."""
+    """Return an attribute of a module or class, or MISSING. Properties and other bound descriptors give MISSING too."""
     if isinstance(owner, ModuleType):
         return vars(owner).get(name, MISSING)
     if not isinstance(owner, type) or name.startswith("__"):

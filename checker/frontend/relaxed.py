@@ -47,10 +47,10 @@ def marks_of_constants(cls: type[Model[Any]], kind: type[M]) -> Iterator[tuple[t
 
 
 def relaxed_constants(cls: type[Model[Any]]) -> dict[str, RelaxedConstant]:
-    """Return the assumptions by constant name. A subclass that changes a default need not repeat the marker.
+    """Return the constants that are marked `Relaxed`, by name.
 
-    Smaller numbers weaken the assumption if the default in the class with the marker is above the marker's
-    value.
+    A subclass that changes a default need not repeat the marker. The direction of an assumption comes from
+    the class with the marker: if its default is above the marker's value, smaller numbers are weaker.
     """
     assumptions: dict[str, RelaxedConstant] = {}
     for owner, name, mark in marks_of_constants(cls, Relaxed):

@@ -63,10 +63,10 @@ _FIELD_OPTIONS = (
 
 @define
 class SameCode:
-    """Compares values and caches the results.
+    """Compares functions, classes and values across two versions, and caches the results.
 
-    `counterparts` maps state classes of the second version to those of the first. Such a pair represents one
-    class that has been extended: the caller compares the methods and attributes that it uses.
+    `counterparts` maps state classes of the second version to the classes of the first that they extend. Each
+    such pair counts as one class, so the caller must compare the methods and attributes that it uses.
     """
 
     counterparts: Mapping[type[Any], type[Any]] = field(factory=dict)
@@ -130,7 +130,11 @@ class SameCode:
         )
 
     def _same_at(self, one: Any, other: Any, path: list[str]) -> bool:
-        """Compare two modules or classes by only the attribute at `path`, as in `limits.MOST`, if possible."""
+        """Compare only the part of two values that the code reads: for `limits.MOST`, `MOST` and not all of
+        `limits`.
+
+        If the path cannot be followed to its end, the last values reached are compared.
+        """
         for name in path:
             inner = member(one, name), member(other, name)
             if inner[0] is MISSING or inner[1] is MISSING:
@@ -176,9 +180,10 @@ def _parts(value: Any) -> Any:
 
 
 def _settings(function: FunctionType) -> list[Any]:
-    """Return a function's defaults and attributes, except its captured snapshots and its role (such as action).
+    """Return a function's defaults and attributes, for comparison.
 
-    The role is treated as part of the class, because overrides inherit it.
+    Captured snapshots and the role (such as action) are left out. The role is treated as part of the class,
+    because overrides inherit it.
     """
     attributes = {name: value for name, value in vars(function).items() if name not in (ROLE, SNAPSHOTS)}
     return [function.__defaults__, function.__kwdefaults__, attributes]

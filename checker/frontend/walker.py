@@ -51,7 +51,9 @@ _WRAPPERS: dict[type[Any], tuple[str, ...]] = {
 
 @frozen
 class Origin:
-    """How the walk reached a value: a description of the root, and the last reference on the way if it is known."""
+    """Where the walk found a value. `root` describes the starting point, and `at` locates the last reference,
+    if known.
+    """
 
     root: str = ""
     at: Location | None = None
@@ -90,7 +92,7 @@ class Walker:
     # -- attributes --
 
     def add_namespace(self, namespace: Namespace) -> None:
-        """Register a class or module whose attributes any `x.name` may mean."""
+        """Register a class or module as a possible `x` in any `x.name` that the code reads."""
         if namespace not in self._namespaces:
             self._namespaces[namespace] = None
             for name, origin in self._attributes.items():
@@ -110,7 +112,7 @@ class Walker:
         self.add_namespace(cls)
 
     def read_attribute(self, name: str, origin: Origin) -> None:
-        """Follow an attribute in all namespaces, including those that are registered later."""
+        """Follow the attribute `name` in every registered class and module, including those registered later."""
         if name not in self._attributes:
             self._attributes[name] = origin
             for namespace in self._namespaces:

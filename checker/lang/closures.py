@@ -60,7 +60,10 @@ def require_unchanged(function: Any) -> None:
 
 @frozen(eq=False)
 class _Snapshot:
-    """A snapshot of a variable. `now` returns its current value; `keeping` is source text that would freeze it."""
+    """The value of a variable at capture time, kept to detect later changes.
+
+    `now` returns the current value. `keeping` is source text that would freeze the variable.
+    """
 
     name: str
     value: Any

@@ -26,14 +26,15 @@ from checker.lang.hints import (
 from checker.lang.values import Sort
 
 FORMS = "__quorate_forms__"
-"""The attribute in which a generic class lists types built from its parameters, such as `Send[N, M]`, that
-subclasses use.
+"""The class attribute that lists types built from a generic class's parameters, such as `Send[N, M]`.
+
+When a subclass extends a type argument, these types are replaced too.
 """
 
 
 @memoize
 def substitutions_for(cls: type[Any], owner: type[Any]) -> Given:
-    """Return the substitutions that apply to the annotations of the base `owner` when `cls` inherits them.
+    """Return the type replacements for annotations that `cls` inherits from its base `owner`.
 
     They cover both type parameters and the types that `cls` has extended.
     """
@@ -53,7 +54,7 @@ def is_larger_record(old: Any, new: Any) -> bool:
 
 
 def _find_extensions(cls: type[Any], owner: type[Any]) -> Iterator[tuple[Any, Any]]:
-    """Yield (old, new) for each type argument of the base `owner` that `cls` has extended."""
+    """Yield (old, new) for each type that `cls` widens, compared with its base `owner`."""
     for generic in owner.__mro__:
         before, after = type_arguments(owner, generic), type_arguments(cls, generic)
         for parameter, old in before.items():
@@ -101,7 +102,7 @@ def calling_class(cls: type[Any], frame: FrameType) -> type[Any] | None:
 
 
 class RecordSubstitutions:
-    """The type substitutions that apply to record fields in one model class.
+    """Decides which types are replaced in the fields of each record, for one model class.
 
     A record's annotations are read in the context of the first class that used the record in a type argument.
     This lets an extension use the original, unextended type in its own records.

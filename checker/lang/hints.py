@@ -61,9 +61,7 @@ def memoize(function: Function) -> Function:
 
 @frozen
 class Place:
-    """The owner of an annotation, for error messages: a description ("field `log` of `Server`") and a source
-    location.
-    """
+    """Where an annotation is, for error messages: a description ("field `log` of `Server`") and a location."""
 
     what: str
     where: Callable[[], Location | None]
@@ -250,7 +248,10 @@ def own_arguments(hint: Any) -> dict[Any, Any]:
 
 
 def type_arguments_of(hint: Any, generic: type[Any]) -> dict[Any, Any]:
-    """Map the type parameters of `generic` to their arguments in `hint`, a subclass that may be parameterised."""
+    """Return the type arguments that `hint` passes to its base class `generic`, by type parameter.
+
+    `hint` is a class or a parameterised class, such as `Box[bool]`.
+    """
     own = own_arguments(hint)
     inherited = type_arguments_in(get_origin(hint) or hint, generic)
     return {parameter: substitute(argument, own) for parameter, argument in inherited.items()}
@@ -347,7 +348,7 @@ def substitute(hint: Any, given: Given) -> Any:
 
 
 def _substitute_union(hint: Any, given: Given) -> Any:
-    """Apply a substitution to a union, in which a group of members may be replaced as a whole."""
+    """Apply a substitution to a union. A rule for `A | B` also applies inside `A | B | C`."""
     options = dict.fromkeys(get_args(hint))
     for old, new in given.items():
         old_members = members(old)

@@ -56,7 +56,7 @@ class Incomplete(Exception):
 
 @define(eq=False)
 class Sent:
-    """A message in flight, with its sender and the number of the sender's batch (`turn`) that sent it.
+    """A message in flight. `turn` is the number of the sender's batch of steps that sent it.
 
     If `promise` is true, the message is sent only after the batch is durable, as a vote is.
     """
@@ -229,8 +229,9 @@ class LoggedNode(Generic[N, S]):
         return next((out.message for out in self.effects if isinstance(out, Send) and out.to == to), None)
 
     def sends(self, said: Event, message: Any, *, promise: bool = False) -> None:
-        """Queue a message, logged as `said`, for the next batch. With `promise`, it is sent only once the
-        batch is durable.
+        """Queue a message to be sent when the current batch ends. `said` is how the log describes it.
+
+        With `promise`, the message is sent only once the batch is durable.
         """
         self.outbox.append((json.dumps(said, sort_keys=True), message, promise))
 
@@ -268,13 +269,15 @@ class LoggedNode(Generic[N, S]):
         self.effects = ()
 
     def found(self) -> list[S]:
-        """Return the states that a restart may recover: the last batch's, or the previous one's if the last
-        may have been lost.
+        """Return the states that the node may find on disk after a crash, newest first.
+
+        These are the state of the last batch and, if that write may have been lost, the state of the batch
+        before.
         """
         return [state for turn, state in reversed(self.written) if turn >= self.promised]
 
     def restarts(self, state: S) -> None:
-        """Restart the node from `state`, whose durable part comes from one of the states that `found` returns."""
+        """Restart the node from `state`. Its durable fields must come from one of the states that `found` returns."""
         last_durable = next(
             (turn for turn, written_state in reversed(self.written) if written_state is state), self.turn
         )

@@ -90,14 +90,17 @@ def _is_in_generator(cell: CellType) -> bool:
 
 @frozen
 class _Code:
-    """A cache key of a code object and its source positions, since two lambdas on one line can have equal code."""
+    """A cache key for a code object. It includes source positions, since two lambdas on a line can have equal code."""
 
     code: CodeType
     positions: tuple[Any, ...]
 
 
 def _loops(function: FunctionType) -> dict[str, Span]:
-    """Map each free variable that an enclosing loop reassigns to the span of the innermost such loop."""
+    """Find the free variables of a function that an enclosing loop reassigns.
+
+    Each is mapped to the source span of the innermost such loop.
+    """
     code = function.__code__
     return _loops_around(code.co_filename, _Code(code, tuple(code.co_positions())))
 

@@ -223,7 +223,7 @@ class NodeProtocol(Universe, Generic[N, S, M, T, C, R]):
 
 
 def kept(node: S, booted: S) -> S:
-    """Return `booted` with the durable fields of `node`, the state before the crash."""
+    """Return a node's state after a crash: durable fields come from `node`, and all others from `booted`."""
     marks = durability(type(node))
     changes = {
         attribute.name: getattr(node, attribute.name)

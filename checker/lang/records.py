@@ -19,7 +19,7 @@ from checker.lang.introspection import own_annotations, signature
 
 
 def _with_new_defaults(cls: type[Any], fields: Iterable[Any]) -> list[Any]:
-    """Apply overrides such as `limit = 5` to the defaults of inherited fields; attrs would ignore them.
+    """Let an unannotated `limit = 5` in a subclass change an inherited field's default; attrs would ignore it.
 
     Inherited fields with a default are moved after the fields without one.
     """
@@ -68,7 +68,7 @@ def _field_and_method_error(cls: type[Any], name: str, value: Any) -> SpecError:
 
 
 class FieldOfClass:
-    """A class attribute that represents a field of a class without slots, so that `one_of(State.sent)` works."""
+    """A descriptor that makes `State.sent` name a field even in a class without slots, as `one_of` requires."""
 
     __slots__ = ("__name__", "__objclass__")
 

@@ -287,7 +287,10 @@ class Resolver:
 
 
 def _bounds_text(marks: list[Between]) -> str:
-    """Return the source text of an integer's bounds if any mentions a constant. Any-size proofs need all of them."""
+    """Return an integer's bounds as source text, or "" if they are all literals.
+
+    If one bound mentions a constant, all are included, because proofs for any size need them.
+    """
     if all(isinstance(mark.low, int) and isinstance(mark.high, int) for mark in marks):
         return ""
     return ", ".join(f"{mark.low} .. {mark.high}" for mark in marks)
@@ -319,7 +322,7 @@ def _check_bounds_apply(marks: tuple[Any, ...], origin: Any, place: Place) -> No
 
 
 def shape_of(kind: FiniteType) -> Any:
-    """Return the key by which values of a type can be distinguished at run time from other members of a union.
+    """Return a key that distinguishes a type from the other members of a union at run time.
 
     Types whose values can compare equal share a key: True == 1, and a member of an IntEnum equals an integer.
     """

@@ -47,7 +47,7 @@ class SharedTuple(Sequence[T], Generic[T]):
         return self._items[self._start + range(len(self))[index]]
 
     def __add__(self, other: Sequence[T]) -> SharedTuple[T]:
-        """Concatenate. The items are copied only if the shared list already continues with different ones."""
+        """Concatenate, sharing storage. The items are copied only if different ones were already appended here."""
         end = self._stop + len(other)
         existing = self._items[self._stop : end]
         if existing != list(other[: len(existing)]):

@@ -125,7 +125,10 @@ def _parameters_of(code: CodeType) -> tuple[str, ...]:
 
 
 def _innermost_containing(nodes: list[ast.Lambda], code: CodeType) -> list[ast.Lambda]:
-    """Return the innermost lambdas among `nodes` whose body contains every source position of `code`."""
+    """Return the lambdas that `code` may have been compiled from.
+
+    These are the innermost of `nodes` whose body contains every source position of `code`.
+    """
     positions = [
         ((line, column), (end_line, end_column))
         for line, end_line, column, end_column in code.co_positions()
@@ -278,9 +281,10 @@ def at_instruction(code: CodeType, instruction: int, line: int) -> Location:
 def at_last_line(
     function: Callable[..., Any], *arguments: Any, of: Callable[..., Any] | None = None
 ) -> Location | None:
-    """Rerun a function and return the location of the `return` that it exits through, or of a lambda's body.
+    """Call a function again to find which `return` it takes, and return that location.
 
-    With `of`, locate the exit of that function instead, which `function` calls.
+    For a lambda, return the location of its body. With `of`, watch that function instead, which `function`
+    calls.
     """
     inner = inspect.unwrap(of or function)
     inner = getattr(inner, "__func__", inner)

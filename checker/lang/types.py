@@ -35,7 +35,7 @@ class Fault:
     partial: bool = False
 
     def under(self, prefix: str) -> Fault:
-        """Return this fault with `prefix` added to its path, for use by the enclosing value."""
+        """Return a copy with `prefix` prepended to the path, so that it is relative to the enclosing value."""
         return evolve(self, path=prefix + self.path)
 
 

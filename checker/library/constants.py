@@ -65,7 +65,7 @@ def name_in(assignment: str) -> str:
 
 
 def unassigned_constants(model: Model[Any], assignments: Sequence[str]) -> list[str]:
-    """Return the constants that no assignment sets. A check may raise those that are bounds."""
+    """Return the constants that the user did not set. A check may increase these if they are bounds."""
     assigned = set(map(name_in, assignments))
     return [name for name in constants_of(model) if name not in assigned]
 
@@ -181,7 +181,7 @@ def _untyped(cls: type[Any]) -> list[str]:
 
 
 def _guess(assignment: str) -> Any:
-    """Guess a constant's value before its type is known, well enough to evaluate the bounds that mention it."""
+    """Guess a constant's value from its text alone. This is needed to evaluate bounds before types are known."""
     text = assignment.partition("=")[2].strip()
     if re.fullmatch(r"-?\d+", text):
         return int(text)

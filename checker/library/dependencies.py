@@ -46,7 +46,7 @@ OBSERVABLE = {
 """Standard modules that are pure, or whose external reads are all recorded."""
 
 SYSTEM = {"builtins", "os", "pathlib", "sys"}
-"""Standard modules whose external reads are recorded, except for those made through `SYSTEM_NAMES`."""
+"""Standard modules that are only partly observable: reads through `SYSTEM_NAMES` cannot be recorded."""
 
 SYSTEM_NAMES = re.compile(
     r"st_\w+|get[acm]time|get\w*id|get(login|groups|loadavg|random|refcount|sizeof)|\w*xattr|\w*cpu_count|sched_\w+|\w*statvfs"
@@ -63,7 +63,7 @@ HARMLESS_EVENTS = (
     "array.", "builtins.id", "code.__new__", "compile", "cpython.", "function.__new__", "glob.", "marshal.", "object.",
     "os.walk", "pathlib.Path.walk", "pickle.", "sys._", "sys.setprofile", "sys.settrace", "sys.unraisablehook", "time.sleep",
 )  # fmt: skip
-"""Prefixes of audit events that read nothing, or whose reads raise events of their own."""
+"""Prefixes of audit events that can be ignored. They read nothing, or their reads raise separate events."""
 
 
 @define(eq=False)
@@ -115,7 +115,7 @@ class Dependencies:
             self.escapes.add("a file descriptor")
 
     def add_search(self, name: str, folders: Sequence[object]) -> None:
-        """Record where a module may be, so that a file which appears there later counts as a change."""
+        """Record the folders searched for a module, so that adding the module there later counts as a change."""
         for folder in folders:
             if isinstance(folder, str) and owner_of(folder) not in (Owner.PYTHON, Owner.QUORATE):
                 self.add(Aspect.MODULE, os.path.join(folder, name.rpartition(".")[2]))
@@ -221,7 +221,7 @@ def _audit(event: str, args: tuple[Any, ...]) -> None:
 
 
 def _loads_spec(event: str, args: tuple[Any, ...]) -> bool:
-    """True if the import system is reading or running a spec's file for Quorate."""
+    """True if an audit event opens or executes a spec's file, as happens when Quorate imports it."""
     if event == "exec":
         return is_spec_code(args[0].co_filename)
     return event == "open" and isinstance(args[0], str) and is_spec_code(args[0])

@@ -200,8 +200,9 @@ def is_broken(cls: type[Any]) -> bool:
 
 
 def variant_of(cls: type[Any]) -> type[Model[Any]] | None:
-    """Return the model named by the class's `@variant_of`, or else its nearest concrete base; None if there
-    is neither.
+    """Return the model that `cls` is a variant of, or None.
+
+    This is the model named by `@variant_of`, or else the nearest concrete base class.
     """
     declared: type[Model[Any]] | None = vars(cls).get(VARIANT_OF)
     return declared or next((base for base in cls.__mro__[1:] if is_concrete(base)), None)

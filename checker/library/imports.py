@@ -149,7 +149,7 @@ class _Existing(Loader):
 
 
 class _Joined:
-    """Wraps the loader of a user's own `checker` package, to add Quorate's `check` and `simulate` as fallbacks."""
+    """A loader for a user's own `checker` package. It adds Quorate's `check` and `simulate` as fallback attributes."""
 
     def __init__(self, loader: Any) -> None:
         self.loader = loader
@@ -202,7 +202,10 @@ class LibraryFinder(MetaPathFinder):
         return any(os.path.basename(path) == file for path in self.loaded)
 
     def deduplicate(self, name: str, found: ModuleSpec | None) -> ModuleSpec | None:
-        """Return `found`, or an alias of the existing module if its file is already being loaded by path."""
+        """Avoid loading a file twice: if it is already being loaded by path, return an alias of that module.
+
+        Otherwise return `found` unchanged.
+        """
         if found is None or not found.origin or not self.loaded:
             return found
         module = self.loaded.get(os.path.realpath(found.origin))
@@ -283,7 +286,10 @@ def _is_emptied(spec: ModuleSpec) -> bool:
 
 
 def _refuse_two(name: str, user_file: str) -> None:
-    """Raise SameName if the library also has a module called `name`, and the program uses the library."""
+    """Raise SameName if a user's module has the same name as one in the library.
+
+    A program that does not use the library gets no error.
+    """
     library_file = os.path.join(ROOT, *name.split(".")) + ".py"
     if (
         not os.path.isfile(library_file)
@@ -342,7 +348,10 @@ def put_library_first() -> None:
 
 @contextmanager
 def loaded_by_path(file: str, module: ModuleType) -> Iterator[None]:
-    """While a file is being executed, make imports of it return `module`, and make its package importable."""
+    """Register a file while it is loaded by path, so that importing it by name returns the same `module`.
+
+    The package that contains the file also becomes importable.
+    """
     library_finder, folder = finder(), _root_of_package(file)
     library_finder.loaded[file] = module
     if folder is not None and folder not in library_finder.folders:

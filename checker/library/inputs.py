@@ -19,7 +19,7 @@ class Aspect(Enum):
     STATUS = "status"
     """Existence, type, size and link target."""
     MODULE = "module"
-    """Which files could provide a module; the subject is a folder joined with the last part of the module's name."""
+    """The files in a folder that could provide a module. For module `a.b`, the subject is `folder/b`."""
     VARIABLE = "variable"
     """An environment variable, or all of them if the subject is empty."""
 

@@ -56,7 +56,7 @@ def _on_collection(phase: str, _: object) -> None:
 
 
 def spec_frame(frame: FrameType | None) -> FrameType | None:
-    """Return the frame of spec code on whose behalf `frame` runs; None if it runs for Quorate or for Python itself."""
+    """Return the nearest frame of spec code on the stack; None if the call is Quorate's or Python's own."""
     if threading.get_ident() in _collecting:
         return None  # the finaliser of some other object has interrupted the spec
     while frame is not None:
@@ -91,7 +91,11 @@ def intercepting(handlers: Mapping[Target, Handler]) -> Iterator[None]:
 
 @cache
 def _wrap(target: Target, original: Callable[..., Any]) -> Callable[..., Any]:
-    """Create the wrapper for a function. Cached, because `from os import stat` keeps the wrapper for later handlers."""
+    """Wrap a function so that its calls from spec code reach the handlers.
+
+    The wrapper is cached: after `from os import stat`, a module keeps it, and later handlers must still see
+    its calls.
+    """
 
     @wraps(original)
     def wrapper(*args: Any, **kwargs: Any) -> Any:

@@ -27,7 +27,7 @@ MIN_WORD_LENGTH = 4
 
 @frozen
 class Match:
-    """A search result: a base spec, whether it matches itself (`fits`), and the variants to list under it."""
+    """A search result: a base spec and the variants to list under it. `fits` is false if only variants match."""
 
     entry: Entry
     fits: bool
@@ -35,8 +35,9 @@ class Match:
 
 
 def matches(entries: Sequence[Entry], words: Sequence[str] = ()) -> list[Match]:
-    """Return the matching specs with all their variants, and the matching variants of other specs.
+    """Search the library, and return the results grouped by base spec.
 
+    A base spec that matches is listed with all its variants, and any other only with its matching variants.
     With no words, everything matches.
     """
     results = []

@@ -21,10 +21,10 @@ from checker.library.spec_imports import spec_folders
 
 @contextmanager
 def separate_modules() -> Iterator[Dependencies]:
-    """On exit, forget the modules of the user and of the library that were loaded meanwhile.
+    """Context manager that unloads the user and library modules imported inside the block.
 
-    Installed packages are forgotten only if they were recorded in the yielded object and found to be plain Python. Others may
-    not survive a second import.
+    An installed package is unloaded only if the yielded `Dependencies` recorded it as plain Python. Other
+    packages may not survive a second import.
     """
     library_finder, dependencies = finder(), Dependencies()
     modules, folders, path, neighbours = (
@@ -72,7 +72,10 @@ def restore_modules(modules: Mapping[str, ModuleType]) -> None:
 
 
 def rename_module(module: ModuleType, name: str, importers: Iterable[ModuleType]) -> None:
-    """Rename a module with all that it defines, including the classes that its functions have built for `importers`."""
+    """Rename a module, and update `__module__` on its classes and functions.
+
+    This includes classes that its functions have built and that the modules in `importers` hold.
+    """
     old_name, module.__name__ = module.__name__, name
     values = [value for source in (module, *importers) for value in vars(source).values()]
     for value in (*values, *(base for cls in values if isinstance(cls, type) for base in cls.__mro__)):

@@ -42,7 +42,10 @@ def _current_code(loader: SourceFileLoader, fullname: str) -> CodeType | None:
 
 
 def _hides_edit(path: str) -> bool:
-    """True if the source is newer than its bytecode, although the timestamp in the bytecode (PEP 552) matches."""
+    """True if a file was edited so soon after compilation that Python would still accept the stale bytecode.
+
+    The timestamp in the bytecode (PEP 552) has only whole seconds.
+    """
     try:
         source = os.stat(path)
         with open(cache_from_source(path), "rb") as file:

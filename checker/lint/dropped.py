@@ -220,7 +220,7 @@ def check_helper_call(node: ast.Expr, names: Scope) -> Iterator[Finding]:
 
 
 def _may_have_effect(node: ast.AST) -> bool:
-    """True if a statement may have a side effect, which would justify calling its function without using the result."""
+    """True if a statement may have a side effect. A function that contains one may be called just for that effect."""
     if isinstance(node, ast.Expr):
         return not isinstance(node.value, ast.Constant)
     return isinstance(node, ast.Raise | ast.Assert | ast.Global | ast.Nonlocal | ast.Yield)
@@ -254,7 +254,7 @@ def check_yield(node: ast.FunctionDef) -> Iterator[Finding]:
 
 
 def check_missing_return(node: ast.FunctionDef, names: Scope) -> Iterator[Finding]:
-    """Report a value that a function assigns last, before it ends without `return`."""
+    """Report a function that ends by assigning a value, where a `return` was probably forgotten."""
     findings = list(_check_last_statement(node.body, names, node.name))
     if findings and not _closes_over(node):
         yield from findings

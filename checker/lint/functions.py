@@ -48,7 +48,7 @@ class LintTarget:
 
     @property
     def result(self) -> Hint:
-        """The declared type of the result: None if there is none, its source text if it cannot be evaluated."""
+        """The return annotation: None if it is absent, or its source text if it cannot be evaluated."""
         return readable_hints(self.function).get("return", own_annotations(self.function).get("return"))
 
     @property
@@ -189,7 +189,7 @@ def _constant_type(hint: Hint) -> TypeThunk:
 def function_scope(
     node: ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda, names: Scope, first: Hint = Any
 ) -> Scope:
-    """Return the scope inside a nested function. If it has exactly one parameter, `first` is that parameter's type."""
+    """Return the scope inside a nested function or lambda. `first` is the type of its parameter, if it has only one."""
     positional = [*node.args.posonlyargs, *node.args.args]
     hints = {positional[0].arg: first} if len(positional) == 1 else {}
     return _with_locals(node, names, hints, None)

@@ -79,7 +79,11 @@ def check_alternatives(node: ast.BoolOp, names: Scope) -> Iterator[Finding]:
 
 
 def check_quantifier(node: ast.Call, names: Scope) -> Iterator[Finding]:
-    """Report `all`, `any` or `sum` over a map, which reads its keys, and `all` over items that are always truthy."""
+    """Report a misuse of `all`, `any` or `sum` that gives the same result in every state.
+
+    Passing a map is one, since that iterates over its keys. Calling `all` on items that are always truthy is
+    another.
+    """
     function = names.static(node.func)
     if function not in (all, any, sum) or len(node.args) != 1 or node.keywords:
         return

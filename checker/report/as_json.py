@@ -47,8 +47,9 @@ def trace_file(spec: str, constants: Iterable[tuple[str, Any]], of: str | None, 
 
 
 def render_run(result: Result, prop: PropertyResult) -> str:
-    """Render the trace of one property as its initial state and one action per line, with no later states to
-    go stale.
+    """Render a property's trace as a run file: the initial state, then one action per line.
+
+    Later states are omitted, so that they cannot go stale when the spec changes.
     """
     assert prop.trace is not None
     head = {
@@ -237,7 +238,7 @@ def trace_data(trace: Trace) -> dict[str, Any]:
 
 
 def _beside(trace: Trace) -> dict[str, Any]:
-    """Convert the abstract behaviour of a refinement to JSON data, with the counterpart of each step."""
+    """Convert the abstract trace of a refinement to JSON data. Each step says how it maps to the abstract model."""
     data = trace_data(trace)
     for step, counterpart in zip(data["steps"], trace.counterparts, strict=True):
         step["counterpart"] = None if counterpart == "none" else counterpart

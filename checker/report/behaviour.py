@@ -46,9 +46,10 @@ def _steps(count: int) -> str:
 
 
 def trace_lines(trace: Trace, width: int, start: str = START, *, brief: bool = False) -> list[Line]:
-    """Format a trace step by step, after its lane diagram if it has one. `start` is the label of the first state.
+    """Format a trace step by step, after its lane diagram if it has one.
 
-    A brief trace has only the diagram or, without one, the steps without the first state.
+    `start` is the label of the first state. With `brief`, only the diagram is shown. If there is no diagram,
+    `brief` shows the steps but omits the first state.
     """
     lines: list[Line] = []
     diagram = draw(trace, width - 2)

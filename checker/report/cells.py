@@ -63,7 +63,7 @@ def describe_pass(cells: Sequence[Cell], warnings: Sequence[str]) -> str:
 
 
 def label_hint(cell: Cell) -> str:
-    """Return the label for the suggested `quorate check` command of a violated property."""
+    """Return the words that introduce the suggested `quorate check` command, such as "a counterexample"."""
     return "more on this" if _mark(cell) == NEVER else "a counterexample"
 
 

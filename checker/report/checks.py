@@ -200,8 +200,9 @@ def _level(result: Result, prop: PropertyResult) -> Level:
 
 
 def _place(result: Result, prop: PropertyResult) -> Location | None:
-    """Locate a property. A deadlock has no method, so it uses the last action of its trace; the fallback is
-    the model.
+    """Return the source location for a property's finding.
+
+    A deadlock has no method, so the last action of its trace is used. The fallback is the model's class.
     """
     places = dict(result.places)
     last = prop.trace.steps[-1].action if prop.trace is not None else None
@@ -218,7 +219,7 @@ def _counterexample(prop: PropertyResult) -> str:
 
 
 def _caveats(checked: Checked) -> Iterator[Finding]:
-    """Yield the caveats of a verdict as findings, with an error if they changed the exit code."""
+    """Yield a finding for each caveat of a result, and an error if --strict or --strict-bounds rejects the pass."""
     result = checked.result
     file, line = place(dict(result.places).get(""))
     if checked.exit_code != result.exit_code:

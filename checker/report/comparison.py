@@ -74,7 +74,7 @@ def render(
 
 
 def _summarise(comparison: Comparison, exit_code: int) -> str:
-    """Return the evidence for the verdict line."""
+    """Summarise the comparison for the final PASS, FAIL or INCONCLUSIVE line."""
     models = comparison.models
     specs = counted(len(models), "spec")
     if failing := sum(model.violated for model in models):

@@ -43,7 +43,7 @@ class DifferenceReport(Report):
         return "\n".join([*parts, format_verdict_line(self.exit_code, self._summarise()) + "\n"])
 
     def _summarise(self) -> str:
-        """Return the evidence for the verdict line."""
+        """Summarise all comparisons for the final PASS, FAIL or INCONCLUSIVE line."""
         if len(self.differences) == 1:
             parts = [_summarise_difference(self.differences[0])]
         elif self.differences:

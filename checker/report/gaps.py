@@ -41,7 +41,7 @@ def format_gap(gap: Gap) -> str:
 
 @frozen
 class GapReport(DifferenceReport):
-    """A report of comparisons, plus a finding with a source location for each spec that was not compared (a gap)."""
+    """A `quorate diff` report that also locates each spec that could not be compared (a gap)."""
 
     gaps: tuple[Gap, ...] = field(default=(), kw_only=True)
 

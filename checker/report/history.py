@@ -34,7 +34,7 @@ from checker.report.verdict_line import format_verdict_line
 SCHEMA = "quorate.history/1"
 
 MAX_HELPERS = 4
-"""Maximum number of other relevant operations drawn next to the conflicting ones. Beyond it, they are only counted."""
+"""Maximum number of extra operations drawn as context for a conflict. If there are more, only a count is shown."""
 
 MAX_LISTED = 12
 """Maximum number of conflicting operations shown. If there are more, the last ones are shown."""
@@ -72,7 +72,7 @@ def _format_report(judgement: Judgement, name: str, width: int) -> list[Line]:
 
 
 def _summarise(judgement: Judgement) -> str:
-    """Return the evidence for the verdict line."""
+    """Summarise the history check for the final PASS, FAIL or INCONCLUSIVE line."""
     consistent = WORDS[judgement.model]
     operations = counted(len(judgement.operations), "operation")
     if judgement.verdict is Verdict.UNKNOWN:
@@ -177,7 +177,7 @@ def _draw_lanes(violation: Violation, helpers: Sequence[Operation], width: int) 
 
 
 def _failed(violation: Violation) -> tuple[Operation, ...]:
-    """Return the failed operation that would have explained the results, as a tuple of at most one."""
+    """Return the failed operation that would explain the violation had it succeeded, as a tuple of zero or one."""
     return () if violation.failed is None else (violation.failed,)
 
 
@@ -201,7 +201,7 @@ MARGINS = 5
 
 
 def _list_operations(violation: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
-    """List a violation's operations, each with the rank of its call and return among the events shown."""
+    """List a violation's operations, one per line. Numbers show the order of their calls and returns."""
     operations = sorted([*violation.operations, *_failed(violation), *helpers], key=lambda each: each.called)
     omitted, operations = len(operations[:-MAX_LISTED]), operations[-MAX_LISTED:]
     moments = sorted(

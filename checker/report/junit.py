@@ -27,7 +27,7 @@ from checker.result.proof import InductionFailure
 from checker.result.result import Evidence, PropertyResult, Result
 
 STRICT = "no_reservations"
-"""The name of the test case that fails if options turn warnings or reached bounds into errors."""
+"""The name of the extra test case that fails when --strict or --strict-bounds rejects a pass."""
 
 _NOT_XML = re.compile("[^\t\n\r\x20-\x7e\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 

@@ -26,9 +26,10 @@ EMPTY = "-"
 
 @frozen
 class StateColumns:
-    """The state text next to each step, and the width of the label column before it.
+    """The layout of the node states that are shown to the right of the step labels.
 
-    `header` holds the column titles, aligned from the start of the labels.
+    `rows` has the text for each step, and `label` is the width of the label column. `header` holds the column
+    titles, aligned from the start of the labels.
     """
 
     rows: tuple[str, ...]
@@ -78,8 +79,9 @@ def _of_actor(trace: Trace, step: Step) -> LaneState | None:
 
 
 def _column_per_node(trace: Trace, actor_states: list[LaneState | None]) -> tuple[list[str], str] | None:
-    """Return rows and a header with the acting node's text and a column of boxes for each node; None if there
-    are no boxes.
+    """Lay out one column per node for its boxes, such as its log; None if no node has any.
+
+    Return the rows and the header. Each row starts with the plain-text state of the acting node.
     """
     table = [[boxes(state) for state in step.lanes] or [""] * len(trace.lanes) for step in trace.steps]
     if not any(text not in ("", EMPTY) for row in table for text in row):

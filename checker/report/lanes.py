@@ -75,7 +75,7 @@ def loop_marker(trace: Trace, number: int) -> str | None:
 
 
 def decisive_marker(trace: Trace, number: int) -> str | None:
-    """Return the marker text if this is the trace's last deviation from the correct protocol; otherwise None."""
+    """Return the "point of no return" text if step `number` is the trace's decisive step, and otherwise None."""
     decisive = trace.decisive
     if decisive is None or decisive.step != number:
         return None

@@ -84,7 +84,7 @@ def _summary(result: Result, proof: Proof, width: int) -> list[Line]:
 
 
 def _agreed(obligations: Sequence[Obligation]) -> list[str]:
-    """Return one line for each group of solvers, with the number of obligations on which they agreed."""
+    """Format lines that say which solvers agreed, and on how many obligations."""
     groups: dict[tuple[str, ...], int] = {}
     for each in obligations:
         if len(each.solvers) > 1 and each.outcome != "unknown":
@@ -131,8 +131,7 @@ def _bounds(proof: Proof, width: int) -> list[Line]:
 def failure_lines(failure: InductionFailure, width: int, repeated: bool = False) -> list[Line]:
     """Format a counterexample to induction: the reason, its states, and whether it is reachable.
 
-    If it is `repeated`, it is the end of a counterexample that the report shows anyway, and its states are
-    omitted.
+    With `repeated`, the states are omitted, because a full counterexample later in the report ends with them.
     """
     lines = [line(), *wrapped(f"{failure.trace.kind}: {_claim(failure)}", width, 0, "bold yellow")]
     if failure.why:
@@ -165,7 +164,7 @@ def _size(failure: InductionFailure) -> str:
 
 
 def _repeated(failure: InductionFailure, result: Result) -> bool:
-    """True if a counterexample in the report ends with the states of this counterexample to induction."""
+    """True if the report already shows this induction failure, as the end of a full counterexample."""
     size = len(failure.trace.steps)
     states = [step.state for step in failure.trace.steps]
     return any(

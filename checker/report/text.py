@@ -131,7 +131,7 @@ def _headline(result: Result, width: int, *, brief: bool = False) -> list[Render
 
 
 def _constants(result: Result) -> str:
-    """Format the constants, starting with those that a proof for any size leaves free."""
+    """Format the constants for the headline. Those that a proof covers for any value come first."""
     proof = result.proof
     sizes, bounds = ((), ()) if proof is None else (proof.any_size, proof.any_bound)
     free = [f"any number of {join_names(sizes)}"] if sizes else []
@@ -187,7 +187,7 @@ def _summary(result: Result, width: int) -> list[RenderableType]:
 
 
 def _outcome(prop: PropertyResult, result: Result) -> str:
-    """Return the label of a property in the summary. It omits the evidence that the headline gives."""
+    """Return a property's outcome for the summary, such as "holds". Evidence from the headline is not repeated."""
     if not prop.holds:
         is_explained = result.stopped is not None and prop.verdict.evidence is not Evidence.VIOLATED
         return str(prop.verdict) if is_explained or not prop.evidence else f"{prop.verdict} ({prop.evidence})"

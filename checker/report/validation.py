@@ -59,7 +59,7 @@ def _number_of_steps(result: Validation) -> int:
 
 
 def _summarise(result: Validation) -> str:
-    """Return the evidence for the verdict line."""
+    """Summarise the validation for the final PASS, FAIL or INCONCLUSIVE line."""
     if result.verdict == "explained":
         return (
             f"{result.spec} explains the log: {_count(result.lines, 'line')}, by {_format_step_count(result)}"

@@ -94,8 +94,10 @@ def encode(value: Any, kind: FiniteType, *, itf: bool = False) -> Any:
 
 
 def _option_of(value: Any, kind: UnionType) -> FiniteType:
-    """Return the union option that matches the value's shape. Bounds are secondary, because the last state of
-    a counterexample may exceed them.
+    """Return the option of a union that a value belongs to.
+
+    A value that only exceeds an option's bounds still matches, because the last state of a counterexample may
+    do so.
     """
     faults = [(option, option.fault(value)) for option in kind.options]
     return min(faults, key=lambda pair: (pair[1] is not None, pair[1] is not None and pair[1].bound is None))[

@@ -17,8 +17,9 @@ Outcome = Literal[
 ]  # fmt: skip
 """The effect of a change on a property.
 
-A "vacuous" property holds, but nothing tests it any more.  A "restated" or "removed" one is also checked on the new
-steps as the old version defines it; if that fails, it is "lost".
+"vacuous" means that the property holds, but nothing tests it any more. For a "restated" or "removed"
+property, the old definition is also checked against the new steps. If that check fails, the outcome is
+"lost".
 """
 
 LOSSES: tuple[Outcome, ...] = ("lost", "added and violated")
@@ -72,11 +73,10 @@ class ComparedProperty:
 
 @frozen
 class Mixture:
-    """A mixed-version cluster in which `old_nodes` run the old version. `refuted` is the property it
-    violates, if any.
+    """The result of checking a cluster in which `old_nodes` run the old version and the rest the new one.
 
-    `stopped` is the stop reason if not all mixtures were searched. If `upgraded` is true, `old_nodes` start
-    on the old version and are upgraded during the trace.
+    `refuted` is the violated property, if any. `stopped` is the stop reason if not all such clusters were
+    searched. If `upgraded` is true, `old_nodes` start on the old version and are upgraded during the trace.
     """
 
     old_nodes: tuple[Any, ...]
@@ -147,7 +147,7 @@ class Difference(InNotebook):
     other_constants: tuple[tuple[str, Any, Any], ...] = ()
     """Protocol constants whose value differs between the versions, with both values."""
     given_to_one: tuple[tuple[str, Literal["old", "new"]], ...] = ()
-    """Constants set by the user that exist in only one version, each with that version."""
+    """The `-c` constants that only one version has, as (name, version) pairs."""
     needs: tuple[NewNeed, ...] | None = None
     """Assumptions that only the new version needs; None if this analysis was not requested."""
     needs_decided: bool = True
@@ -157,7 +157,7 @@ class Difference(InNotebook):
     narrowed: tuple[str, ...] = ()
     """Constants and fields whose bounds or assumptions are tighter in the new version."""
     exposed: tuple[str, ...] = ()
-    """Properties that the old version violates within the bounds of the new one, but not within its own."""
+    """Properties that the old version was seen to violate only when given the new version's bounds."""
 
     def __str__(self) -> str:
         lost = [prop.name for prop in self.lost] + ["safety while both run"] * self.unsafe_together
@@ -256,7 +256,7 @@ class Difference(InNotebook):
 
     @property
     def exit_code(self) -> int:
-        """1 for a regression, 0 if there is none and one would have been detected, 3 if one could have been missed."""
+        """1 for a regression, 3 if the comparison is inconclusive, and otherwise 0."""
         if self.lost or self.unsafe_together:
             return 1
         return 3 if self.open else 0
@@ -306,7 +306,7 @@ def _is_violated(prop: PropertyResult | None) -> bool:
 
 
 def _is_searched_as_deep(old: PropertyResult, new: PropertyResult) -> bool:
-    """True if the old version was searched at least to the depth at which the new one fails."""
+    """True if the old version's search went at least as deep as the new version's counterexample."""
     if new.trace is not None and new.trace.loop is not None:
         return False  # a search to some depth says nothing about loops
     depth = old.verdict.depth if old.verdict.evidence is Evidence.BOUNDED else None

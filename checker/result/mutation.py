@@ -47,7 +47,7 @@ class MutantResult:
 
 @frozen
 class InheritedCoverage:
-    """A base spec whose own mutation run covers `methods` of the methods that this model inherits."""
+    """A base spec that tests inherited methods in its own mutation run. `methods` is their number."""
 
     spec: str
     methods: int

@@ -122,8 +122,8 @@ class Proof:
 class ProofProgress:
     """A snapshot of a running proof, for the live display.
 
-    `phase` describes the current activity. `conjuncts` and `actions` name those whose obligations are still
-    expected, if known; the display shows their cells as pending.
+    `phase` describes the current activity. `conjuncts` and `actions` are the rows and columns still expected
+    in the table of obligations, if known. Their cells are shown as pending.
     """
 
     phase: str

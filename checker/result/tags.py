@@ -15,7 +15,7 @@ NOTHING = "Nothing"
 """The ITF tag for None. `None` is a Python keyword, so it cannot name a class."""
 
 UNITS: tuple[Any, ...] = ({}, {"#tup": []}, "U_OF_UNIT")
-"""The payload of a tag without a value, as written by Quorate, Quint and Apalache respectively."""
+"""The encodings of an empty union payload in Quorate, Quint and Apalache, in that order."""
 
 
 def is_nothing(data: Any) -> bool:

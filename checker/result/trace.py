@@ -46,10 +46,10 @@ class Step:
 
 @frozen
 class Decisive:
-    """The last step of a trace at which the model deviates from the correct protocol.
+    """The point of no return in a counterexample: the last step that the correct protocol would not take.
 
-    The correct protocol allows all later steps, and they lead to the violation, so this was its last chance
-    to prevent it. `instead` describes what the correct protocol would have done.
+    All later steps are allowed by the correct protocol, yet lead to the violation. `instead` describes what
+    the correct protocol would have done at this step.
     """
 
     step: int

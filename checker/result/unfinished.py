@@ -19,9 +19,9 @@ LEVELS = 3
 
 @frozen
 class Cheaper:
-    """A suggestion to reduce a constant by one. `fewer` is the saving in orders of magnitude.
+    """A suggestion to reduce a constant by one. `fewer` is the saving in states, in orders of magnitude.
 
-    The estimate counts the states that the types allow, which are more than the reachable states.
+    The estimate counts all well-typed states, not just the reachable ones.
     """
 
     name: str

@@ -23,7 +23,7 @@ from checker.result.result import Result
 from checker.surveys.processes import side_by_side
 
 BATCHES_PER_PROCESSOR = 4
-"""Number of batches per processor. A straggler then delays the others by at most a quarter of the run time."""
+"""Number of batches per processor. With four, a slow batch delays the end by at most a quarter of the run time."""
 
 
 @frozen

@@ -138,7 +138,9 @@ class SpecMachine(RuleBasedStateMachine):
         return successors
 
     def _check_out_of_bounds(self, action: int, arguments: Arguments, after: State, fault: Fault) -> None:
-        """Check the safety properties on an enabled step that exceeds a type bound, since Hypothesis never draws it."""
+        """Check the safety properties on a step that exceeds a type bound. Hypothesis never takes such a step
+        itself.
+        """
         checks = [(predicate, (after,)) for predicate in self.checks.always]
         steps = [(step, (self.current, after)) for step in self.checks.steps if not step.is_refinement]
         for predicate, states in (*checks, *steps):

@@ -33,11 +33,11 @@ KnownArguments = Mapping[int, PartialValue]
 
 @frozen(eq=False)
 class Event:
-    """A log line about one step: the candidate actions, each with its logged arguments, and the logged state
-    after the step.
+    """A parsed log line that describes one step.
 
-    A line that has neither an action nor arguments is an observation: it may also report the current state
-    without any step.
+    `actions` maps each candidate action to its logged arguments, and `state` is the logged state after the
+    step. A line with neither an action nor arguments is an observation, which may also report the current
+    state without any step.
     """
 
     line: Line

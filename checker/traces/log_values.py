@@ -23,8 +23,10 @@ JsonPath = tuple[str | int, ...]
 
 @frozen(eq=False)
 class Line:
-    """A JSON object in a log. `number` is its first line, counted from 1; `start` is its offset in `text`,
-    and `line_start` the offset of that line.
+    """A JSON object in a log, with its position.
+
+    `number` is the line on which it starts, counted from 1. `start` and `line_start` are the offsets in
+    `text` of the object and of that line.
     """
 
     file: str
@@ -101,7 +103,7 @@ class Log:
 
 
 def poll_while_reading(lines: Iterable[Line], poll: Callable[[], None]) -> Iterator[Line]:
-    """Yield the lines, and check the budget after every thousand, so that a short log always gets a report."""
+    """Yield the lines, checking the budget every 1,000 lines. A shorter log is therefore never interrupted."""
     for count, line in enumerate(lines, 1):
         if count % 1000 == 0:
             poll()
@@ -126,7 +128,10 @@ MAX_QUOTED_LINE = 2000
 
 
 def locate_span(file: str, number: int, text: str, start: int, end: int, begin: int) -> Location:
-    """Return the location of `text[start:end]`, clipped to line `number`, which starts at offset `begin`."""
+    """Return the source location of `text[start:end]`, cut off at the end of its first line.
+
+    `number` is the number of that line, and `begin` its offset in `text`.
+    """
     stop = text.find("\n", start, start + MAX_QUOTED_LINE + 1)
     stop = min(len(text), start + MAX_QUOTED_LINE + 1) if stop < 0 else stop
     column, end = start - begin + 1, min(end, stop + 1) - begin + 1

@@ -195,8 +195,9 @@ class _Replay:
     # -- reasons --
 
     def _blame(self, entry: NodeLine | None, error: Exception | None) -> Refusal:
-        """Choose the line to blame: the line that failed, or an earlier one that receives a message that is
-        never sent.
+        """Choose the log line to report as the failure.
+
+        This is the line that failed to replay, unless an earlier line receives a message that is never sent.
         """
         blamed = [] if entry is None else [entry]
         blamed += [

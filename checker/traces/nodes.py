@@ -92,7 +92,9 @@ class NodeReplayer:
         return None
 
     def _start(self, index: int, started: Started) -> Unexplained | None:
-        """Check that a restart recovers the written state, with or without the last batch of steps."""
+        """Check that a restarted node recovers the state that it wrote. The crash may have lost the last
+        batch of steps.
+        """
         if started.missing:
             self.turns.append([])
         elif index:
@@ -114,7 +116,7 @@ class NodeReplayer:
         return None
 
     def _durable_states(self, states: Mapping[str, Any]) -> dict[str, Any]:
-        """Return the states that survive a crash. Instances whose durable fields are unchanged are omitted."""
+        """Return the state that each protocol instance would recover after a crash. Fresh states are omitted."""
         kept = {name: self.protocol.recover(self.me, state) for name, state in states.items()}
         return {name: state for name, state in kept.items() if state != self._fresh()}
 

@@ -18,9 +18,9 @@ EXIT_CODES: dict[Verdict, int] = {"explained": 0, "violated": 1, "not explained"
 class Refusal:
     """The first line of a log that no step explains, with the reason.
 
-    `differences` lead from the logged state to the spec's state. `missing` are unlogged steps that would
-    explain the line if they came before it. `others` are steps that reach the logged state but are not the
-    action that the line names.
+    `differences` shows how the spec's state differs from the logged one. `missing` lists unlogged steps that,
+    inserted before the line, would explain it. `others` lists steps of other actions that reach the logged
+    state.
     """
 
     file: str
@@ -37,10 +37,10 @@ class Refusal:
 
 @frozen
 class LogViolation:
-    """A property that is violated by the behaviour that explains a log, with the step and, if the step was
-    logged, its line.
+    """A property violation in the behaviour that explains a log.
 
-    `sure` is true if no behaviour both explains the log and satisfies every property.
+    `step` is the violating step, and `line` its log line, or None if it was not logged. `sure` is true if
+    every behaviour that explains the log violates some property.
     """
 
     name: str

@@ -103,9 +103,9 @@ def explain_no_initial_state(
 
 
 def add_missing_steps(search: Search, node: Node, refusals: Sequence[Refusal]) -> list[Refusal]:
-    """Return the refusals, adding to one of them the fewest unlogged steps that would explain its line.
+    """Look for unlogged steps that would explain a rejected line, and add the fewest to that line's refusal.
 
-    `search` must allow more unlogged steps than the search that failed.
+    Return all the refusals. `search` must allow more unlogged steps than the search that failed.
     """
     try:
         path, _ = next(search.expand(node), ((), None))

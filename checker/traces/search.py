@@ -65,7 +65,7 @@ def describe_move(system: ReferenceSystem, move: Move) -> str:
 
 
 ACTION_BUDGETS = {"network_loses": ("requests",), "node_crashes_while_sending": ("crashes", "requests")}
-"""Maps environment actions to the limits (`crashes`, `requests`) that disable them once exhausted.
+"""For each environment action, the budgets (`crashes`, `requests`) that can disable it when used up.
 
 No type bound is reached in that case, so the search has to record it separately.
 """

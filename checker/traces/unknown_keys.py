@@ -105,8 +105,8 @@ def _suggest_key(line: LogValue, name: str, declaration: Declaration) -> str | N
 def _suggest_section(line: LogValue, name: str, declaration: Declaration) -> str | None:
     """Suggest moving a top-level key into `arguments` or `state`, if its value fits there.
 
-    Another program's line may happen to mention a node or a term, so such a line counts only if all its keys
-    fit.
+    A line from another program may mention a node or a term by chance. So a line without marker keys gets a
+    suggestion only if all its keys fit.
     """
     types = {"arguments": _parameters(declaration, line), "state": dict(declaration.state.fields)}
     if not is_spec_line(line.line) and not all(

@@ -47,7 +47,7 @@ DEFAULT_SKIP = 2
 """Default number of unlogged steps allowed before each line, if some line names no action."""
 
 DIAGNOSTIC_SKIP = 2
-"""Number of unlogged steps tried after a failure, to suggest which missing steps would explain the line."""
+"""Number of unlogged steps to try after validation fails, so that the report can suggest missing steps."""
 
 
 @frozen

@@ -39,7 +39,7 @@ def check_body(cls: type[Any]) -> None:
 
 
 def _redefinitions(body: Sequence[ast.stmt]) -> Iterator[tuple[_Definition, _Definition]]:
-    """Yield pairs of definitions of the same name, where the second replaces the first before it can be used."""
+    """Yield (first, second) for each name that is defined again before its first definition is used."""
     names = Counter(_name(statement) for statement in body)
     repeated = {name for name, number in names.items() if number > 1} - {"", "_"}
     unused: dict[str, _Definition] = {}
@@ -161,7 +161,7 @@ def _marks_above(cls: type[Any], function: ast.FunctionDef | ast.AsyncFunctionDe
 
 
 def find_shadowed(file: str) -> Iterator[Problem]:
-    """Yield a note for each class in a file that shadows, or is shadowed by, another definition of the same name."""
+    """Yield a note for each name that a file defines twice, if either definition is a class."""
     tree = source.module_tree(file)
     for first, second in _redefinitions(tree.body) if tree else ():
         if isinstance(first, ast.ClassDef) or isinstance(second, ast.ClassDef):

@@ -127,7 +127,11 @@ def _accepts(hint: Any, kind: Any) -> bool:
 
 
 def check_types(cls: type[Any]) -> None:
-    """Check that each class extends the type arguments of its bases, and passes the protocol's types to Cluster."""
+    """Check that the type arguments of a protocol are consistent across its base classes.
+
+    Each class must repeat or extend the type arguments of its bases, and must pass the same types to
+    `Cluster`.
+    """
     for owner in reversed(cls.__mro__):
         if not issubclass(owner, NodeProtocol) or issubclass(Cluster, owner):
             continue
@@ -145,7 +149,7 @@ def check_types(cls: type[Any]) -> None:
 def _conflicting_types_error(
     owner: type[Any], base: type[Any], parameter: TypeVar, kind: Any, other: Any
 ) -> SpecError:
-    """Build the error for two bases with type arguments of which neither extends the other."""
+    """Build the error for two base classes whose type arguments are incompatible: neither extends the other."""
     other_base = next(candidate for candidate, types in _protocol_bases(owner) if types[parameter] == other)
     why = "The methods of each base use that base's type, so the combined type must extend both."
     union = " | ".join(dict.fromkeys(format_annotation(part) for part in (*members(kind), *members(other))))

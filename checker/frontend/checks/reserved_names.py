@@ -75,7 +75,10 @@ def _accepts_arguments(function: Callable[..., Any], number: int) -> bool:
 
 
 def _is_accident(owner: type[Any], name: str, function: Callable[..., Any], base: type[Any]) -> bool:
-    """True if a node protocol that is not a Cluster defines a method of Cluster without taking a World."""
+    """True if a protocol's method shares its name with a method of `Cluster` by accident.
+
+    That is assumed if the class is not itself a `Cluster`, and the method takes no `World`.
+    """
     is_deliberate = issubclass(owner, Cluster) or not issubclass(owner, NodeProtocol) or name in HOOKS
     if is_deliberate or base is not Cluster:
         return False

@@ -26,9 +26,10 @@ from checker.lang.wrappers import strip_wrappers
 
 
 def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[Problem]:
-    """Raise SpecError for an action or property that is defined in a model's records or files, but in no model.
+    """Raise SpecError for an action or property that belongs to no model, such as one defined on a record.
 
-    Returns a note for each marked mixin and named formula that no model in the file uses, since one in another file may.
+    A mixin or named formula that its own file never uses only gets a note, because another file may use it.
+    The notes are returned.
     """
     values = [kind.cls for kind in all_parts(*types) if isinstance(kind, RecordType | EnumType | SortType)]
     values += sorted(records_in_type_arguments(cls), key=lambda record: record.__qualname__)
@@ -130,7 +131,7 @@ def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> lis
 
 
 def _is_marked_at_top(name: str, function: FunctionType) -> bool:
-    """True if a function got its role from a decorator or from a module-level `name = action(...)`.
+    """True if a function was marked directly, by a decorator or by a module-level `name = action(...)`.
 
     False if the role was assigned by code that builds a class from the function.
     """
@@ -148,7 +149,7 @@ def _is_marked_at_top(name: str, function: FunctionType) -> bool:
 
 
 def _unused_invariant(cls: type[Any], value: Any) -> FunctionType | None:
-    """Return the predicate of a module-level `always(...)` formula that no code uses, or None.
+    """Detect `@always` on a function outside a class. Return that function if nothing uses it, or else None.
 
     Outside a class `@always` is the temporal operator, so it returns a formula and leaves no mark.
     """

@@ -57,9 +57,10 @@ def find_unused(cls: type[Model[Any]], state: type[Any], marked: Marked) -> Iter
 
 @once_per_class
 def _used_names(cls: type[Any]) -> frozenset[str]:
-    """Return the names that a model's methods, and the functions and classes in its modules, use.
+    """Return the names that are used by a model's methods and by the other code in its modules.
 
-    Another model counts only if it shares a base with this one: the base may have a method that only the other calls.
+    Unrelated models in those modules are ignored. A model that shares a base class counts, because it may be
+    the only caller of a base method.
     """
     bases = set(user_classes(cls))
     functions = [function for base in bases for function in methods_in(base).values()]
@@ -76,9 +77,9 @@ def _used_names(cls: type[Any]) -> frozenset[str]:
 
 
 def _is_used_by_sibling(cls: type[Any], name: str) -> bool:
-    """True if another file in the same folder as `cls` imports `name` or reads an attribute of that name.
+    """True if another file in the model's folder imports `name` or reads an attribute of that name.
 
-    A base class in its own file may serve models in other files, which need not be loaded.
+    A base class may be used by models in other files, which need not be loaded.
     """
     file = getattr(sys.modules.get(cls.__module__), "__file__", None)
     if file is None:
@@ -313,7 +314,7 @@ def _is_mentioned_again(cls: type[Any], name: str) -> bool:
 
 
 def _check_state_annotations(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
-    """Report state parameters whose type arguments differ from those of the model's state."""
+    """Report parameters that are annotated with the model's state class, but with different type arguments."""
     state_type = next(iter(type_arguments(cls, Model).values()), None)
     if not get_args(state_type):
         return

@@ -27,7 +27,9 @@ class FieldTypes:
     def __init__(self, fields: Mapping[str, Types], function: ast.AST) -> None:
         self._fields = fields
         self.assigned: dict[str, list[tuple[ast.expr, bool]]] = {}
-        """For each local, the expressions assigned to it; True if the local is the target of a loop over one."""
+        """Maps each local to (expression, is_loop) pairs: the values assigned to it, and the collections it
+        loops over.
+        """
         self._parameters: dict[str, ast.expr | None] = {}
         self._in_progress: set[str] = set()
         for node in ast.walk(function):
@@ -69,7 +71,7 @@ class FieldTypes:
         return _union(map(_item_types, self.types(node)))
 
     def any_assigned(self, name: str, predicate: Callable[[ast.expr], bool]) -> bool:
-        """True if a predicate holds for an expression that is assigned to a local."""
+        """True if any expression that is assigned to the local `name` satisfies `predicate`."""
         if name in self._in_progress:
             return False
         self._in_progress.add(name)

@@ -54,7 +54,10 @@ def _fields(cls: type[Any]) -> dict[str, Hint]:
 
 
 def _substitute_arguments(hint: Hint, cls: type[Any], option: Hint) -> Hint:
-    """Substitute the type arguments of `option` and of its bases into an annotation from `cls`."""
+    """Replace the type parameters in `hint`, an annotation from `cls`, with their arguments in the type `option`.
+
+    The arguments that `cls` passes to its base classes are substituted too.
+    """
     substitutions = dict(zip(getattr(cls, "__parameters__", ()), get_args(option), strict=False))
     for owner in cls.__mro__:
         for parameter, argument in type_arguments(cls, owner).items():

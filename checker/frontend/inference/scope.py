@@ -51,7 +51,7 @@ class Scope:
         return self.types[name]
 
     def static(self, node: ast.expr) -> Any:
-        """Return the value of a name or dotted name; MISSING if it starts with a local, or is another expression."""
+        """Return the value of a non-local name or dotted name, such as `Phase.IDLE`; otherwise MISSING."""
         return static_value(
             node, lambda name: MISSING if self.is_local(name) else lookup(self.function, name)
         )

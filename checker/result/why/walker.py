@@ -72,8 +72,10 @@ class Returned(Exception):
 
 @frozen
 class Walk:
-    """The result of interpreting a function: its return value, the reason for it, and the branch conditions
-    that were evaluated.
+    """The result of interpreting a function call.
+
+    `value` is the return value, and `reason` explains it. `tests` are the branch conditions that were
+    evaluated.
     """
 
     value: Any
@@ -265,8 +267,9 @@ class Walker:
         return Reason(self.text(node), not stops_at, note=note)
 
     def assignments(self, generators: list[ast.comprehension]) -> Iterator[tuple[tuple[str, Any], ...]]:
-        """Yield each assignment of a comprehension's variables. It is set in `local` until the next one is
-        requested.
+        """Iterate over a comprehension's `for` clauses, yielding the (name, value) pairs of each iteration.
+
+        The variables stay bound in `local` until the next iteration.
         """
         if not generators:
             yield ()

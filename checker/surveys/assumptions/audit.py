@@ -100,6 +100,6 @@ def _build_row(
 def _undecided_row(
     assumption: Assumption, names: Sequence[str], *, stopped: str | None = None, error: str | None = None
 ) -> WithoutOne:
-    """Return the row for a relaxed model that was not checked, because time ran out or it has a spec error."""
+    """Return an undecided row for a model that was not checked, because time ran out or it has a spec error."""
     label = (assumption.kind, assumption.name, assumption.without)
     return WithoutOne(*label, tuple(map(undecided, names)), stopped=stopped, error=error)

@@ -50,7 +50,10 @@ class Assumption:
 
 @frozen
 class Waived:
-    """An optional assumption that the model does not make: the constant's setting, and the behaviour this allows."""
+    """An optional assumption that the model does not make.
+
+    `name` shows the constant's setting, and `without` describes the behaviour that this allows.
+    """
 
     name: str
     without: str
@@ -148,8 +151,10 @@ def _unfair(action: Action) -> Action:
 
 
 def _fairness_of_methods(declaration: Declaration) -> Iterator[Assumption]:
-    """Yield the assumptions in `@fairness` methods: one per helper method used, and one per kind of inline
-    condition.
+    """Yield the assumptions in `@fairness` methods.
+
+    Each helper method that they use is one assumption. Inline conditions that differ only in their arguments
+    together form one.
     """
     helpers = _helpers(declaration.model)
     for method in declaration.fairness:
@@ -187,8 +192,9 @@ def _fairness_without(
 
 
 def _premises(model: Model[Any], declaration: Declaration) -> Iterator[Assumption]:
-    """Yield an assumption for each helper method that is a premise of a temporal property and is in no
-    `@fairness` method.
+    """Yield the assumptions that temporal properties state as premises, through helper methods.
+
+    A helper that a `@fairness` method also uses is skipped.
     """
     fair = {
         name for name in _helpers(model) if any(_uses(declaration, m, name) for m in declaration.fairness)
@@ -238,7 +244,7 @@ def _is_premise(declaration: Declaration, name: str) -> bool:
 
 
 def _drop_helper(declaration: Declaration, name: str) -> Assumption:
-    """Return the assumption that a helper method states, with the model in which that method is trivially true."""
+    """Return the assumption that a helper method states. In its relaxed model, the method is trivially true."""
     function = inspect.getattr_static(type(declaration.model), name)
     model = _override_methods(declaration.model, {name: lambda _: all_of()})
     return Assumption("fairness", name, _describe_absence(function), declare(model))
