@@ -26,10 +26,9 @@ Continuation = Callable[[Scope], Expr]
 
 @frozen
 class Flow:
-    """The continuations of a block: for falling through, and for `return`, `continue` and `break`.
+    """What to compile after a block, for each way of leaving it: falling through, `return`, `continue` and `break`.
 
-    `following` holds the statements after the block, and `live_out` any other names that are read after
-    those.
+    `following` holds the statements after the block. `live_out` holds any other names that later code reads.
     """
 
     rest: Continuation

@@ -212,7 +212,7 @@ Coercion = Callable[[Expr, FiniteType], Expr]
 
 
 def _as_option(change: Coercion) -> Coercion:
-    """Wrap the coercion rule for a constructor node so that it also accepts a union as the target type.
+    """Extend a coercion rule so that its target may be a union.
 
     The value is coerced to the matching member type of the union, and then to the union itself.
     """
@@ -304,7 +304,7 @@ _COERCIONS: dict[type[object], Coercion] = {
 
 
 def mixes_bool_and_int(left: FiniteType, right: FiniteType) -> bool:
-    """True if comparing values of the two types could compare a bool with an int, where True equals 1."""
+    """True if `==` on these types could compare a bool with an int. Python treats True as equal to 1."""
     return any(_options_mix_bool_and_int(a, b) for a in options(left) for b in options(right))
 
 

@@ -122,7 +122,7 @@ def _extreme(which: Any) -> Handler:
 
 
 def _extreme_or_default(ctx: Context, which: Any, numbers: Expr, default: Expr, node: ast.Call) -> Expr:
-    """Build the minimum or maximum of a sequence, with a non-numeric default for when it is empty."""
+    """Build `min(xs, default=d)` or `max(xs, default=d)` for a default that is not a number, such as None."""
     at = ctx.at(node)
     iteration = domain_of(ctx, numbers, Scope({}), node)
     extreme = Aggregate(which, iteration.qualifiers, iteration.item, type=iteration.item.type, at=at)
@@ -304,8 +304,9 @@ def _first(ctx: Context, items: Expr, default: Expr | None, node: ast.Call) -> E
 
 
 def _only_member(ctx: Context, items: Expr, default: Expr | None, node: ast.Call) -> Expr:
-    """Build an expression for the only member of a set, or `default` if the set is empty. It fails in all
-    other cases.
+    """Build an expression that extracts the member of a one-element set.
+
+    An empty set gives `default`, if there is one. Any other set is an evaluation error.
     """
     assert isinstance(items.type, SetType)
     at, type_ = ctx.at(node), items.type.item

@@ -126,7 +126,7 @@ def build_equality(ctx: Context, left: Expr, right: Expr, scope: Scope, node: An
 
 
 def _items_as_set(ctx: Context, value: Expr) -> Expr:
-    """Convert `m.items()` to the set of pairs that Python compares it as. Return other values unchanged."""
+    """Convert `m.items()` to a set of pairs, as Python does to compare it. Other values are returned unchanged."""
     if flavour(value.type) != ITEMS or not isinstance(value.type, SeqType):
         return value
     item = Local(ctx.names.fresh("item"), type=value.type.item, at=value.at)

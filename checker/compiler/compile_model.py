@@ -178,8 +178,9 @@ class ModelCompiler:
         return Choice(parameter.name, type_, domain, parameter.subsets)
 
     def _domain(self, ctx: Context, function: Callable[..., Any], values: list[Binding]) -> Expr:
-        """Compile a call of the method that gives an action parameter's values, from the state and earlier
-        parameters.
+        """Compile the domain of an action parameter: a call of the method that lists its possible values.
+
+        The method receives the state and the earlier parameters.
         """
         mro = type(self.declaration.model).__mro__
         owner = next((owner for owner in mro if function in vars(owner).values()), None)

@@ -65,7 +65,7 @@ class Condition:
     if_true: Facts = field(factory=dict)
     if_false: Facts = field(factory=dict)
     raw: Expr | None = None
-    """The original non-boolean value, if the test is only its truthiness."""
+    """The value being tested for truthiness, such as `xs` in `if xs:`. None for a boolean test."""
 
 
 def compile_condition(ctx: Context, node: ast.expr, scope: Scope) -> Condition:
@@ -99,7 +99,7 @@ def _truthiness(ctx: Context, node: ast.expr, scope: Scope) -> Condition:
 
 
 def _bool_op(ctx: Context, node: ast.BoolOp, scope: Scope) -> Condition:
-    """Compile `and` or `or`. Each operand is type-narrowed by the fact that no earlier one short-circuited."""
+    """Compile `and` or `or`. Earlier operands narrow the types in later ones, as in `x is not None and x > 0`."""
     conjunction = isinstance(node.op, ast.And)
     operands: list[Condition] = []
     passed: Facts = {}  # facts if no operand so far has short-circuited
@@ -188,7 +188,10 @@ def narrow_options(
 
 
 def _shortest_test(value: Expr, yes: tuple[FiniteType, ...], no: tuple[FiniteType, ...], at: Any) -> Expr:
-    """Test that a union value has a type in `yes`, or equivalently none in `no`, whichever takes fewer tests."""
+    """Build a test that a union value has one of the types in `yes`.
+
+    `no` holds its other possible types. If there are fewer of those, the test rules them out instead.
+    """
     if len(yes) <= len(no):
         return build.option_test(value, yes, at)
     return build.negation(build.option_test(value, no, at), at)

@@ -125,8 +125,9 @@ class Context:
         return value
 
     def _coerce_narrowed(self, value: Expr, scope: Scope, expected: FiniteType) -> Expr | None:
-        """Coerce a union value if every type that it can still have after narrowing fits `expected`; else
-        return None.
+        """Coerce a union value that earlier tests have narrowed, such as `int | None` to `int` after a None check.
+
+        Return None if the value may still have a type that does not fit `expected`.
         """
         types = scope.possible_options(value)
         if not isinstance(value.type, UnionType) or not all(is_subtype(type_, expected) for type_ in types):
@@ -134,7 +135,10 @@ class Context:
         return self.split_cases(value, types, lambda option: build.coerce(option, expected))
 
     def split_cases(self, value: Expr, types: tuple[FiniteType, ...], handle: Callable[[Expr], Expr]) -> Expr:
-        """Build a case split over the given member types of a union value. The last case needs no test."""
+        """Build an if-else chain on the type of a union value, with one branch for each of `types`.
+
+        `handle` builds each branch. The last branch is the `else`, so it has no test.
+        """
         results = [handle(As(value, type=type_, at=value.at)) for type_ in types]
         chain = results[-1]
         for type_, branch in zip(reversed(types[:-1]), reversed(results[:-1]), strict=True):
@@ -143,7 +147,10 @@ class Context:
         return chain
 
     def each_option(self, value: Expr, scope: Scope, handle: Callable[[Expr], Expr]) -> Expr:
-        """Build a case split that applies `handle` to each type a union value may have. A non-union needs no split."""
+        """Branch on the type of a union value, calling `handle` to build each branch.
+
+        A value that is not a union goes straight to `handle`.
+        """
         if not isinstance(value.type, UnionType):
             return handle(value)
         types = scope.possible_options(value)
@@ -152,7 +159,7 @@ class Context:
         return self.share(value, "value", lambda reference: self.split_cases(reference, types, handle))
 
     def share(self, value: Expr, name: str, use: Callable[[Expr], Expr]) -> Expr:
-        """Pass `use` a reference to a value that is safe to duplicate, introducing a `Let` if necessary."""
+        """Evaluate `value` once, however often `use` refers to it. A non-trivial value is bound by a `Let`."""
         if build.is_simple(value):
             return use(value)
         variable = self.names.fresh(name)

@@ -26,7 +26,11 @@ from checker.lang.types import BagType, FiniteType, SeqType, SetType, TupleType
 def item_hint(
     expected: FiniteType | None, cls: type[SeqType] | type[SetType] | type[BagType]
 ) -> FiniteType | None:
-    """Return the item type of the `cls` collection that `expected` allows; None unless it allows exactly one."""
+    """Return the item type that `expected` suggests for a new collection of class `cls`.
+
+    For example, `frozenset[Node] | None` suggests `Node` for a set. Return None if no type or several types
+    match.
+    """
     matches = [type_ for type_ in options(expected) if isinstance(type_, cls)] if expected is not None else []
     return matches[0].item if len(matches) == 1 else None
 

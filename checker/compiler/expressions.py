@@ -246,7 +246,7 @@ def _subscript_value(ctx: Context, value: Expr, node: ast.Subscript, scope: Scop
 
 
 def compile_key(ctx: Context, node: ast.expr, type_: FiniteType, scope: Scope) -> Expr:
-    """Compile a map key. A union value is downcast to the key type; evaluation fails if it has another type."""
+    """Compile the key in `m[key]`. A key of a union type is downcast, which fails at run time if it does not fit."""
     key = ctx.expr(node, scope, type_)
     coerced = build.try_coerce(key, type_)
     if coerced is not None:

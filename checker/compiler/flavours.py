@@ -68,7 +68,11 @@ def join_flavoured(left: FiniteType, right: FiniteType) -> FiniteType:
 
 
 def merge_flavours(type_: FiniteType, left: FiniteType, right: FiniteType) -> FiniteType:
-    """Tag a common supertype of `left` and `right` with their Python collection class, or MIXED if they differ."""
+    """Record which Python collection class results when two branches merge.
+
+    `type_` is the common supertype of the branches' types, `left` and `right`. It is tagged with their class
+    if they agree. Otherwise it is MIXED, unless one of them is DICT or ITERATOR, which then wins.
+    """
     if isinstance(type_, TupleType) and isinstance(left, TupleType) and isinstance(right, TupleType):
         if not len(type_.items) == len(left.items) == len(right.items):
             return type_
@@ -135,7 +139,7 @@ def flavour_error(type_: FiniteType, at: Location | None) -> SpecError:
 
 
 def require_flavour(type_: FiniteType, at: Location | None, *allowed: str) -> None:
-    """Raise a subset error if a type may be a list, range or other non-PLAIN collection that is not in `allowed`."""
+    """Reject a list, range or other collection that is not a tuple or frozenset, unless `allowed` lists it."""
     for option in options(type_):
         if flavour(option) not in (PLAIN, *allowed):
             raise flavour_error(option, at)

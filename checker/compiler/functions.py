@@ -41,7 +41,10 @@ class Callee:
 def call_method(
     ctx: Context, name: str, node: ast.expr, scope: Scope, after: type[Any] | None = None
 ) -> Expr:
-    """Compile a call of a model method, resolved by the MRO. For `super()`, the search starts past `after`."""
+    """Compile a call of a model method, following Python's method resolution order.
+
+    For a `super()` call, `after` is the calling class, and the lookup starts at the next class.
+    """
     mro = type(ctx.unit.model).__mro__
     if after is not None:
         mro = mro[mro.index(after) + 1 :]

@@ -38,7 +38,7 @@ class Branch:
 
 
 BranchCombiner = Callable[[list[Callable[[], Expr]]], Expr]
-"""A function that builds a conditional expression, given one callback per branch that compiles that branch."""
+"""A function that combines branches into one conditional expression. Each callback compiles one branch."""
 
 
 def compile_branches(
@@ -144,9 +144,10 @@ def _unpack(ctx: Context, names: list[str], value: Expr, scope: Scope, rest: Cal
 
 
 class _LiftedContinuation:
-    """A continuation lifted into a function whose parameters are the variables it uses.
+    """The code after a branching statement, compiled as a function that each branch calls.
 
-    One function is generated for each combination of types with which the branches reach the join point.
+    Its parameters are the variables that the code uses. Branches that pass different types get separate
+    functions.
     """
 
     def __init__(self, ctx: Context, before: Scope, flow: Flow, changed: frozenset[str]):

@@ -94,7 +94,11 @@ def _fold(ctx: Context, info: _Loop, scope: Scope, flow: Flow, changed: list[str
 
 @frozen
 class _LoopBody:
-    """A compiled loop body, with the accumulator names and the types of the loop-carried variables after it."""
+    """A compiled loop body.
+
+    `names` holds the accumulators. `types` holds the types of the loop-carried variables at the end of an
+    iteration.
+    """
 
     names: tuple[str, ...]
     types: list[FiniteType]
@@ -125,7 +129,10 @@ class _LoopBody:
 
 
 def _result_type(result: FiniteType) -> UnionType:
-    """Return the type of the `return` accumulator. The 1-tuple distinguishes a result of None from no result."""
+    """Return the type of the accumulator that records a `return` inside a loop.
+
+    It holds None until the loop returns, and then `(result,)`. The tuple keeps `return None` distinguishable.
+    """
     return UnionType((NoneType(), TupleType((result,))))
 
 

@@ -69,7 +69,7 @@ from checker.lang.values import Bag
 
 
 def expected_map_type(expected: FiniteType | None) -> MapType | None:
-    """Return the map type that the expected type allows; None unless it allows exactly one."""
+    """Return the map type in `expected`, which may be a union. Return None if it has none, or several."""
     matches = (
         [type_ for type_ in options(expected) if isinstance(type_, MapType)] if expected is not None else []
     )

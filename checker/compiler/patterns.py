@@ -137,7 +137,7 @@ def _chain(cases: list[tuple[Condition, Callable[[], Expr]]], at: Any) -> Expr:
 
 
 def _add_guard(ctx: Context, guard: ast.expr, pattern: CompiledPattern, scope: Scope) -> Condition:
-    """Combine a pattern's test with its guard. If the combination fails, nothing is narrowed."""
+    """Compile the test for `case pattern if guard`. A failed test narrows no types, since either half may be false."""
     inner = scope.assume(pattern.if_true).forbid_walrus()
     for name, value in pattern.names:
         inner = inner.bind(name, value)

@@ -21,7 +21,7 @@ from checker.lang.types import NOTHING, FiniteType, RecordType, UnionType
 
 
 def build_field_access(ctx: Context, value: Expr, name: str, scope: Scope, node: Any) -> Expr:
-    """Build a field access. On a union, split by member type; evaluation fails for types that lack the field."""
+    """Build `value.name`. For a union, evaluation fails if the value's actual type has no such field."""
     types = scope.possible_options(value)
     if not isinstance(value.type, UnionType):
         return _field(ctx, value, name, node)
@@ -118,7 +118,7 @@ def compile_constructor(
 
 
 def _expected_record_type(cls: type[Any], expected: FiniteType | None) -> RecordType | None:
-    """Return the record type of this class that the expected type allows; None unless it allows exactly one."""
+    """Return the record type of class `cls` in `expected`, which may be a union; None if it has none, or several."""
     types = options(expected) if expected is not None else ()
     matches = [type_ for type_ in types if isinstance(type_, RecordType) and type_.cls is cls]
     return matches[0] if len(matches) == 1 else None
@@ -216,7 +216,10 @@ def _evolve_record(ctx: Context, record: Expr, arguments: CallArguments, scope: 
 
 
 def compile_kept(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    """Compile `kept(node, booted)`, a node's state after a restart: `booted` with the durable fields of `node`."""
+    """Compile `kept(node, booted)`, which gives a node's state after a restart.
+
+    Durable fields come from `node`, and all other fields from `booted`.
+    """
     before, booted = (ctx.expr(argument, scope) for argument in node.args)
     assert isinstance(before.type, RecordType)
     assert isinstance(booted.type, RecordType)

@@ -29,7 +29,7 @@ class _Renamer:
         self.all_names = all_names
 
     def rename(self, node: Expr, names: Mapping[str, str]) -> Expr:
-        """Rename the binders of an expression, and apply the substitution `names` to its free variables."""
+        """Give the bound variables of an expression unique names. `names` maps outer variables to their new names."""
         match node:
             case Local(name=name):
                 return attrs.evolve(node, name=names[name]) if name in names else node
@@ -44,7 +44,7 @@ class _Renamer:
         return map_operands(node, lambda operand: self.rename(operand, names))
 
     def bind(self, name: str, names: Mapping[str, str]) -> tuple[str, Mapping[str, str]]:
-        """Choose the name for a binder, and return it with the substitution that applies in its scope."""
+        """Choose a unique name for a bound variable. Return it, and `names` extended with this renaming."""
         new_name, number = name, 2
         if name in self.bound:
             while new_name in self.all_names:

@@ -42,7 +42,11 @@ Binding = Expr | Self
 
 @frozen
 class Scope:
-    """The source variables in `names`, the narrowing `facts`, and the variables that may be `unassigned` here."""
+    """What the compiler knows about the local variables at one point in a function.
+
+    `names` holds their values, and `facts` says how tests have narrowed their types. `unassigned` lists those
+    that may have no value here.
+    """
 
     names: Mapping[str, Binding]
     facts: Facts = field(factory=dict)
@@ -82,7 +86,7 @@ class Scope:
         return scope
 
     def commit_walrus(self) -> Scope:
-        """Return the scope after a statement's expression, with its `:=` bindings as ordinary variables."""
+        """Return the scope for the next statement, in which this statement's `:=` targets are ordinary variables."""
         return self.with_walrus(self.walrus or [])
 
     def lookup(self, name: str) -> Binding | None:
@@ -99,7 +103,10 @@ class Scope:
         return all_options if access_path is None else self.facts.get(access_path, all_options)
 
     def narrow(self, value: Expr) -> Expr:
-        """Downcast a union value if narrowing leaves one possible type. If it leaves none, return a `Stuck` node."""
+        """Downcast a union value if earlier tests leave it only one possible type.
+
+        If they leave none, the code is unreachable and the result is a `Stuck` node.
+        """
         if not isinstance(value.type, UnionType):
             return value
         remaining = self.possible_options(value)

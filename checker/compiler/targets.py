@@ -135,7 +135,9 @@ def as_sequence(value: Expr) -> Expr:
 
 
 def _sequence_items(value: Expr, count: int, star: int | None) -> list[Expr]:
-    """Build the expressions that unpack a sequence into `count` targets. They fail if the length differs."""
+    """Build one expression per target of an unpacking such as `a, *rest = xs`. They fail if `xs` has the
+    wrong length.
+    """
     sequence = as_sequence(value)
     type_ = sequence.type
     assert isinstance(type_, SeqType)

@@ -109,7 +109,7 @@ class LabelCompiler:
         return marking if selector.where is None else self._where(marking, action, selector)
 
     def _where(self, marking: Marking, action: Transition, selector: StepSelector) -> Marking:
-        """Compile the `where` condition of a step selector, and add it to the rule that labels those steps."""
+        """Return `marking` with the selector's `where` condition compiled into it."""
         assert selector.where is not None
         if is_placeholder(selector.where):
             return attrs.evolve(marking, where=_placeholder(selector.where.__name__), after="after")
@@ -148,15 +148,15 @@ class LabelCompiler:
 
 
 def is_placeholder(predicate: Callable[..., Any]) -> bool:
-    """True if a predicate is a placeholder without source, whose expression a refinement supplies later.
+    """True if a predicate is a placeholder: it has no source, and a refinement supplies its IR later.
 
-    If no refinement replaces it, the placeholder stays stuck and CPython evaluates the predicate.
+    If no refinement does, the compiled predicate always fails and CPython evaluates it instead.
     """
     return bool(getattr(getattr(predicate, "__self__", None), "__quorate_stands_in__", False))
 
 
 def _not_a_value_error(error: SpecError) -> SpecError:
-    """Return the error for a nested function that captures an object, usually the model, that is not a spec value."""
+    """Return the error for a nested function that captures `self`, or another object that is not a spec value."""
     return subset_error(
         "subset/value",
         f"a predicate in a temporal formula uses something that is not a value: {error.problem.what}",

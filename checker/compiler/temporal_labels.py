@@ -21,8 +21,9 @@ class Atom:
 class StepSelector:
     """Selects the steps of one action that have the given arguments and satisfy `where`.
 
-    `arguments` pairs parameter indices with required values. `where_parameters` pairs each parameter of
-    `where`, in order, with the index of the action parameter it receives, or with -1 for the post-state.
+    `arguments` holds (parameter index, required value) pairs. `where_parameters` says what to pass to
+    `where`, as (name, index) pairs in order. The index refers to an action parameter, or is -1 for the
+    post-state.
     """
 
     action: int

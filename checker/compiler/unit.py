@@ -108,9 +108,9 @@ class Unit:
         return name
 
     def finish_body(self, body: Expr, parameters: list[str]) -> Expr:
-        """Make the bound names of a compiled body unique, and reject unions of bool and int.
+        """Finish a compiled function body: give its variables unique names, and reject the type `bool | int`.
 
-        Python treats True and 1 as equal, so the options of such a union could not be distinguished.
+        Python treats True and 1 as equal, so the two halves of that union could not be distinguished.
         """
         for node in iter_subexpressions(body):
             if self.types.has_bool_int_union(node.type):

@@ -114,7 +114,7 @@ class _AnySize:
     free: FreeConstants
     small: Result
     rests_on: Mapping[tuple[str, str], frozenset[str]]
-    """The conjuncts that each obligation needed in the finite instance, used as a first guess for all sizes."""
+    """The hypotheses that each obligation needed at a fixed size. The proof for any size tries them first."""
 
     def result(self) -> Result:
         """Return the result for all sizes, or the result for an instance that violates a property."""
@@ -157,7 +157,9 @@ class _AnySize:
         return [Diagnostic(NoteCode.NOT_CROSS_CHECKED, f"not cross-checked by a search: {why}.")]
 
     def _holds_for(self, name: str, tried: Sequence[tuple[int, Result | None]]) -> str:
-        """Describe the sizes at which a property held in every instance tried, and the values of the other
+        """Format a "holds for ..." note that lists the sizes at which a property was confirmed.
+
+        A size counts only if every instance tried at that size passed. The note also gives the other
         constants.
         """
         failed = {size for size, result in tried if not _holds(name, result)}
@@ -172,8 +174,10 @@ class _AnySize:
         return f"holds for {_format_sizes(sizes)}" + (f" ({', '.join(settings)})" if settings else "")
 
     def _candidates(self, invariant: Sequence[str]) -> list[str]:
-        """Return the conjuncts that are inductive in the finite instance and can be encoded. No others can be
-        proved.
+        """Return the conjuncts worth trying for all sizes.
+
+        A conjunct can be proved only if it is inductive in the finite instance and has a first-order
+        encoding.
         """
         encoded = {*self.claims.predicates, *self.claims.refinements, WELL_DEFINED, DEADLOCK}
         return [name for name in invariant if name in encoded and name not in self.claims.unsupported]
@@ -191,9 +195,9 @@ class _AnySize:
 
     @staticmethod
     def _is_final(prop: PropertyResult) -> bool:
-        """True if a result needs no proof for any size: it is a violation, or a reachability or fairness property.
+        """True if a fixed-size result should be reported as it is, without attempting a proof for any size.
 
-        Induction cannot prove those two classes of property.
+        That applies to violations, and to reachability and fairness properties, which induction cannot prove.
         """
         return (
             prop.kind == "sometimes"

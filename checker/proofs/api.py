@@ -138,7 +138,7 @@ def _emit_and_recheck(request: ProofRequest, attempt: Attempt, session: Session)
 
 
 def _annotate_solvers(attempt: Attempt, first: str, second: RecheckResults | None) -> tuple[Obligation, ...]:
-    """Annotate each obligation with the solvers that agreed on it.
+    """Record which solvers confirmed each proof obligation.
 
     The base case is one query per depth, covering several conjuncts. The second solver confirms a conjunct's
     base case only if it confirms every depth.
@@ -204,7 +204,7 @@ def _warnings(attempt: Attempt) -> tuple[Diagnostic, ...]:
 def _apply_initial_violation(
     refined: RefinementProof, declaration: Declaration, result: PropertyResult
 ) -> PropertyResult:
-    """Return a violation if an initial state violates this refinement; otherwise the result unchanged."""
+    """Mark a refinement's result as violated if an initial state refutes it. Other results are returned unchanged."""
     violation = refined.refuted.get(result.name)
     if violation is None or result.verdict.evidence is Evidence.VIOLATED:
         return result

@@ -88,7 +88,7 @@ class Attempt:
     conditions: list[Conditions] = field(factory=list)
     stopped: str = ""
     rests_on: dict[tuple[str, str], frozenset[str]] = field(factory=dict)
-    """For each conjunct and action, the conjuncts that its proof depends on."""
+    """Maps each (conjunct, action) obligation to the conjuncts that its proof assumes."""
     idle: tuple[str, ...] = ()
     """The actions that are disabled in every state of the invariant."""
     warnings: tuple[Diagnostic, ...] = ()
@@ -108,7 +108,7 @@ class Attempt:
 
 
 def classify_failure(failure: InductionFailure, searched: Result) -> InductionFailure:
-    """Use a search result to decide whether a counterexample to induction is reachable."""
+    """Mark a counterexample to induction as reachable or unreachable, if the state search `searched` settles that."""
     if failure.reachable:
         return failure
     checked = next((prop for prop in searched.properties if prop.name == failure.conjunct), None)

@@ -32,16 +32,18 @@ AT_DEPTH = "depth "
 """Prefix of the label that replaces the action name in a bounded model checking query."""
 
 LastSteps = Mapping[str, Sequence[tuple[Step, Lit]]]
-"""For each target, the out-of-bounds steps that may end a trace, each with the condition that it violates the
-target.
+"""The possible last steps of a trace that ends outside the type bounds, by target name.
+
+Each step comes with the condition under which it violates the target.
 """
 
 
 @frozen
 class Target:
-    """A property to violate (or, for `sometimes`, to reach) in the last state or step of a trace.
+    """A property for which bounded model checking seeks a trace.
 
-    With `out_of_bounds`, the last state may exceed the bounds of its types.
+    The last state or step must violate the property, or satisfy it if it is a `sometimes` property. With
+    `out_of_bounds`, the last state may exceed the bounds of its types.
     """
 
     name: str
@@ -52,9 +54,10 @@ class Target:
 
 @define
 class BoundedResult:
-    """The result of bounded model checking: the traces found, and the depth searched for the other targets.
+    """The result of bounded model checking.
 
-    `depth` counts states, so the initial states are at depth 1.
+    `traces` holds the traces found, by property. The other properties have no trace up to `depth`, which
+    counts states: the initial states are at depth 1.
     """
 
     names: tuple[str, ...] = ()
@@ -83,11 +86,13 @@ class BoundedChecker:
         self._untried = ""
 
     def search(self, targets: Sequence[Target], depth: int, *, every: bool = False) -> BoundedResult:
-        """Search for all targets up to `depth`, and stop at the first depth that has a violation.
+        """Search for a trace for each target, up to `depth` states long.
 
-        With `every`, the search continues for the remaining targets. Reaching a `sometimes` property does not
-        stop it. WELL_DEFINED is always checked: a step that raises in a reachable state is a bug in the spec,
-        and replaying it in CPython gives the error.
+        The search stops at the first depth that has a violation, unless `every` is set. Reaching a
+        `sometimes` property is not a violation.
+
+        WELL_DEFINED is always checked. A step that raises in a reachable state is a bug in the spec, and
+        replaying it in CPython gives the error.
         """
         next(iter(self.system.initial()))  # raises if there is no initial state, to rule out a vacuous pass
         result = BoundedResult(tuple(target.name for target in targets), stopped=self._check_initial_states())
@@ -163,7 +168,10 @@ class BoundedChecker:
         bounded: BoundedResult,
         steps: LastSteps,
     ) -> None:
-        """Find a trace for each satisfiable condition, until the rest are unsatisfiable or the solver gives up."""
+        """Query the solver repeatedly, recording a trace for each target whose condition is satisfiable.
+
+        Stop when the remaining conditions are unsatisfiable or the solver gives up.
+        """
         while (any_condition := self.circuit.any(conditions.values())) != FALSE:
             answer = self.session.ask(solver, [any_condition])
             if answer.status == "unknown":
@@ -182,7 +190,7 @@ class BoundedChecker:
         bounded: BoundedResult,
         steps: LastSteps,
     ) -> None:
-        """Record the trace in a satisfying assignment for every target whose condition it satisfies."""
+        """Decode a satisfying assignment into a trace, and record that trace for every target that it hits."""
         moves = self._decode_trace(assignment)
         hits = [name for name, lit in conditions.items() if self.model.is_true(assignment, lit)]
         if WELL_DEFINED in hits:
@@ -232,7 +240,10 @@ class BoundedChecker:
         return holds if target.kind == "sometimes" else -holds
 
     def _encode_errors(self, frame: Frame) -> Lit:
-        """Return the condition that the boundary raises, or that an action raises in a state within the boundary."""
+        """Return the condition that the spec raises an exception in this state.
+
+        Either a boundary predicate raises, or the state is within the boundary and an action raises.
+        """
         raising, inside = FALSE, TRUE
         for predicate in self.program.boundary:
             evaluation = self.model.encode(predicate, frame.value)

@@ -58,7 +58,7 @@ class Consecution:
         return answer
 
     def claims(self, name: str) -> tuple[Claim, ...]:
-        """Return the non-trivial proof obligations for a conjunct, other than those about initial states."""
+        """Return the proof obligations of a conjunct's induction step, omitting those that hold trivially."""
         if name not in self._claims:
             theory = self.theory
             if name == DEADLOCK:

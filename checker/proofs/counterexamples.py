@@ -41,7 +41,7 @@ CONFIRM_S = 5.0
 """Time limit for replaying one counterexample in CPython."""
 
 MAX_INITIAL_STATES = 1000
-"""Maximum number of initial states that are compared with the first state of a counterexample."""
+"""Maximum number of initial states to enumerate when checking whether a counterexample starts in one."""
 
 
 @frozen

@@ -27,13 +27,13 @@ MAX_STATES = 300
 """Maximum number of states in each search."""
 
 MAX_CHOICES = 10_000
-"""Maximum number of combinations of parameters for one action, which a search tries in every state."""
+"""Maximum number of argument tuples for one action. The search tries all of them in every state."""
 
 ORDERS: tuple[Order, ...] = ("bfs", "dfs")
 """The search orders, one search each: breadth first covers all short traces, and depth first reaches long ones."""
 
 EXCLUDED_BY_PROOF = ("action/raises", "action/outside-parameter", "property/raises", "state/outside-bounds")
-"""Errors that a proof of `well_defined` and of the properties rules out."""
+"""Codes of the errors that cannot occur if the proof is correct."""
 
 
 @frozen

@@ -33,7 +33,7 @@ class InductiveSubset:
 
 @frozen
 class ProvedGoals:
-    """The proved goals and the inductive conjuncts that support them. `every` is true if all goals are proved."""
+    """The goals that Houdini proved. `kept` holds the surviving conjuncts, and `every` is true if no goal is left."""
 
     goals: tuple[str, ...] = ()
     kept: tuple[str, ...] = ()
@@ -108,7 +108,7 @@ class Houdini:
         context: tuple[Lit, ...],
         hypotheses: dict[str, Lit],
     ) -> None:
-        """Drop candidates until the remaining ones hold in the post-state, assuming them all in the pre-state."""
+        """Drop the candidates that a step can break, until the step preserves all those that remain."""
         unproved = {name: lit for name, lit in after.items() if lit not in (TRUE, hypotheses.get(name))}
         if not unproved:
             return

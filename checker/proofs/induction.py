@@ -166,10 +166,10 @@ class InductionProver:
         return [theory.build_query(claim, assumed) for claim in claims]
 
     def find_exceeded_bounds(self, invariant: Sequence[str]) -> list[Failure]:
-        """Return the initial states and steps that exceed a bound, with at most one step per action.
+        """Return counterexamples in which an initial state or a step exceeds a bound, at most one per action.
 
-        Steps start in states that satisfy the invariant. An undecided query counts as exceeding a bound, and
-        its claim has no step.
+        Steps start in states that satisfy the invariant. If the solver cannot decide a query, a failure is
+        reported without a step.
         """
         assumed = tuple(name for name in invariant if name in self.theory.invariants)
         failures = []

@@ -21,7 +21,7 @@ TIME_SHARE = 0.6
 
 
 class Support:
-    """Computes the support of goals: the conjuncts that their consecution proofs depend on, transitively."""
+    """Finds the conjuncts that are needed, directly or indirectly, to prove some goals inductive."""
 
     def __init__(self, consecution: Consecution) -> None:
         self._consecution = consecution
@@ -43,7 +43,10 @@ class Support:
             remaining -= {failed}
 
     def _follow_cores(self, goals: Sequence[str], among: frozenset[str]) -> tuple[frozenset[str], str | None]:
-        """Return the conjuncts that the goals depend on, and the first of them that is not preserved (or None)."""
+        """Collect the conjuncts that the goals depend on, by following unsat cores.
+
+        Also return the first conjunct whose induction step fails, or None if none does.
+        """
         reached = frozenset(goals) & among
         worklist, seen = list(goals), set(goals)
         while worklist:
@@ -118,7 +121,7 @@ def _shrink(
 def _start_from_cores(
     support: Support, goals: Sequence[str], kept: frozenset[str], order: Sequence[str]
 ) -> Iterator[frozenset[str]]:
-    """Yield the conjuncts that the goals' proofs depend on when all of `kept` may be assumed."""
+    """Yield a starting point for minimisation: the members of `kept` that the goals' proofs actually use."""
     subset = support.find(goals, kept)
     if subset is not None:
         yield subset

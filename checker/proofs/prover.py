@@ -155,7 +155,9 @@ class Prover:
         return bool(self.session.out_of_budget())
 
     def _violated(self) -> set[str]:
-        """Return the properties known to be violated, by the search or by a step from an initial state."""
+        """Return the properties that have a real counterexample, found by the search or one step from an
+        initial state.
+        """
         searched = self.attempt.searched
         violated = {prop.name for prop in searched.violated} if searched is not None else set()
         return violated | {failure.conjunct for failure in self.attempt.failures if failure.reachable}
@@ -249,8 +251,9 @@ class Prover:
         )
 
     def _check_base_case(self, k: int, names: Sequence[str], lemmas: Sequence[Candidate]) -> list[str]:
-        """Check the base case of k-induction. Return the names that are violated within k states or could not
-        be checked.
+        """Check the base case of k-induction, and return the conjuncts that fail it.
+
+        A conjunct fails if it is violated within k states, or if it could not be checked.
         """
         hopeless = [name for name in names if name == DEADLOCK and name in self.attempt.why_not]
         targets = self._targets([name for name in names if name not in hopeless], lemmas)
@@ -371,5 +374,5 @@ class Prover:
 
 
 def _stop_reason(error: TooLarge | OutOfBudget) -> Diagnostic:
-    """Return the stop reason that an exception carries. Building a formula also raises TooLarge when time runs out."""
+    """Convert an exception to a stop reason. `TooLarge` may also mean that time ran out while building a formula."""
     return error.reason if isinstance(error, OutOfBudget) else with_code(StopReason.TOO_LARGE, error.args[0])

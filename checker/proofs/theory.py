@@ -49,10 +49,10 @@ class Claim:
 def checked_out_of_bounds(
     program: Program, goals: Container[str], refinements: Container[str]
 ) -> frozenset[str]:
-    """Return the conjuncts that must also hold in a successor that exceeds the bounds of its types.
+    """Return the conjuncts that must hold even in a successor that exceeds its type bounds.
 
-    These are the ones that a search checks in such a state: invariants, step properties, and lemmas requested
-    by name.
+    A search checks invariants, step properties and lemmas requested by name in such a state, so a proof must
+    too.
     """
     return frozenset(
         prop.name
@@ -123,8 +123,9 @@ class Theory:
 
     @cached_property
     def path_constraints(self) -> tuple[Lit, ...]:
-        """The constraints on `s` other than the invariant: it ends a valid, loop-free path and is within the
-        boundary.
+        """The assumptions about the pre-state `s`, apart from the invariant.
+
+        `s` is within the boundary, and is the last state of a valid path without repeated states.
         """
         reached = [frame.reached for frame in self.path.frames]
         return (*reached, *self.path.distinct_states(), self.model.within_boundary(self.state))

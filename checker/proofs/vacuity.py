@@ -22,7 +22,10 @@ MAX_INITIAL_STATES = 100
 
 @frozen
 class Vacuity:
-    """The result of the vacuity check: `empty` says why there are no behaviours, `warning` why a proof means little."""
+    """The result of the vacuity check, as two messages that are normally blank.
+
+    `empty` explains why the model has no behaviours. `warning` explains why a proof would mean little.
+    """
 
     empty: str = ""
     warning: str = ""

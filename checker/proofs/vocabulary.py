@@ -89,8 +89,9 @@ def _quantified_atoms(scope: Scope, domain: Domain) -> Iterator[Atom]:
 
 
 def _is_worth_quantifying(domain: Domain, atom: Atom) -> bool:
-    """True if an atom is worth quantifying universally; false for comparisons with every integer and "all are
-    equal".
+    """True if `all(atom for x in ...)` could be a useful part of a lemma.
+
+    It is not if it compares a value with every integer, or says that all values are equal.
     """
     if len(atom.uses) > 2 or (isinstance(domain.type, IntType) and isinstance(atom.expr, Equal | Less)):
         return False
@@ -287,7 +288,9 @@ def _call_atoms(scope: Scope, terms: Terms, parts: Sequence[Term]) -> Iterator[A
 
 
 def _own_method(scope: Scope, function: Function) -> str | None:
-    """Return the method name by which a lemma can call the function, or None if it is not a predicate of the model."""
+    """Return the name with which a lemma calls a function on `self`; None unless it is a Boolean method of
+    the model.
+    """
     owner, _, name = function.title.rpartition(".")
     first = next((cls for cls in scope.cls.__mro__ if name in vars(cls)), None)
     if first is None or first.__name__ != owner or not isinstance(function.body.type, BoolType):

@@ -462,7 +462,7 @@ def _support(evaluator: Evaluator, node: nodes.Support) -> Evaluate:
 
 
 BindingIterator = Callable[[Environment], Iterator[None]]
-"""A generator that runs a comprehension's clauses, storing the loop variables in the environment before each yield."""
+"""A generator that yields once per iteration of a comprehension, with the loop variables set in the environment."""
 
 
 def compile_qualifiers(evaluator: Evaluator, qualifiers: tuple[Qualifier, ...]) -> BindingIterator:

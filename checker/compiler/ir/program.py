@@ -107,11 +107,13 @@ class Predicate:
 
 @frozen
 class Marking:
-    """A rule that labels steps of one action with `mark` if `fixed` and the optional `where` both hold.
+    """A rule that labels some steps of one action, so that temporal properties can refer to them.
 
-    `action` is an index into `Program.actions`. Both conditions may use the pre-state and the action's
-    choices. If `after` is set, `where` may also use the post-state under that name. It is then evaluated only
-    for steps that stay within the bounds and the boundary, and is assumed true for other steps.
+    A step gets the label `mark` if `fixed` and the optional `where` both hold. `action` is an index into
+    `Program.actions`. Both conditions may use the pre-state and the action's choices.
+
+    If `after` is set, `where` may also use the post-state under that name. It is then evaluated only for
+    steps that stay within the bounds and the boundary, and is assumed true for other steps.
     """
 
     name: str

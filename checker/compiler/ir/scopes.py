@@ -40,7 +40,10 @@ def item_type_of(type_: FiniteType) -> FiniteType | None:
 
 
 def scoped_operands(node: Expr) -> Iterator[tuple[Expr, Bindings]]:
-    """Yield each direct operand in evaluation order, with the variables that the node binds for it."""
+    """Yield a node's direct operands in evaluation order, each with the variables that come into scope there.
+
+    For `let x = a in b`, these are `a` with no variables and `b` with `x`.
+    """
     match node:
         case Let(name=name, value=value, body=body):
             yield value, ()

@@ -139,7 +139,7 @@ def is_open(type_: FiniteType | None) -> bool:
 
 
 def close_map_type(type_: FiniteType, actual: FiniteType) -> FiniteType:
-    """Replace the unbounded key types of an open map type with the key types of `actual`."""
+    """Fill in the missing key bounds of a type such as `Map[int, bool]`, copying them from the map type `actual`."""
     if not is_open(type_) or not isinstance(actual, MapType):
         return type_
     assert isinstance(type_, MapType)

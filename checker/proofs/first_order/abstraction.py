@@ -38,12 +38,16 @@ MIN_DEPTH = 2
 CACHE_SIZE = 20_000
 
 Shape = tuple[Formula, tuple[Variable, ...], bool]
-"""A subformula in canonical form (with its variables renamed), its original free variables, and its polarity."""
+"""A subformula prepared for spotting repeats: (canonical form, original free variables, polarity).
+
+The canonical form has its variables renamed.
+"""
 
 
 def abstract_repeated(formulas: Sequence[Formula], others: Sequence[Formula] = ()) -> list[Formula] | None:
-    """Replace repeated subformulas by relations, counting occurrences in `others` too. Return None if there
-    are none.
+    """Replace each repeated subformula by a relation. Return None if nothing is repeated.
+
+    Occurrences in `others` count as repeats, but `others` is not rewritten.
     """
     occurrences = Counter(
         _shape(subformula)[0] for formula in (*formulas, *others) for subformula in _abstractable(formula)

@@ -154,7 +154,10 @@ def _has_distinct(m: Evaluator, members: CollectionValue, count: int) -> Formula
 
 
 def _distinct_witnesses(m: Evaluator, members: CollectionValue, indices: Sequence[int]) -> Formula:
-    """Return the formula that a set has distinct members, one from each of its `generators` at `indices`."""
+    """Return the formula that a set has `len(indices)` distinct members.
+
+    Each index selects the set's generator from which one of those members must come.
+    """
     generators: list[MemberGenerator] = [members.generators()[index] for index in indices]
     distinct = [neg(equal(m, one.value, other.value)) for one, other in combinations(generators, 2)]
     variables = [variable for generator in generators for variable in generator.variables]

@@ -29,11 +29,11 @@ BOUNDS = "bounds"
 
 @frozen
 class Claim:
-    """A proof obligation: `violation` (a step is taken and breaks the conjunct) is unsatisfiable under the
-    invariant.
+    """A proof obligation: no step of `action` breaks `conjunct`, assuming the invariant.
 
-    If the claim is not itself part of the induction step, as for a step property, `after` is the post-state,
-    and the invariant may be assumed there too.
+    `violation` describes such a step, so it must be unsatisfiable. `after` is set if the invariant may be
+    assumed in the post-state too. That is sound for a claim outside the induction step, such as a step
+    property.
     """
 
     conjunct: str
@@ -87,7 +87,7 @@ class Claims:
         return self._steps[action]
 
     def hypothesis(self, name: str, after: Record | None = None) -> Formula:
-        """Return the assumption that a conjunct holds in the pre-state, and in `after` if that is given."""
+        """Return the induction hypothesis for a conjunct: it holds in the pre-state, and in `after` if given."""
         before = self.pre_state[name].holds
         if after is None:
             return before
@@ -103,11 +103,11 @@ class Claims:
         return Claim(name, EVERY_STATE, self.pre_state[name].violation)
 
     def holds_out_of_bounds(self, name: str) -> Iterator[tuple[Claim, Claim]]:
-        """Yield two proof obligations per step, either of which suffices: the step exceeds no bound, or the
-        conjunct holds in every successor that does.
+        """Yield the claims that a conjunct also holds in successors that exceed their type bounds.
 
-        `holds_in_state` assumes the bounds of the state's types, but a search also checks successors that
-        exceed them.
+        A search checks such successors, but `holds_in_state` does not cover them. Each step gives a pair of
+        claims, and proving either is enough: the step exceeds no bound, or the conjunct holds whenever it
+        does.
         """
         for action in self.actions:
             for step in self.steps(action).steps:
@@ -215,9 +215,7 @@ class Claims:
             return FALSE  # sound: ignoring an action only makes deadlock freedom harder to prove
 
     def stays_in_bounds(self, action: str) -> Iterator[tuple[str, Claim]]:
-        """Yield the claims that an action stays within each field's bounds and the boundary, each with a
-        description.
-        """
+        """Yield (description, claim) pairs stating that an action respects each field's bounds and the boundary."""
         for step in self.steps(action).steps:
             leaves = {
                 f"the bounds of `{name}`": condition
@@ -240,7 +238,7 @@ class Claims:
 
 
 def _new_violation(after: EncodedPredicate, before: EncodedPredicate) -> Formula:
-    """Return the condition that a conjunct fails after a step, ignoring the parts that the step leaves unchanged."""
+    """Return the condition that a step breaks a conjunct. Subformulas that the step leaves unchanged are skipped."""
     old = set(parts(before.holds))
     return disj((neg(conj(part for part in parts(after.holds) if part not in old)), after.stuck))
 

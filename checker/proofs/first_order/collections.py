@@ -81,7 +81,10 @@ def set_of(m: Evaluator, items: Sequence[Value]) -> CollectionValue:
 def from_generators(
     m: Evaluator, generators: Callable[[], Sequence[MemberGenerator]], counted: CollectionValue | None = None
 ) -> CollectionValue:
-    """Build a set from set-builder terms (`MemberGenerator`), or a sequence if `counted` is given."""
+    """Build a set from generators of the form `{value for variables if condition}`.
+
+    If `counted` is given, the result is a sequence instead.
+    """
 
     def has(value: Value) -> Formula:
         return disj(

@@ -33,7 +33,7 @@ class Condition:
     background: Sequence[Formula] = ()
     """Assumptions about the state that are not part of the invariant."""
     unused: Sequence[Formula] = ()
-    """Assumptions outside the unsat core. They still count when looking for repeated subformulas."""
+    """Assumptions that the proof did not need, kept so that the same subformulas count as repeated."""
 
     @property
     def names(self) -> tuple[str, ...]:

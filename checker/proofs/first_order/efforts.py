@@ -27,7 +27,7 @@ SHORT, SOON, LATER, LAST = 100_000, 400_000, 1_000_000, 4_000_000
 """Step limits for Z3, worth about 0.1 s, 0.4 s, 1 s and 4 s."""
 
 QUICK = (Effort("repeated", SHORT), Effort("relations", SOON), Effort("relations", SOON, 1))
-"""The short schedule of solver attempts, for optional queries and for the most promising set of assumptions."""
+"""A short schedule of solver attempts. Optional queries use it, and so does a claim's most promising condition."""
 
 FIRST = (*QUICK, Effort("functions", SOON), Effort("relations", LATER, 2), Effort("relations", LATER, 3))
 """The default schedule. The hardest claim in the library takes 200,000 to 750,000 steps, depending on the seed."""
@@ -43,7 +43,7 @@ MORE = (
 
 @frozen
 class ClaimProof:
-    """A proof of a claim: its condition restricted to the unsat core, and the encoding that Z3 refuted."""
+    """A record of how Z3 proved a claim. `condition` keeps only the assumptions in the unsat core."""
 
     condition: Condition
     encoding: Encoding

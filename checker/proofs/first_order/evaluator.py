@@ -70,9 +70,10 @@ class Evaluator:
     def value_under(
         self, condition: Formula, node: Expr, env: Environment, variables: Sequence[Variable] = ()
     ) -> Value | None:
-        """Evaluate an expression under a path condition, for all values of `variables`.
+        """Evaluate an expression that is only reached when `condition` holds.
 
-        Returns None if the condition is false or the expression is always stuck.
+        A failure counts if it can occur for any values of `variables`. Returns None if the condition is false
+        or evaluation always fails.
         """
         if condition == FALSE:
             return None
@@ -103,7 +104,9 @@ class Evaluator:
 
     @contextmanager
     def reevaluating(self) -> Iterator[None]:
-        """Ignore evaluation failures inside the block, which re-evaluates an expression whose failures are recorded."""
+        """Discard the evaluation failures recorded inside the block. Use this to evaluate an expression a
+        second time.
+        """
         before = self.stuck
         try:
             yield

@@ -43,7 +43,7 @@ class FreeConstants:
 
     sizes: dict[str, type[Sort]]
     upper_bounds: dict[str, int | None]
-    """The free upper bounds, each with the minimum value that its own type allows."""
+    """The symbolic upper bounds, such as `max_ballot`, each mapped to its smallest allowed value."""
     quorums: dict[str, QuorumFamily] = field(factory=dict)
     """The constants that are quorum sizes."""
     conditions: tuple[str, ...] = ()
@@ -52,7 +52,11 @@ class FreeConstants:
     values: Mapping[str, Any] = field(factory=dict, eq=False)
     """The value of every constant in the given instance of the model."""
     unread: frozenset[str] = frozenset()
-    """Free bounds that the spec never reads. A behaviour that exceeds one is a behaviour of a larger instance."""
+    """The symbolic upper bounds that the spec's code never reads.
+
+    Exceeding such a bound is harmless: the behaviour belongs to a larger instance, which the proof also
+    covers.
+    """
 
     def __contains__(self, name: object) -> bool:
         return name in self.sizes or name in self.upper_bounds or name in self.quorums
@@ -121,7 +125,10 @@ def free_constants(declaration: Declaration) -> FreeConstants:
 
 
 def with_unread(free: FreeConstants, declaration: Declaration, program: Program) -> FreeConstants:
-    """Return `free` with `unread` filled in: the bounds that only limit integers in the state and are never read."""
+    """Find the upper bounds that the spec's code never reads, and return `free` with them in `unread`.
+
+    Such a bound does nothing but limit integers in the state.
+    """
     if declaration.refinements:  # the abstract model gets the constants, and may read any of them
         return free
     transitions = (*program.initial, *program.actions)
@@ -150,9 +157,10 @@ def _minimum(type_: IntType, constants: Container[str]) -> int | None:
 
 
 def _conditions(model: Model[Any]) -> dict[str, str]:
-    """Return the conditions of the `Provided` constants, or nothing if the model's own values violate any of them.
+    """Return the condition of each `Provided` constant, by name.
 
-    A subclass that overrides a default inherits the condition.
+    The result is empty if the model's own values violate any condition. A subclass that overrides a default
+    inherits the condition.
     """
     cls = type(model)
     conditions = {name: mark.condition for _, name, mark in marks_of_constants(cls, Provided)}
@@ -166,7 +174,10 @@ def _conditions(model: Model[Any]) -> dict[str, str]:
 
 
 def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> QuorumFamily:
-    """Return the family of quorums whose size is the constant `name`, over the sort in its `Provided` condition."""
+    """Return the quorum family for the quorum-size constant `name`.
+
+    Its `Provided` condition must mention the size of exactly one sort, which supplies the members.
+    """
     named = sorted(identifiers_in(condition) & set(sizes))
     if len(named) != 1:
         raise SpecError(

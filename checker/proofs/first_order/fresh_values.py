@@ -71,7 +71,7 @@ from checker.proofs.first_order.values import (
 )
 
 Shape = tuple[Label, tuple[Sort, ...]]
-"""The structure and argument sorts shared by the set members that one relation encodes."""
+"""The structure and argument sorts of a set member. A set has one relation per shape, such as per message class."""
 
 MAX_ENUMERATED = 4
 """An integer type with at most this many values is encoded by cases, which allows adding it to other integers."""
@@ -259,7 +259,7 @@ def _shape(case: Decomposition) -> Shape:
 def fresh_value(m: Evaluator, type_: FiniteType, name: str) -> Any:
     """Return an arbitrary value of a type, built from symbols named after `name`.
 
-    Values with the same name share symbols only if they have the same type, because a symbol's axioms come
-    from the type.
+    Values of different types never share symbols, even under the same name, because the type determines the
+    axioms.
     """
     return FreshValueBuilder(m, name, (domain_of(m, type_),)).build(type_)

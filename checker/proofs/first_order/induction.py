@@ -44,15 +44,18 @@ class InductionResult:
 
     invariant: list[str]
     derived: dict[str, list[ClaimProof]] = field(factory=dict)
-    """The conjuncts that the others imply in every state, including successors that exceed a bound."""
+    """The conjuncts that follow from the others without induction, each with its proofs.
+
+    The implication holds in every state, including successors that exceed a bound.
+    """
     tried: set[str] = field(factory=set)
-    """The conjuncts for which the prover has already checked whether the others imply them."""
+    """The conjuncts that the prover has already tried to derive from the others."""
     undecided: dict[str, str] = field(factory=dict)
     """The dropped conjuncts, each with the action and the reason."""
     proved: dict[ClaimKey, list[ClaimProof]] = field(factory=dict)
     obligations: tuple[Obligation, ...] = ()
     bounds: tuple[str, ...] = ()
-    """Descriptions of the bounds beyond which the proof says nothing."""
+    """Descriptions of the bounds that a behaviour might exceed. The proof holds only within them."""
     unneeded: tuple[str, ...] = ()
     """The lemmas that were not checked, because no goal depends on them."""
 
@@ -87,10 +90,10 @@ class InductionProver:
         self._boundary = claims.boundary()
 
     def find_inductive_subset(self, names: Sequence[str], goals: Sequence[str]) -> InductionResult:
-        """Return the largest provably inductive subset of the conjuncts that the goals need (all of them,
-        without goals).
+        """Return the largest subset of `names` that can be proved inductive.
 
-        The next effort level is tried only if a goal remains unproved. `names` may include `well_defined` and
+        Only the conjuncts that the goals depend on are checked, or all of them if there are no goals. The
+        solver gets more effort only if a goal remains unproved. `names` may include `well_defined` and
         `deadlock_freedom`.
         """
         self.session.begin("induction for any size", names, (INITIAL, *self.claims.actions))
@@ -111,7 +114,10 @@ class InductionProver:
     # -- the fixpoint --
 
     def _run_round(self, result: InductionResult, goals: Sequence[str]) -> bool:
-        """Check every conjunct that the goals depend on and that has no valid proof. Return True if one was dropped."""
+        """Make one pass over the goals and their dependencies, checking those that lack a valid proof.
+
+        Return True if a conjunct was dropped.
+        """
         before = list(result.invariant)
         worklist = sorted(goals, key=lambda name: not self._may_be_derived(name))
         seen = set(worklist)
@@ -176,8 +182,9 @@ class InductionProver:
         return all(set(proof.condition.assumed) <= set(result.invariant) for proof in proved)
 
     def _try_to_derive(self, result: InductionResult, name: str) -> None:
-        """Try to prove that a conjunct follows from the others, excluding those that were themselves proved
-        this way.
+        """Try to prove, without induction, that the other conjuncts imply this one.
+
+        Other derived conjuncts are not assumed, since that could be circular.
         """
         conditions = partial(self._conditions, result, without=name)
         in_bounds = [conditions(self.claims.holds_in_state(name))]
@@ -230,8 +237,9 @@ class InductionProver:
         self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
 
     def _queries(self, result: InductionResult, name: str, action: str) -> tuple[list[list[Condition]], str]:
-        """Return the alternative verification conditions for each obligation of a conjunct and action, or why
-        there are none.
+        """Return the solver queries for one conjunct and action, and an error message if they cannot be encoded.
+
+        Each claim has a list of alternative queries, any one of which proves it.
         """
         try:
             return [self._conditions(result, claim) for claim in self._claims(name, action)], ""

@@ -55,9 +55,10 @@ def small_instances(declaration: Declaration, free: FreeConstants) -> Iterator[S
 def larger_instances(
     declaration: Declaration, free: FreeConstants, *, refined: bool
 ) -> Iterator[Declaration]:
-    """Yield ever larger instances, growing the sizes and free bounds by 1, 2 and so on where the model accepts that.
+    """Yield ever larger instances of the model, raising its sort sizes and free bounds by up to 1, then 2,
+    and so on.
 
-    With `refined`, the abstract models of its refinements must accept the constants too.
+    Constants that the model rejects are skipped. With `refined`, its abstract models must accept them too.
     """
     names = (*free.sizes, *free.upper_bounds)
     for amount in range(1, MAX_GROWTH + 1):

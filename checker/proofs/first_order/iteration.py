@@ -47,7 +47,7 @@ from checker.proofs.first_order.values import (
 
 @frozen
 class Binding:
-    """One symbolic binding of a list of qualifiers, for all values of `variables` that satisfy `condition`.
+    """A symbolic iteration of a comprehension. It represents all values of `variables` that satisfy `condition`.
 
     `identity` holds the values that distinguish one iteration from another; it is None if a sequence may
     contain duplicates. `ordered` says for each `for` whether it ranges over a sequence of known length, in
@@ -156,7 +156,10 @@ def _elements(m: Evaluator, node: nodes.Comprehension, env: Environment) -> list
 
 
 def _iteration_generator(binding: Binding) -> MemberGenerator:
-    """Describe a comprehension's iterations instead of its elements, so that equal elements are counted separately."""
+    """Return a generator with one member per iteration of a comprehension.
+
+    Counting iterations instead of elements keeps duplicate elements from being counted only once.
+    """
     identity = binding.identity
     if identity is None:
         raise Unsupported("counting the items of a sequence that may contain duplicates")
@@ -243,7 +246,7 @@ def _min_or_max(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
 
 
 def _extreme_of(m: Evaluator, which: str, is_value: Formula) -> Apply:
-    """Return a term for the least or greatest value of `PROBE` that satisfies a formula, if any value does."""
+    """Return a term for the minimum or maximum of the set `{PROBE | is_value}`. It is unspecified for an empty set."""
     parameters = sorted(is_value.free - {PROBE}, key=lambda variable: (len(variable.name), variable.name))
     renaming = {
         variable: Variable(f"given.{index}", variable.sort) for index, variable in enumerate(parameters)

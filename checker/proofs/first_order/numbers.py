@@ -34,8 +34,10 @@ def plus(left: Number, addend: int) -> Number:
 
 
 def total(left: Number, right: Number, sign: int = 1) -> Number:
-    """Return `left + sign * right`. One operand (the right one, for subtraction) must be constant in each of
-    its cases.
+    """Return `left + sign * right`.
+
+    Only a constant can be added or subtracted, though it may differ from case to case. Raises `Unsupported`
+    otherwise.
     """
     if any(term is not None for _, term, _ in right.cases):
         if sign == -1 or any(term is not None for _, term, _ in left.cases):

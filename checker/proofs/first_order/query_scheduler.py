@@ -82,7 +82,7 @@ class _Attempt:
 
 
 class _Search:
-    """The attempts to prove one claim. A satisfiable query is not retried, since another seed cannot change that."""
+    """Tracks the solver attempts at one claim. A query that answers "sat" is not retried with other seeds."""
 
     def __init__(
         self,
@@ -118,7 +118,7 @@ class _Search:
         return may_start and bool(self._schedule) and self._proved is None
 
     def start_attempt(self) -> list[_Attempt]:
-        """Start the next attempt and return it in a list, which is empty if the attempt is skipped."""
+        """Start the next scheduled solver attempt. Return `[attempt]`, or `[]` if it was skipped."""
         session = self._session
         if reason := session.out_of_budget():
             self._reason = reason

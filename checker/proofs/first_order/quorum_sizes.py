@@ -22,7 +22,7 @@ STEPS = 200_000
 """Z3's step limit for one query. Queries that succeed take a few hundred steps."""
 
 MAX_MEMBERS = 8
-"""The largest lower bound on a quorum's size that an axiom states."""
+"""The largest n for which the axiom "every quorum has at least n members" is generated."""
 
 
 @frozen

@@ -95,8 +95,9 @@ class RefinementFormulas:
         return FormulaModel(compile_model(kept), self._free, self._model.signature, is_abstract=True)
 
     def _map_state(self, state: Value) -> tuple[Record, Formula]:
-        """Return the abstract state for a concrete state, and the condition that the mapping raises or
-        exceeds its types.
+        """Apply the refinement mapping to a concrete state. Return the abstract state and a failure condition.
+
+        The mapping fails if it raises, or if its result exceeds the bounds of the abstract state's types.
         """
         m = self._machine
         m.stuck = disj(())

@@ -58,8 +58,9 @@ def as_relations(formulas: Iterable[Formula]) -> list[Formula]:
 
 @frozen
 class _Rewritten:
-    """A formula without functions, the functions that it used, and the ground terms that are asserted to have
-    a value.
+    """The result of replacing the functions in a formula by relations.
+
+    `functions` holds the replaced functions, and `values` the ground terms that need a totality axiom.
     """
 
     formula: Formula
@@ -150,8 +151,9 @@ class _Rewriter:
         return forall((value,), implies(equals, self._atom(rest, bound.union((value,)))))
 
     def _compare_applications(self, atom: Atom, left: Term, right: Term) -> Formula:
-        """Rewrite a comparison `f(a) <= g(b)` or `f(a) == g(b)` by quantifying over a value that is compared
-        with both.
+        """Rewrite a comparison of two function applications in terms of relations.
+
+        For example, `f(a) <= g(b)` becomes "for all n, `n <= f(a)` implies `n <= g(b)`". Equality is similar.
         """
         other = fresh(left.sort)
         if left.sort == INTEGER:

@@ -137,10 +137,10 @@ def _bound(m: Evaluator, bound: BoundOf) -> Number:
 
 
 def within(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
-    """Return the formula that a value has a type and is within its bounds, except bounds that use an
-    `ignored` constant.
+    """Return the formula that a value belongs to a type, bounds included.
 
-    The formula is exact, so it may be negated. Raises `Unsupported` if there is no exact formula.
+    Bounds that use a constant in `ignored` are skipped. The formula is exact, so it may be negated. Raises
+    `Unsupported` if there is no exact formula.
     """
     return disj(
         conj((condition, _within(m, option, inner, ignored)))
@@ -210,7 +210,7 @@ def require_same_keys(m: Evaluator, left: FiniteType, right: FiniteType) -> None
 
 
 def domain_of(m: Evaluator, type_: FiniteType) -> Any:
-    """Return a key that two types share only if they have the same values for all values of the free constants."""
+    """Return a key for comparing types. Types with equal keys have the same values in every instance of the model."""
     if isinstance(type_, IntType):
         return m.free.bounds(type_)
     parts = [domain_of(m, part) for part in parts_of(type_)]
@@ -242,7 +242,7 @@ def require_keys(m: Evaluator, type_: FiniteType, value: Value) -> None:
 # -- values as terms ------------------------------------------------------------------------------
 
 Label = tuple[Any, ...]
-"""The structure and concrete parts of a value, in order, with `HOLE` in the position of each term."""
+"""The skeleton of a value: its structure and concrete parts, in order. `HOLE` marks where a symbolic term goes."""
 
 HOLE: Label = (...,)
 

@@ -32,8 +32,7 @@ from checker.proofs.first_order.logic import (
 def simplify(formulas: Iterable[Formula], kept: frozenset[Variable] = frozenset()) -> list[Formula]:
     """Return a simpler, equisatisfiable list of formulas.
 
-    `kept` holds the constants that also occur in other formulas, so the equalities that define them are
-    retained.
+    The constants in `kept` also occur in other formulas, so their defining equalities are not removed.
     """
     conjuncts = parts(conj(formulas))
     while (simpler := _eliminate_one(conjuncts, kept) or _propagate_units(conjuncts)) is not None:
@@ -151,7 +150,10 @@ MAX_CASES = 24
 
 
 def split_disjunctions(formula: Formula) -> list[Formula]:
-    """Split a formula into cases whose disjunction is equivalent, distributing over disjunctions of existentials."""
+    """Split a formula into cases: it holds exactly when one of them does.
+
+    `p and (q or r)` becomes `p and q` and `p and r`, but only if `q` or `r` has an existential quantifier.
+    """
     stack = [formula]
     result: list[Formula] = []
     while stack:

@@ -58,9 +58,9 @@ class Steps:
 
 @frozen
 class EncodedPredicate:
-    """An encoded predicate: the formula that it holds, and the condition that evaluating it may raise.
+    """A predicate as two formulas: `holds` for its result, and `stuck` for when evaluating it may raise.
 
-    `holds` is true if the predicate returns True, and false if it returns False.
+    `holds` is exact whenever the predicate returns.
     """
 
     holds: Formula
@@ -75,8 +75,8 @@ class EncodedPredicate:
 class FormulaModel:
     """Encodes the states, steps and predicates of one program for any size.
 
-    The steps of an abstract model are under-approximated. Those of any other model are over-approximated: a
-    parameter that is a collection need not respect the bounds of its type.
+    The encoding may allow extra steps, because a collection parameter need not respect the bounds of its
+    type. For the abstract model of a refinement, it errs the other way and may omit steps.
     """
 
     def __init__(
@@ -162,10 +162,10 @@ class FormulaModel:
         return [MemberGenerator((), is_subset(value, members), value)]
 
     def enabled(self, transition: Transition, state: Value) -> Formula:
-        """Return the formula that an action is enabled for some parameters, not counting those for which it raises.
+        """Return the formula that an action is enabled for some arguments.
 
-        Faults never count as enabled, because they may exceed the bounds. Raises `Unsupported` if a parameter
-        is a set or a map.
+        Arguments for which it raises do not count. Faults never count as enabled, because they may exceed the
+        bounds. Raises `Unsupported` if a parameter is a set or a map.
         """
         if transition.fault:
             return FALSE
@@ -192,8 +192,9 @@ class FormulaModel:
         return equal(self.machine, left, right)
 
     def overflows(self, successor: Record) -> dict[str, Formula]:
-        """For each field that a step changes, return the condition that it may exceed a bound that prunes
-        behaviours.
+        """Map each field that a step changes to the condition that its new value may be out of bounds.
+
+        Bounds that the spec never reads (`FreeConstants.unread`) are ignored.
         """
         m, types, before = self.machine, dict(self.program.state.fields), dict(self.state.fields)
         return {

@@ -57,7 +57,10 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
 
 
 def _require_independent_constants(model: Any, free: FreeConstants) -> None:
-    """Raise SpecError if the constructor may derive a constant from free ones, since the proof would fix its value."""
+    """Raise SpecError if the model's constructor may compute a fixed constant from a free one.
+
+    The proof would wrongly keep that constant's current value at every size.
+    """
     cls = type(model)
     fixed = [field for field in attrs.fields(cls) if field.name not in free]
     harmless = {*(field.name for field in fixed), *vars(builtins)} - {"getattr", "vars", *free.names}
@@ -90,7 +93,7 @@ def _require_independent_constants(model: Any, free: FreeConstants) -> None:
 
 
 def _changing_constants(model: Any, free: FreeConstants) -> Iterator[str]:
-    """Yield the fixed constants that differ when the model is constructed with other values of the free ones."""
+    """Rebuild the model with other values for its free constants, and yield the fixed constants that change."""
     fields = attrs.fields(type(model))
     fixed = [field.name for field in fields if field.name not in free]
     varied = [field.alias for field in fields if field.init and field.name in free]
@@ -110,7 +113,10 @@ def _changing_constants(model: Any, free: FreeConstants) -> Iterator[str]:
 
 
 def _probe(cls: type[Any], arguments: dict[str, Any], names: list[str]) -> Iterator[Any]:
-    """Yield the instances that the constructor accepts when the named arguments take each value of `PROBES`."""
+    """Construct the model once per value in `PROBES`, passing that value for every argument in `names`.
+
+    Yield the resulting instances, skipping values that the constructor rejects.
+    """
     for value in PROBES if names else PROBES[:1]:
         started = time.thread_time()
         with suppress(Exception):  # a spec's constructor may raise anything
@@ -120,7 +126,7 @@ def _probe(cls: type[Any], arguments: dict[str, Any], names: list[str]) -> Itera
 
 
 def _names(function: Any) -> set[str]:
-    """Return the names that a function uses. A callable without a code object is assumed to set attributes."""
+    """Return the names that a function's code uses. If it has no code object, assume that it uses `__setattr__`."""
     code = getattr(function, "__code__", None)
     return {"__setattr__"} if code is None else {*names_in(code), *code.co_freevars}
 

@@ -94,11 +94,11 @@ class MemberGenerator:
 
 @frozen(eq=False)
 class CollectionValue:
-    """A set, or a sequence of unknown length. `generators` describes all its members, with fresh variables on
-    each call.
+    """A symbolic set, or a sequence of unknown length.
 
-    `all_of` is set if the collection is exactly the members of that sort. `counted` is None for a set; for a
-    sequence, it is a set with one member per item.
+    `generators` describes all its members, with fresh variables on each call. `all_of` names a sort if the
+    collection holds exactly that sort's members. `counted` gives a sequence its length, as a set with one
+    member per item; it is None for a set.
     """
 
     has: Callable[[Value], Formula]
@@ -117,10 +117,10 @@ class Table:
 
 @frozen(eq=False)
 class Size:
-    """A linear expression over cardinalities.
+    """A linear expression over set sizes, such as `len(votes) - nodes // 2 - 1`.
 
-    It is `constant` plus multiples of set sizes (`sets`), of halved sort sizes rounded down (`halves`), and
-    of quorum-size constants (`quorums`).
+    It adds `constant` to multiples of three kinds of term: set sizes (`sets`), half a sort's size rounded
+    down (`halves`), and quorum-size constants (`quorums`).
     """
 
     sets: tuple[tuple[int, CollectionValue], ...]

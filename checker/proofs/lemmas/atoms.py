@@ -88,12 +88,14 @@ class Term:
 
 @frozen
 class Atom:
-    """An atomic formula. `source` is its Python text, and `negated` is the text of its negation.
+    """An atomic formula from which candidate lemmas are built, such as `a in s.heard`.
 
-    `may_raise` marks an atom that calls a method of the spec. `flipped` holds both texts with their operands
-    swapped, where an equivalent form exists. An atom with a `guard` has the form `guard or test`; its
-    negation is never used, because two shorter clauses express it. `negative` marks an atom whose test is
-    negated.
+    - `source` is its Python text, and `negated` is the text of its negation.
+    - `flipped` holds both texts with their operands swapped, where an equivalent form exists.
+    - `may_raise` is true if it calls a method of the spec.
+    - `guard`, if set, makes it `guard or test`. Such an atom is never negated, because two shorter clauses
+      say the same.
+    - `negative` is true if its test is negated.
     """
 
     source: str

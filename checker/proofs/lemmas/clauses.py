@@ -37,7 +37,10 @@ RANDOM_STATES = 400
 """Number of random, possibly unreachable states that are used to detect tautologies."""
 
 MIN_EXPECTED_FAILURES = 10.0
-"""A clause counts as a tautology if it never fails in random states despite this many expected failures."""
+"""Threshold for treating a clause as a tautology.
+
+The clause must never fail in the random states, although chance alone predicts at least this many failures.
+"""
 
 MAX_CLAUSES = 400_000
 """The search stops after finding this many clauses."""
@@ -45,7 +48,7 @@ MAX_CLAUSES = 400_000
 
 @frozen
 class FrameClause:
-    """A clause with its quantified variables (`frame`). `cost` is its number of literals, then their complexity."""
+    """A clause with its quantified variables (`frame`). `cost` is the sort key (number of literals, complexity)."""
 
     cost: tuple[int, int]
     frame: Frame

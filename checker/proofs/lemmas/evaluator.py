@@ -28,7 +28,7 @@ MAX_CALL_S = 2e-4
 """An atom that calls a method of the spec is dropped if one call takes longer than this."""
 
 Cells = dict[tuple[Any, ...], int]
-"""For one state, maps each variable binding to a bit mask of the atoms that hold."""
+"""The truth values of atoms in one state: a bit mask for each assignment of the quantified variables."""
 
 
 @frozen

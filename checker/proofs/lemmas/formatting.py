@@ -28,7 +28,7 @@ _ABBREVIATIONS: tuple[Callable[[Words], Words], ...] = (
     lambda words: words if len(words) < 3 else (words[0], words[-1]),
     lambda words: words[-1:],
 )
-"""Ways to shorten an atom's words in a lemma name, from longest to shortest. They favour the first and last words."""
+"""Ways to shorten a lemma name, mildest first. Each keeps fewer of the words that describe an atom."""
 
 
 def premises_first(literals: Sequence[SignedAtom]) -> list[SignedAtom]:

@@ -95,7 +95,7 @@ def minimal_clauses(table: Table, longest: int, until: float) -> Iterator[Clause
 
 
 def _hitting(table: Table, uncovered: int, literals: int) -> Iterator[int]:
-    """Yield the literals in the mask `literals` that hold in every column of the mask `uncovered`."""
+    """Yield each literal that is true in all the `uncovered` columns. `literals` and `uncovered` are bit masks."""
     columns = table.columns
     while uncovered and literals:
         lowest = uncovered & -uncovered

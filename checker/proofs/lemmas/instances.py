@@ -33,7 +33,7 @@ PYTHON_S = 0.7
 
 @frozen
 class Instance:
-    """A model with a sample of its reachable states. `complete` is true if the search behind it was exhaustive."""
+    """A model with a sample of its reachable states. `complete` is true if the search visited all of them."""
 
     model: Model[Any]
     states: tuple[Any, ...]

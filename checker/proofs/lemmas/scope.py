@@ -46,7 +46,10 @@ AVOIDED_LETTERS = "lios"
 
 @frozen
 class Domain:
-    """A type to quantify over, with two variables for the lemma itself and one for a nested `all(...)`."""
+    """The three variables that a lemma can use to quantify over one type.
+
+    `first` and `second` are for its outer quantifier, and `inner` is for a nested `all(...)`.
+    """
 
     first: Variable
     second: Variable

@@ -88,10 +88,10 @@ class Terms:
             yield attrs.evolve(entry, uses=entry.uses | key.uses)
 
     def optional(self, parts: Iterable[Term]) -> Iterator[Term]:
-        """Yield guarded terms for the integers and record fields inside union-typed components.
+        """Yield terms for the values inside unions, such as `s.read[a].version` where `s.read[a]` may be None.
 
-        An option is skipped if variables can express its values, because the whole component is then compared
-        with those values.
+        Each term has a guard. Only integers and record fields are covered. A member type is skipped if its
+        values can be written with variables, because atoms then compare the whole union value instead.
         """
         for part in parts:
             if isinstance(part.type, UnionType):
@@ -106,14 +106,17 @@ class Terms:
             yield from (term for term in self._components(inside, 1) if not isinstance(term.type, UnionType))
 
     def _is_expressible(self, option: RecordType | IntType) -> bool:
-        """True if quantified variables are available for every integer and sort in a member type of a union."""
+        """True if the values of a type can be written with quantified variables, as in `Prepared(a)`."""
         types = [option] if isinstance(option, IntType) else [type_ for _, type_ in option.fields]
         return all(
             self.variables_of(type_) for type_ in types if isinstance(type_, IntType | SortType)
         ) and not any(isinstance(type_, RecordType) for type_ in types)
 
     def _guard(self, part: Term, option: FiniteType, type_: UnionType) -> Guard | None:
-        """Return the test that a state component does not have the given member type of its union, if expressible."""
+        """Build the test that a union value is not of type `option`: `x is None` or `not isinstance(x, Option)`.
+
+        Return None if a lemma cannot write that test.
+        """
         none = next((member for member in type_.options if isinstance(member, NoneType)), None)
         if none is not None and len(type_.options) == 2:
             return Guard(f"{part.source} is None", Is(part.expr, none, type=BOOL))

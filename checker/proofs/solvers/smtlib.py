@@ -54,8 +54,10 @@ class _Writer:
         self._terms: dict[Lit, str] = {TRUE: "true", -TRUE: "false"}
 
     def definitions(self, roots: Sequence[Lit]) -> Iterator[str]:
-        """Yield the declarations and definitions that the roots depend on, inputs first, each followed by its
-        aliases.
+        """Yield the SMT-LIB lines that declare the variables and define the gates that `roots` depend on.
+
+        Inputs come before the gates that use them. Each line is followed by the definitions of its readable
+        names.
         """
         gates, term = self._circuit.gates, self._term
         by_number: dict[int, list[Lit]] = {}

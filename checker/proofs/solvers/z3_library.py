@@ -76,7 +76,7 @@ def _address(function: Any) -> int:
 
 
 KEPT_BYTES = 31 << 20
-"""Just below the largest block size that makes glibc's allocator raise its thresholds."""
+"""Size of the block that `_keep_freed_memory` frees. glibc does not raise its thresholds for much larger blocks."""
 
 
 def _keep_freed_memory() -> None:

@@ -121,7 +121,11 @@ class Z3Solver:
             self._pending.pop()
 
     def _proxy(self, lit: Lit) -> Address:
-        """Return the Z3 assumption for a literal. Z3 only assumes constants, so a gate gets a proxy that implies it."""
+        """Return a term with which Z3 can assume a literal.
+
+        Z3 accepts only Boolean constants as assumptions. So for a gate, this is a new constant that implies
+        the literal.
+        """
         if abs(lit) not in self._circuit.gates:
             return self._terms.term(lit)
         if lit not in self._proxies:

@@ -25,7 +25,7 @@ MAX_PAIRS = 4_096
 R = TypeVar("R", bound=Hashable)
 
 Rectangles = dict[frozenset[int], list[int]]
-"""A compact set of (left, right) value pairs: maps each set of right values to the left values paired with them all."""
+"""A set of (left, right) value pairs, stored as Cartesian products: each entry maps right values to left values."""
 
 
 def from_cases(conditions: Mapping[int, Lit]) -> Cases:
@@ -140,10 +140,10 @@ def extreme(c: Circuit, numbers: Sequence[Cases], *, greatest: bool) -> Cases | 
 
 
 def _order_encoding(c: Circuit, number: Cases, order: Sequence[int], sign: int) -> dict[int, Lit]:
-    """Return the order encoding: for each value, the condition that the number is at or past that value.
+    """Map each value v in `order` to the condition `number >= v`, or `number <= v` if `sign` is -1.
 
-    `order` is ascending if `sign` is 1 and descending if it is -1. Cases beyond its last value count as past
-    it.
+    `order` is ascending if `sign` is 1 and descending if it is -1. It need not cover all of the number's
+    cases.
     """
     remaining = sorted(number.cases, key=lambda value: sign * value)
     encoding, reached = {}, FALSE

@@ -264,7 +264,7 @@ def _set_within(c: Circuit, type_: SetType, value: SetOf) -> Lit:
 
 
 def distinct_members(c: Circuit, item: FiniteType, collection: SetOf) -> list[Lit]:
-    """Return one literal per distinct possible member of a set, so that the number of true literals is its size."""
+    """Return literals for counting a set's members: the number of true ones is the size of the set."""
     lits = list(collection.concrete.values())
     earlier = SetOf(collection.concrete)
     for lit, inner in collection.symbolic:

@@ -169,9 +169,10 @@ def modulo(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
 
 
 def _exclude(c: Circuit, number: Number, excluded: Callable[[int], bool]) -> tuple[Number, Lit]:
-    """Remove the excluded cases from a number, and return the condition that one of them holds.
+    """Remove invalid values, such as a divisor of 0, from a number's cases.
 
-    A bit vector is returned unchanged, with the condition that it is 0.
+    Return the remaining number and the condition that it was invalid. A bit vector is returned unchanged, and
+    is invalid only if it is 0.
     """
     if isinstance(number, Bits):
         return number, equal(c, number, constant(0))

@@ -159,9 +159,10 @@ def _bag_comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment
 
 
 def collapse_copy_loops(node: nodes.Comprehension) -> tuple[tuple[Qualifier, ...], list[str]]:
-    """Replace each unused loop over the copies of a bag member (as in `elements()`) by a binding of their count.
+    """Avoid unrolling a comprehension once per copy of a bag member, as `elements()` would.
 
-    Returns the new qualifiers and the names of the counts.
+    A loop over the copies whose variable is unused becomes a binding of their count. Returns the new clauses
+    and the names of the counts.
     """
     qualifiers: list[Qualifier] = []
     count_names: list[str] = []

@@ -117,7 +117,7 @@ def _compact_counts(c: Circuit, counts: list[Copies]) -> list[Copies]:
 
 
 def _merge_duplicates(c: Circuit, item: FiniteType, slots: list[Copies]) -> list[Copies]:
-    """Make the members distinct, by moving the copies in each slot to an earlier slot with an equal member."""
+    """Merge the slots of a bag that hold equal members. The earliest such slot gets all the copies."""
     result, moved = list(slots), FALSE
     for later in range(1, len(result)):
         for earlier in range(later):

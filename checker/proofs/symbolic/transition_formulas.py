@@ -46,9 +46,11 @@ class FreshState:
 class Step:
     """An action or an initialiser, with symbolic parameters.
 
-    `stuck` is the condition that evaluation raises. `taken` is the condition that the parameters are valid
-    and the step leads to `outcome`, which may exceed its bounds. `within` is the condition that `outcome` is
-    within the bounds of its types, in which case `successor` is the same state in normal form.
+    - `stuck` is the condition that evaluation raises.
+    - `taken` is the condition that the parameters are valid and the step leads to `outcome`.
+    - `outcome` is the resulting state, which may exceed the bounds of its types.
+    - `within` is the condition that `outcome` is within those bounds.
+    - `successor` is `outcome` in normal form. It is valid only if `within` holds.
     """
 
     name: str
@@ -170,10 +172,11 @@ class SymbolicModel:
     # -- enabledness --
 
     def deadlock(self, state: Value) -> tuple[Lit, str]:
-        """Return the condition that a state is not final and has no successor, and a caveat.
+        """Return the condition that a state is deadlocked, and a caveat message.
 
-        The caveat names the actions with too many parameter combinations to enumerate. If it is not empty,
-        the condition is an over-approximation, and only "unsat" is conclusive.
+        A state is deadlocked if it is not final and has no successor. The caveat names any actions with too
+        many parameter combinations to enumerate. If there are some, the condition is an over-approximation,
+        and only "unsat" is conclusive.
         """
         stopped = -self.circuit.any(self.encode(part, state).holds for part in self.program.final)
         untried = []
@@ -187,10 +190,10 @@ class SymbolicModel:
         return stopped, "; ".join(untried)
 
     def enabled(self, action: ir.Transition, state: Value) -> Lit:
-        """Return the condition that an action has a successor in a state. For a fault, it must be within the bounds.
+        """Return the condition that an action is enabled in a state.
 
-        Parameter values are enumerated, and those for which evaluation raises do not count. Raises `TooLarge`
-        if there are too many.
+        A fault counts only if its successor is within the bounds. Parameter values are enumerated, and those
+        for which evaluation raises do not count. Raises `TooLarge` if there are too many.
         """
         budget = [MAX_CHOICES]
         env: Environment = {cast(str, action.state): state}
@@ -267,8 +270,9 @@ class SymbolicModel:
         return EncodedPredicate(self.circuit.both(lit, -stuck), stuck)
 
     def violates(self, predicate: ir.Predicate, before: Value, after: Value) -> Lit:
-        """Return the condition that a non-stuttering step violates a step property, or that `after` violates
-        an invariant.
+        """Return the condition that the step from `before` to `after` violates a property.
+
+        An invariant is checked in `after`. A step property is checked unless the step stutters.
         """
         if predicate.kind != "step":
             return -self.encode(predicate, after).holds

@@ -77,7 +77,7 @@ class Analysis:
         return type_contains(type_, node.type) and self.is_in_bounds(node, facts)
 
     def enter_call(self, node: Call, facts: FactSet) -> tuple[Expr, FactSet]:
-        """Return the body of the called function, and those of its parameters that are known to be in bounds."""
+        """Return the body of the called function, and the names of the parameters whose arguments are in bounds."""
         function = self._functions[node.function]
         pairs = zip(function.parameters, node.arguments, strict=True)
         return function.body, frozenset(

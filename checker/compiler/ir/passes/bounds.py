@@ -163,12 +163,15 @@ def _update(analysis: BoundsQueries, node: nodes.Update, facts: FactSet) -> bool
 
 
 def _projection_rule(name: str) -> Rule:
-    """Build the rule for a projection, which is in bounds if its operand `name` is."""
+    """Build the bounds rule for a node that extracts part of a value, such as a record's field.
+
+    The part is in bounds if the whole value, the operand `name`, is.
+    """
     return lambda analysis, node, facts: analysis.is_in_bounds(getattr(node, name), facts)
 
 
 def _operand_rule(name: str) -> Rule:
-    """Build the rule for a node that is in bounds if its operand `name` fits the node's type."""
+    """Build a bounds rule that checks one operand, `name`, against the bounds of the node's own type."""
     return lambda analysis, node, facts: analysis.fits_type(getattr(node, name), node.type, facts)
 
 

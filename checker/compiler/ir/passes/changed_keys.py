@@ -36,7 +36,10 @@ from checker.lang.types import MapType
 
 
 def filter_changed_keys(program: Program) -> Program:
-    """Restrict each `any(...)` in a function that tests for a single-key map update to the keys that changed."""
+    """Speed up `any(before.set(k, v) == after for k in keys)` by skipping the keys that did not change.
+
+    Only the program's functions are rewritten.
+    """
     facts = Analysis(program)
 
     def change(node: Expr) -> Expr:
@@ -52,7 +55,7 @@ def filter_changed_keys(program: Program) -> Program:
 
 
 def _filtered_quantifiers(node: Quantifier) -> Iterator[Expr]:
-    """Yield a copy of the quantifier restricted to changed keys, for each suitable map comparison in its body."""
+    """Yield rewrites of an `any(...)` that skip unchanged keys, one per `before.set(k, v) == after` test in it."""
     loops = {q.name: index for index, q in enumerate(node.qualifiers) if isinstance(q, For)}
     for test in conjuncts(node.body):
         match test:

@@ -56,6 +56,10 @@ def _can_defer(transition: Transition, index: int, last: int) -> bool:
 
 
 def _guard_position(guard: Expr, before: tuple[Choice, ...], moved: list[Choice]) -> int:
-    """Return a guard's position among the reordered parameters, keeping it after every domain that preceded it."""
+    """Return how many of the reordered parameters must be bound before a guard is tested.
+
+    The guard comes after the parameters that it uses, and after every computed domain that it followed
+    before.
+    """
     needed = free_variables(guard) | {choice.name for choice in before if choice.domain is not None}
     return max((index + 1 for index, choice in enumerate(moved) if choice.name in needed), default=0)

@@ -119,10 +119,10 @@ def _push_down(
 
 
 def _insertion_index(condition: Expr, before: list[Qualifier], analysis: Analysis, facts: FactSet) -> int:
-    """Return the index at which to insert a condition among the preceding comprehension clauses.
+    """Return the index in a comprehension's clauses to which a condition can safely move up.
 
-    The condition stays after the binders of its variables, and only overtakes other conditions to get ahead
-    of a binder.
+    The condition stays after the clauses that bind its variables. It passes other conditions only if that
+    lets it pass a `For` or `With` too.
     """
     names = free_variables(condition)
     best = position = len(before)

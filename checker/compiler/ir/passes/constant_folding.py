@@ -61,7 +61,7 @@ def evaluate_literals(node: Expr) -> Expr:
 
 
 def _restore_type(folded: Expr, original: Expr) -> Expr:
-    """Give a folded expression the type of the original, from which it may differ in integer bounds."""
+    """Give a folded expression its original type, since folding may have changed the integer bounds."""
     if folded.type == original.type:
         return folded
     if isinstance(folded, Literal):
@@ -135,7 +135,9 @@ def _connective(folder: _Folder, node: nodes.And | nodes.Or, facts: FactSet) -> 
 
 
 def _is(folder: _Folder, node: nodes.Is, facts: FactSet) -> Expr:
-    """Fold a type test on a value that was just upcast to the union, so that its type is known statically."""
+    """Fold a type test whose answer is known at compile time, because its operand is an upcast from a
+    non-union type.
+    """
     match node.value:
         case nodes.Coerce(value=inner) if not isinstance(inner.type, UnionType) and folder.is_total(
             inner, facts

@@ -47,7 +47,7 @@ def _hoist(transition: Transition, analysis: Analysis) -> Transition:
     overtaken_safe = True
 
     def guard_position(condition: Expr) -> int:
-        """Return how many parameters to bind before testing a condition, or `last` to keep it in the body."""
+        """Return how many parameters must be bound before a condition is tested; `last` if it cannot be hoisted."""
         nonlocal overtaken_safe
         used = free_variables(condition)
         needed = max((names.index(name) + 1 for name in used if name in names), default=0)

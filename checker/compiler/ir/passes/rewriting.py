@@ -17,10 +17,10 @@ Rewrite = Callable[[Expr, FactSet], Expr]
 
 
 def rewrite_program(program: Program, change: Rewrite) -> Program:
-    """Apply `change` to every root expression of a program, passing the variables known to be in bounds.
+    """Apply `change` to every top-level expression of a program.
 
-    States and choices are in bounds: a state is only stored if it is, and values drawn from a domain are
-    checked.
+    `change` also receives the variables known to be in bounds. These are the states and action parameters: a
+    state is only stored if it is in bounds, and values drawn from a domain are checked.
     """
     return evolve(
         program,
@@ -62,7 +62,7 @@ def _rewrite_transition(transition: Transition, change: Rewrite) -> Transition:
 
 
 def _rewrite_marking(marking: Marking, change: Rewrite) -> Marking:
-    """Rewrite the conditions of a step-labelling rule. Its `where` may assume that the post-state is in bounds."""
+    """Apply `change` to both conditions of a step-labelling rule. The post-state counts as in bounds in `where`."""
     facts = frozenset({marking.state, *(choice.name for choice in marking.choices)})
     fixed = change(marking.fixed, facts)
     if marking.where is None:
@@ -72,7 +72,10 @@ def _rewrite_marking(marking: Marking, change: Rewrite) -> Marking:
 
 
 def facts_before_choices(transition: Transition) -> list[FactSet]:
-    """Return the variables known to be in bounds before each action parameter is bound, and after the last one."""
+    """Return the variables known to be in bounds at each point of an action's parameter list.
+
+    Item i holds the state and the first i parameters.
+    """
     names = [] if transition.state is None else [transition.state]
     facts = [frozenset(names)]
     for choice in transition.choices:
