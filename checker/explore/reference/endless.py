@@ -11,6 +11,7 @@ import dis
 import linecache
 import sys
 import time
+from collections import deque
 from collections.abc import Mapping
 from enum import Enum
 from functools import cache
@@ -46,6 +47,13 @@ _PURE_PACKAGES = frozenset({
     "typing",
 })  # fmt: skip
 """Packages whose functions, as far as a spec calls them, depend only on their arguments."""
+
+_recent_tracers: deque[object] = deque(maxlen=16)
+"""Keeps the trace functions of recent detectors alive.
+
+Python 3.11 holds only a borrowed reference to a trace function while it prepares to call it. A garbage collection at that
+moment can run Python code that replaces the function, and CPython would then call a freed object.
+"""
 
 
 @frozen
@@ -97,7 +105,9 @@ class LoopDetector:
         self._frames = [(frame, frame.f_trace) for frame in frames]
         for frame in frames:
             frame.f_trace = self._on_call(frame, "call", None)
-        sys.settrace(self._on_call)
+        tracer = self._on_call
+        _recent_tracers.append((tracer, [frame.f_trace for frame in frames]))
+        sys.settrace(tracer)
 
     def stop(self) -> None:
         """Restore the previous trace function, such as that of a coverage tool."""

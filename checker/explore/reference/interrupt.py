@@ -35,6 +35,8 @@ class Interrupter:
         self._callback = callback
         self._thread = threading.get_ident()
         self._is_main = threading.current_thread() is threading.main_thread()
+        if self._is_main:
+            _PENDING_CALL.in_flight = False  # in case an exception kept an earlier call from starting
         if sys.version_info < (3, 12) and not self._is_main:
             self._tracer = None if (tracer := sys.gettrace()) is _DISPATCHER else tracer
             self._state = ctypes.c_void_p(_c_function("PyThreadState_Get", ctypes.c_void_p)())
@@ -45,12 +47,11 @@ class Interrupter:
         if not repeated:
             _pending.append(self)
         if self._is_main:
-            if not repeated and _c_function("Py_AddPendingCall", ctypes.c_int)(*_c_callback()) != 0:
-                self.cancel()  # CPython's queue is full
+            _PENDING_CALL.schedule()
         elif sys.version_info >= (3, 12):
             _update_events()
         else:
-            _c_function("_PyEval_SetTrace", ctypes.c_int)(self._state, *_c_callback())
+            _c_function("_PyEval_SetTrace", ctypes.c_int)(self._state, *_c_callback(_DISPATCHER))
             if repeated:
                 self._trace_opcodes()
 
@@ -107,11 +108,36 @@ class _Dispatcher:
         _dispatch()
 
 
+class _PendingCall:
+    """The dispatcher of the main thread, which is never queued while it is already queued or running.
+
+    If a call is queued during another one while a trace function is set, Python 3.11 loops forever at the next function
+    entry: it retries that instruction until the queue is served, but pending calls do not nest.
+    """
+
+    in_flight = False
+
+    def schedule(self) -> None:
+        """Queue the call, unless it is in flight. If CPython's queue is full, the next request tries again."""
+        if not self.in_flight:
+            self.in_flight = True
+            if _c_function("Py_AddPendingCall", ctypes.c_int)(*_c_callback(self)) != 0:
+                self.in_flight = False
+
+    def __bool__(self) -> bool:
+        try:
+            _dispatch()
+        finally:
+            self.in_flight = False  # last, so that no other thread runs before this call ends
+        return False
+
+
 _DISPATCHER = _Dispatcher()
+_PENDING_CALL = _PendingCall()
 
 
-def _c_callback() -> tuple[Any, Any]:
-    return ctypes.pythonapi.PyObject_IsTrue, ctypes.py_object(_DISPATCHER)
+def _c_callback(dispatcher: object) -> tuple[Any, Any]:
+    return ctypes.pythonapi.PyObject_IsTrue, ctypes.py_object(dispatcher)
 
 
 @cache
