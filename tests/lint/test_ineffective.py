@@ -15,7 +15,7 @@ LESS = {
     "return len(s.log) < len(s.log)": "`len(s.log) < len(s.log)` is always false",
     "return len(s.log) >= 0": "`len(s.log) >= 0` is always true",
     "return s.flag or s.n > 2 or True": "`s.flag or s.n > 2 or True` is always true",
-    "return len({Phase.BUSY for n in s.nodes if s.votes[n] > 2}) <= 1": "`{Phase.BUSY for n in s.nodes if s.votes[n] > 2}` has one",
+    "return len({Phase.BUSY for n in s.nodes if s.votes[n] > 2}) <= 1": "`{Phase.BUSY for n in s.nodes if s.votes[n] > 2}` has at most one",
     "return type(s.msg) == 'Ping'": "`type(s.msg) == 'Ping'` is always false",
     """
     for n in s.nodes:

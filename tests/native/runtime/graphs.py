@@ -18,6 +18,9 @@ INITIAL, FINAL, OUTSIDE, BAD, GOOD, GUARDED, ALWAYS_ESCAPES, STEP_ESCAPES, FINAL
 )
 MASK = 2**64 - 1
 
+ONLY_SELF_LOOPS = (DEADLOCK, 1)
+"""The witness of a non-final state whose steps all lead back to it: a warning, not a violation."""
+
 
 def packed(node: int, width: int) -> Words:
     """How models/graph.c packs a node."""
@@ -125,7 +128,7 @@ class Expected:
         }
 
     def _violated(self) -> bool:
-        return any(kind != SOMETIMES for kind, _ in self.witnesses)
+        return any(key[0] != SOMETIMES and key != ONLY_SELF_LOOPS for key in self.witnesses)
 
     def _expand(self, node: int, following: list[int]) -> None:
         self.expanded += 1
@@ -133,8 +136,9 @@ class Expected:
         for action, targets in enumerate(self.graph.edges[node]):
             for target in targets:
                 self._arrive(node, action, target, depth + 1, following)
-        if not any(self.graph.edges[node]) and not self.graph.marks[node] & FINAL:
-            self._witness(DEADLOCK, 0, depth, node)
+        successors = {target for targets in self.graph.edges[node] for target in targets}
+        if successors <= {node} and not self.graph.marks[node] & FINAL:
+            self._witness(*(ONLY_SELF_LOOPS if successors else (DEADLOCK, 0)), depth, node)
 
     def _arrive(self, parent: int | None, action: int, node: int, depth: int, level: list[int]) -> None:
         self.taken[action] += 1
