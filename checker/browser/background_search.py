@@ -132,7 +132,11 @@ def _describe_no_violation(result: Result) -> str:
     if result.stopped:
         depth = min((prop.verdict.depth or 0 for prop in result.properties), default=0)
         within = " within the bounds of this model" if result.bounds_reached else ""
-        upto = f" The next {counted(depth - 1, 'step')} violate nothing{within}." if depth > 1 else ""
+        upto = (
+            f" No violation is reachable in the next {counted(depth - 1, 'step')}{within}."
+            if depth > 1
+            else ""
+        )
         return f"Inconclusive. No violation was found before the search stopped: {result.stopped} ({explored}).{upto}"
     if states == 0:
         return "Inconclusive. Nothing was explored, because this state lies beyond the boundary of the model."

@@ -164,7 +164,7 @@ def _notes(result: Result) -> list[str]:
     """Return the caveats of a result, warnings first."""
     bounds = [f"bound reached: {bound.bound}" for bound in result.bounds_reached]
     names = " and ".join(name for name, _ in result.symmetry.sorts) if result.symmetry else ""
-    orbits = [f"An orbit is all states that differ only in the names of {names}."] if names else []
+    orbits = [f"An orbit is a set of states that differ only in the names of {names}."] if names else []
     return [*dict.fromkeys((*result.warnings, *result.notes)), *bounds, *orbits]
 
 

@@ -203,7 +203,7 @@ def explorer_page() -> str:
             '<section id="editor" aria-label="Editor"></section>\n<main>',
         ),
         ('tabindex="-1"></section>', f'tabindex="-1">{waiting}</section>'),
-        (" All of it comes from this machine.", ""),
+        (" All scripts are served from this machine.", ""),
         (
             "</body>",
             '<script type="module" src="editor.js"></script>\n'

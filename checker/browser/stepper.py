@@ -66,7 +66,7 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
         back = Button(description="back", disabled=len(self.steps) == 1)
         back.on_click(lambda _: self.back())
         self.children = (
-            HTML(html(run)) if len(moments) > 1 else HTML("The beginning. Each button is a possible step."),
+            HTML(html(run)) if len(moments) > 1 else HTML("Initial state. Each button is a possible step."),
             HTML(f"<p>{escape(indicators)}</p><table>{rows}</table>"),
             HBox([*buttons, back], layout=Layout(flex_flow="row wrap")),
             HTML(f"{more} more steps are possible." if more else ""),

@@ -83,7 +83,9 @@ def _messages(
         packet = encode(sent.packet, kind)
         steps = arrivals.get(json.dumps(packet), {})
         blocked = (
-            f"{show(sent.packet.to)} is down" if sent.packet.to in down else "an earlier message comes first"
+            f"{show(sent.packet.to)} is down"
+            if sent.packet.to in down
+            else "an earlier message must be delivered first"
         )
         entries.append(
             {

@@ -66,7 +66,7 @@ def _unsupported_statement(node: ast.stmt, at: Location) -> Exception:
     noun, instead = _UNSUPPORTED.get(type(node), (type(node).__name__.lower(), "See docs/python-subset.md."))
     return subset_error(
         "subset/statement",
-        f"`{noun}` is outside the subset",
+        f"`{noun}` is outside the supported Python subset",
         "A function in a spec must compute a value in a bounded number of steps.",
         instead,
         evolve(at, end=at.column + len(noun.split()[0])) if at.column else at,

@@ -195,7 +195,7 @@ def try_coerce(value: Expr, type_: FiniteType) -> Expr | None:
             return value
         if isinstance(value, Stuck):
             return evolve(value, type=type_)
-        return Stuck("there is no such value", type=type_, at=value.at)
+        return Stuck("this expression has no possible value", type=type_, at=value.at)
     if not is_subtype(value.type, type_):
         return None
     push_down = _COERCIONS.get(type(value))

@@ -63,7 +63,7 @@ def _strip_type_arguments(node: ast.expr) -> ast.expr:
 def _every(ctx: Context, node: ast.Call, scope: Scope) -> Expr:
     """Compile `self.every(X)`, the set of all values of a type."""
     if len(node.args) != 1 or node.keywords:
-        raise subset_error("subset/arguments", "every takes one type", "It returns the set of all values of that type.",
+        raise subset_error("subset/arguments", "`every` takes exactly one argument, a type", "`every` returns the set of all values of a type.",
                       "Write self.every(Node).", ctx.at(node))  # fmt: skip
     place = Place(f"`every({ast.unparse(node.args[0])})`", lambda: ctx.at(node.args[0]))
     hint = ctx.source.evaluated(node.args[0])
@@ -91,7 +91,7 @@ def _call_static(
     if isinstance(callee, type) and issubclass(callee, Sort):
         raise subset_error(
             "subset/identity",
-            f"this names one member of the sort `{callee.__name__}`",
+            f"this expression names a specific member of the sort `{callee.__name__}`",
             "Identities are interchangeable: a model that singles one out is not symmetric.",
             "Take the member as an action parameter, or store it in the state.",
             ctx.at(node),
@@ -115,7 +115,7 @@ def _unsupported_call(ctx: Context, callee: Any, node: ast.Call) -> Exception:
         advice = "Name the member: Phase.WORKING."
     return subset_error(
         "subset/call",
-        f"`{name}` is outside the subset",
+        f"`{name}` is outside the supported Python subset",
         "The compiler supports the spec's own functions and a fixed list of Python's built-ins.",
         advice,
         ctx.at(node.func),

@@ -89,7 +89,7 @@ class Context:
         if handler is None:
             raise subset_error(
                 "subset/expression",
-                f"this {_describe(node)} is outside the subset",
+                f"this {_describe(node)} is outside the supported Python subset",
                 "The compiler only supports expressions that compute values of the spec language.",
                 _ADVICE.get(type(node), "Use the constructs listed in docs/python-subset.md."),
                 self.at(node),

@@ -89,7 +89,7 @@ def unknown_method(name: str, type_: FiniteType, candidates: list[str], at: Loca
     """Return the error for a method that a type lacks, or that the subset does not support."""
     return subset_error(
         "subset/call",
-        f"`{type_}` has no method `{name}` in the subset",
+        f"`{type_}` has no method `{name}` in the supported Python subset",
         "The compiler supports a fixed list of methods on built-in values.",
         f"Known methods: {nearest(name, candidates)}",
         at,

@@ -162,7 +162,9 @@ def _value_attribute(ctx: Context, value: Expr, node: ast.Attribute, scope: Scop
 def _member_value(ctx: Context, member: Expr, node: ast.Attribute) -> Expr:
     """Compile `member.value` to a case split over the members of the Enum."""
     if not isinstance(member.type, EnumType):
-        return Stuck("this has no value", type=NOTHING, at=ctx.at(node))
+        return Stuck(
+            "`.value` is read from something that is not an Enum member", type=NOTHING, at=ctx.at(node)
+        )
     members = list(member.type.cls)
     values = [ctx.literal(candidate.value, node) for candidate in members]
 
@@ -276,7 +278,7 @@ def _index(ctx: Context, value: Expr, node: ast.expr, scope: Scope, at: Any) -> 
 
 def _slice(ctx: Context, value: Expr, node: ast.Slice, scope: Scope, at: Any) -> Expr:
     if node.step is not None:
-        raise subset_error("subset/expression", "a slice with a step is outside the subset", "Only contiguous slices are supported.",
+        raise subset_error("subset/expression", "a slice with a step is outside the supported Python subset", "Only contiguous slices are supported.",
                       "Write tuple(s[i] for i in range(low, high, step)).", ctx.at(node.step))  # fmt: skip
     low = ctx.integer(node.lower, scope) if node.lower is not None else None
     high = ctx.integer(node.upper, scope) if node.upper is not None else None

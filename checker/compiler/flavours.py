@@ -104,7 +104,7 @@ _DESCRIPTIONS = {
         "list",
         "It can be changed in place, and is not equal to the tuple with the same items.",
     ),
-    (SetType, MUTABLE): ("set", "It can be changed in place, so no other value can hold it."),
+    (SetType, MUTABLE): ("set", "It is mutable, so it cannot be stored inside another value."),
     (SeqType, RANGE): ("range", "It is not equal to the tuple with the same items."),
     (SeqType, VIEW): ("view of a map's values", "It is equal only to itself, and cannot be indexed."),
     (SeqType, ITEMS): (
@@ -115,9 +115,9 @@ _DESCRIPTIONS = {
         "iterator",
         "It can be consumed only once, is always truthy, and is equal only to itself.",
     ),
-    (SeqType, DICT): ("dict", "It can be changed in place, so no other value can hold it."),
+    (SeqType, DICT): ("dict", "It is mutable, so it cannot be stored inside another value."),
     (SeqType, MIXED): (
-        "tuple on only some paths",
+        "tuple on only some code paths",
         "A tuple is never equal to a list or a range.",
     ),
     (SetType, MIXED): ("frozenset on some paths and a set on others", "A set can be changed in place."),

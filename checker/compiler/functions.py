@@ -98,7 +98,7 @@ def call_values(ctx: Context, target: Callee, values: list[Binding]) -> Expr:
 def _build_call(ctx: Context, target: Callee, arguments: dict[str, Binding], node: Any) -> Expr:
     values = [value for value in arguments.values() if isinstance(value, Expr)]
     if any(ctx.unit.types.is_empty(value.type) for value in values):
-        return Stuck("there is no such value", type=NOTHING, at=ctx.at(node))
+        return Stuck("an argument of this call has no possible value", type=NOTHING, at=ctx.at(node))
     function = specialise(ctx.unit, target.source, arguments, ctx.at(node))
     return Call(function.name, tuple(values), type=function.body.type, at=ctx.at(node))
 

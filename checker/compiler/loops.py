@@ -43,7 +43,7 @@ def compile_for(ctx: Context, node: ast.For, scope: Scope, flow: Flow) -> Expr:
     if node.orelse:
         raise subset_error(
             "subset/statement",
-            "`else` on a loop is outside the subset",
+            "`else` on a loop is outside the supported Python subset",
             "It is easily mistaken for the `else` of an `if`.",
             "Set a variable before `break`, and test it after the loop.",
             ctx.at(node.orelse[0]),

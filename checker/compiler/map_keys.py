@@ -59,7 +59,7 @@ def _bounded_type(ctx: Context, value: Expr, qualifiers: tuple[Qualifier, ...]) 
             return IntType(number, number)
         case MakeTuple(items=items):
             return TupleType(tuple(_bounded_type(ctx, item, qualifiers) for item in items))
-        case Item(tuple=operand, place=index):
+        case Item(tuple=operand, position=index):
             operand_type = _bounded_type(ctx, operand, qualifiers)
             return operand_type.items[index] if isinstance(operand_type, TupleType) else value.type
         case Local(name=name) if is_unbounded(value.type):

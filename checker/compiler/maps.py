@@ -106,7 +106,7 @@ def compile_fill(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteTyp
 
 
 def _fill_arguments_error(ctx: Context, node: ast.Call) -> Exception:
-    return subset_error("subset/arguments", "Map.fill takes keys and a value", "It maps every key to the same value.",
+    return subset_error("subset/arguments", "Map.fill takes keys and a value", "Map.fill maps every key to the same value.",
                    "Write Map.fill(self.every(Node), 0).", ctx.at(node))  # fmt: skip
 
 
@@ -268,12 +268,12 @@ def compile_all_maps(ctx: Context, node: ast.Call, scope: Scope, expected: Finit
     """Compile `maps(keys, values)`, the set of all maps from `keys` to `values`."""
     arguments = CallArguments.of(ctx, node)
     if len(arguments.positional) != 2:
-        raise subset_error("subset/arguments", "maps takes keys and values", "It returns the set of all maps from the keys to the values.",
+        raise subset_error("subset/arguments", "`maps` takes two arguments: the keys and the values", "It returns the set of all maps from the keys to the values.",
                       "Write maps(self.every(Node), self.every(Phase)).", ctx.at(node))  # fmt: skip
     keys, values = (scope.narrow(ctx.expr(argument, scope)) for argument in arguments.positional)
     at = ctx.at(node)
     if not isinstance(keys, Every | Keys) or not isinstance(values.type, SetType):
-        raise subset_error("subset/arguments", "the keys do not cover their whole type", "A map has an entry for every value "
+        raise subset_error("subset/arguments", "the keys do not include every value of the key type", "A map has an entry for every value "
                       "of its key type.", "Write maps(self.every(Node), ...).", at)  # fmt: skip
     assert isinstance(keys.type, SetType)
     type_ = MapType(keys.type.item, values.type.item)

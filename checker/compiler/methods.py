@@ -119,7 +119,7 @@ def _map(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: Fini
     check_arguments(ctx, node, 1, 1)
     change = node.args[0]
     if not isinstance(change, ast.Lambda) or len(change.args.args) != 1:
-        raise subset_error("subset/call", "map takes a lambda of one parameter", "The compiler inlines the body of the lambda.",
+        raise subset_error("subset/call", "Map.map takes a lambda with one parameter", "The compiler inlines the body of the lambda.",
                       "Write m.map(lambda value: ...).", ctx.at(change))  # fmt: skip
     assert isinstance(owner.type, MapType)
     at = ctx.at(node)

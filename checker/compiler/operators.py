@@ -82,7 +82,7 @@ def compile_binary(ctx: Context, node: ast.BinOp, scope: Scope, expected: Finite
         return left if left.type == NOTHING else right
     raise subset_error(
         "subset/operator",
-        f"`{_symbol(node.op)}` between `{left.type}` and `{right.type}` is outside the subset",
+        f"`{_symbol(node.op)}` between `{left.type}` and `{right.type}` is outside the supported Python subset",
         "The supported operators are `+ - * // % **` for integers, `| & - ^` for sets, `+ *` for sequences, `+ -` for bags.",
         _advice(node.op, left.type),
         ctx.at(node),
@@ -229,7 +229,7 @@ def compile_unary(ctx: Context, node: ast.UnaryOp, scope: Scope, expected: Finit
     if isinstance(node.op, ast.Not):
         return compile_condition(ctx, node, scope).value
     if isinstance(node.op, ast.Invert):
-        raise subset_error("subset/operator", "`~` is outside the subset", "The spec language has no bitwise operations on integers.",
+        raise subset_error("subset/operator", "`~` is outside the supported Python subset", "The spec language has no bitwise operations on integers.",
                       "Write `not` for bools, `-` for numbers.", ctx.at(node))  # fmt: skip
     value = ctx.integer(node.operand, scope)
     if isinstance(node.op, ast.UAdd):

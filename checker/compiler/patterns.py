@@ -162,7 +162,7 @@ def compile_pattern(ctx: Context, node: ast.pattern, value: Expr, scope: Scope) 
 def _unsupported_pattern(ctx: Context, node: ast.pattern) -> Exception:
     return subset_error(
         "subset/pattern",
-        f"this pattern ({type(node).__name__}) is outside the subset",
+        f"this pattern ({type(node).__name__}) is outside the supported Python subset",
         "Only class, value and sequence patterns are supported.",
         "Write the condition as a guard: `case x if ...`.",
         ctx.at(node),

@@ -202,7 +202,7 @@ def _evolve_record(ctx: Context, record: Expr, arguments: CallArguments, scope: 
     if not isinstance(record.type, RecordType):
         if any(isinstance(type_, RecordType) for type_ in options(record.type)):  # pragma: no cover
             return record
-        return Stuck("evolve of a value that is not a record", type=NOTHING, at=record.at)
+        return Stuck("`evolve` is called on a value that is not a record", type=NOTHING, at=record.at)
     fields = dict(record.type.fields)
     names = {a.alias or a.name: a.name for a in attrs.fields(record.type.cls)}
     changes = []
@@ -278,7 +278,7 @@ def _extend_record(
         return (
             record
             if record.type == NOTHING
-            else Stuck("extend of a value that is not a record", type=NOTHING, at=record.at)
+            else Stuck("`extend` is called on a value that is not a record", type=NOTHING, at=record.at)
         )
     wider = combined(record.type.cls, cls)
     place = Place(f"`{wider.__name__}`", lambda: ctx.at(node))

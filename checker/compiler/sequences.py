@@ -58,7 +58,7 @@ def check_arguments(
         what = f"`{unknown.arg}=`" if unknown is not None and unknown.arg else "these arguments"
         raise subset_error(
             "subset/arguments",
-            f"`{ast.unparse(node.func)}` does not take {what} in the subset",
+            f"`{ast.unparse(node.func)}` does not take {what} in the supported Python subset",
             "The compiler supports only the basic form of each built-in function.",
             "See docs/python-subset.md for the arguments that it takes.",
             ctx.at(unknown.value if unknown is not None else node),

@@ -168,7 +168,7 @@ def _not_a_value_error(error: SpecError) -> SpecError:
 
 
 def _placeholder(title: str) -> Stuck:
-    return Stuck(f"{title} is left to CPython", type=BOOL)
+    return Stuck(f"{title} is not compiled, and must be evaluated by CPython", type=BOOL)
 
 
 @attrs.frozen

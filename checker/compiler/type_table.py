@@ -246,7 +246,7 @@ class TypeTable:
             case Sort():
                 raise subset_error(
                     "subset/identity",
-                    f"this names one member of the sort `{type(value).__name__}`",
+                    f"this expression names a specific member of the sort `{type(value).__name__}`",
                     "Identities are interchangeable: a model that singles one out is not symmetric.",
                     "Take the member as an action parameter, or store it in the state.",
                     at,

@@ -78,7 +78,7 @@ def unpack(content: bytes, limit: int) -> bytes:
             content = _untar(content, limit)
         else:
             return content
-    raise ValueError(f"it is packed more than {_MAX_LAYERS} times")
+    raise ValueError(f"it is compressed or archived more than {_MAX_LAYERS} times")
 
 
 def _read(stream: IO[bytes] | BufferedIOBase, limit: int) -> bytes:

@@ -115,7 +115,7 @@ class JsonLog:
             end = yield from self._read_array(offset, self._decode_object, require_commas=False)
             offset = self._skip(end)
         if offset < len(self._text):
-            raise BadJson("something else follows the array", offset)
+            raise BadJson("there is unexpected text after the JSON array", offset)
 
     # -- lines --
 
@@ -128,10 +128,10 @@ class JsonLog:
                 end = yield from self._read_objects(first.start())
             elif (line := text[start:end]).strip():
                 if "\0" in line:
-                    raise BadJson("it holds zeros, as a crash of the machine leaves them", start)
+                    raise BadJson("it contains NUL bytes, which a machine crash can leave in a file", start)
                 is_torn = line.rstrip().endswith("}") and '":' in line and line.count("}") > line.count("{")
                 if is_torn or marker.search(line):
-                    raise BadJson("it seems to hold a part of one", start)
+                    raise BadJson("it seems to contain a truncated JSON object", start)
                 yield line, start
             start = end + 1
 
@@ -144,7 +144,7 @@ class JsonLog:
             if self._text[offset : offset + 1] in ("\n", ""):
                 return offset
             if not self._text.startswith("{", offset):
-                raise BadJson("something else follows it", offset)
+                raise BadJson("there is unexpected text after the JSON object", offset)
 
     def _is_event(self, marker: re.Pattern[str], line_start: int, start: int, line_end: int) -> bool:
         """True if the object at `start` is an event, and not just JSON quoted in another program's message."""
@@ -174,7 +174,7 @@ class JsonLog:
         If the object is truncated and the next line starts a new one, the error points to the truncated line.
         """
         if not self._text.startswith("{", offset):
-            raise BadJson("the array goes on with something else, or has no end", offset)
+            raise BadJson("the JSON array is not closed, or contains an item that is not an object", offset)
         try:
             return self._decode(offset)
         except BadJson as bad:

@@ -85,6 +85,6 @@ def describe_json(data: Any) -> str:
     if isinstance(data.get("steps"), list):
         return "a saved trace"
     if {"process", "type"} <= set(data):
-        return "a history of what clients saw, for `quorate history check`"
+        return "a history of client operations, for `quorate history check`"
     names = ", ".join(f"`{name}`" for name in list(data)[:4])
     return f"an object with {names}{' and others' * (len(data) > 4)}" if names else "an empty object"

@@ -22,7 +22,7 @@ class NonFinite(AmbiguousJson):
     """NaN or Infinity, which standard JSON does not allow."""
 
     def __init__(self, text: str) -> None:
-        super().__init__(f"{text} is no number of JSON")
+        super().__init__(f"{text} is not a valid JSON number")
 
 
 class LimitedDecoder(json.JSONDecoder):

@@ -58,7 +58,7 @@ def read_text(
         raise CallError(
             code,
             f"the file `{name}` cannot be read: {error}",
-            instead="The compressed file is cut off or damaged. Copy it again, or compress the original again.",
+            instead="The compressed file is truncated or corrupt. Copy it again, or compress the original again.",
         ) from error
     except (OSError, ValueError) as error:
         why = getattr(error, "strerror", None) or error
@@ -164,9 +164,9 @@ def make_locator(text: str, name: str) -> Callable[[int], Location]:
     line_starts = array("I", [0])
     line_starts.extend(match.end() for match in re.finditer("\n", text))
 
-    def where(place: int) -> Location:
-        line = bisect_right(line_starts, place)
-        return Location(name, line, place - line_starts[line - 1] + 1)
+    def where(position: int) -> Location:
+        line = bisect_right(line_starts, position)
+        return Location(name, line, position - line_starts[line - 1] + 1)
 
     return where
 

@@ -95,7 +95,7 @@ class Audit:
         state = host.codec.decode(words)
         if host.codec.encode(state) != words:
             raise self._mismatch_error(
-                state, "its packed form", "the one that it was read from", "another one"
+                state, "its packed form", "the original encoding", "a different encoding"
             )
         successors = self._compare_transitions(state, words)
         self._compare_predicates(state, words)

@@ -143,7 +143,7 @@ class TraceBuilder:
     def _encode(self, state: State) -> Words:
         words = self.host.codec.encode(state)
         if words is None:
-            raise InternalError(f"{state!r} has no packed form")
+            raise InternalError(f"{state!r} cannot be packed into the native state layout")
         return words
 
     def _stored(self, words: Words) -> Words:
@@ -165,5 +165,7 @@ class TraceBuilder:
 
     def _mismatch_error(self, stored: Words, state: State) -> Exception:
         if self.symmetry is None:
-            return InternalError(f"generated code and CPython disagree on what is true of {state!r}")
+            return InternalError(
+                f"generated code and CPython disagree on which predicates are true of {state!r}"
+            )
         return self.symmetry.lost(self._decode(stored), state)

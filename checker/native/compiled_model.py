@@ -116,7 +116,7 @@ def _load_with_start(first: State, path: Path, codec: Codec) -> Library:
     """Load a private copy of a library whose searches start from `first`. Other searches may use the original."""
     words = codec.encode(first)
     if words is None:
-        raise InternalError(f"{first!r} has no packed form")
+        raise InternalError(f"{first!r} cannot be packed into the native state layout")
     copy = copy_library(path)
     try:
         loaded = Library(copy)
@@ -148,7 +148,7 @@ class NativeSymmetry:
         """Return the orbit of a state that is within the bounds of its types."""
         words = self.model.codec.encode(state)
         if words is None:
-            raise InternalError(f"{state!r} has no packed form")
+            raise InternalError(f"{state!r} cannot be packed into the native state layout")
         form, size = self.model.library.canonical(words)
         return _Orbit(self.model.codec.decode(form), size)
 

@@ -85,7 +85,7 @@ class Compiler:
         if _has_failed(process, library):
             raise CallError(
                 "native/compiler-fails",
-                f"the C compiler `{shlex.join(self.command)}` does not compile the generated code",
+                f"the C compiler `{shlex.join(self.command)}` failed to compile the generated code",
                 why=_first_errors(process.stderr)
                 or f"It exited with status {process.returncode} and printed nothing.",
                 instead=remedy(
@@ -176,7 +176,7 @@ def require_compiler() -> Compiler:
         raise CallError(
             "native/no-system",
             "the native engine does not run directly on Windows",
-            why="It needs the threads and the memory of a POSIX system.",
+            why="The native engine needs POSIX threads and memory mapping.",
             instead="Run Quorate in WSL, where everything works, or use --engine python.",
         )
     compiler = find_compiler()

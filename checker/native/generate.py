@@ -70,8 +70,8 @@ def _check_property_count(properties: Sequence[Predicate]) -> None:
         first = properties[MAX_PROPERTIES]
         raise SpecError(
             "native/too-many-properties",
-            f"`{first.name}` is one more than {MAX_PROPERTIES} properties of its kind",
-            why="The native engine keeps the properties that are still open as the bits of one word.",
+            f"`{first.name}` exceeds the limit of {MAX_PROPERTIES} properties of one type",
+            why="The native engine tracks undecided properties as the bits of one machine word.",
             instead="Split the model's properties over two classes, or run with --engine python.",
             at=first.at,
         )

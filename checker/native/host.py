@@ -139,7 +139,7 @@ class Host:
                 raise self.system.not_in_type(fault, successor, state, action, arguments)
             return self.number_of(fault), (0,) * self.library.facts.words
         words = self.codec.encode(successor)
-        assert words is not None, "a valid state must have a packed form"
+        assert words is not None, "a valid state must fit the native state layout"
         inside = self.system.inside(successor)
         return (0 if inside else self.library.facts.bounds + 1), words
 

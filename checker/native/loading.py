@@ -26,7 +26,7 @@ def load(path: Path) -> ctypes.CDLL:
     except OSError as error:
         raise CallError(
             "native/cannot-load",
-            "this machine does not load the library that the C compiler has made",
+            "the shared library that the C compiler built cannot be loaded",
             why=str(error),
             instead=f"If {path.parent} forbids execution, set QUORATE_CACHE to another folder. If the library is for "
             f"another processor, set CC to a compiler for {platform.machine()}, to match this Python. Or run with --engine python.",

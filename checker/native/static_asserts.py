@@ -15,7 +15,10 @@ def static_asserts(
     structures: Mapping[str, type[ctypes.Structure]], enumerations: Mapping[str, type[IntEnum]]
 ) -> str:
     """Return the asserts for `structures`, keyed by C name, and `enumerations`, keyed by C name prefix."""
-    lines = ["#include <stddef.h>", "/* Python mirrors these: what differs does not compile. */"]
+    lines = [
+        "#include <stddef.h>",
+        "/* Compilation fails if these definitions differ from their Python counterparts. */",
+    ]
     for name, mirror in structures.items():
         lines += _of_structure(name, mirror)
     for prefix, enumeration in enumerations.items():
@@ -30,7 +33,7 @@ def _of_structure(name: str, mirror: type[ctypes.Structure]) -> Iterator[str]:
     for field, *_ in mirror._fields_:
         layout = getattr(mirror, field)
         condition = f"offsetof({name}, {field}) == {layout.offset} && sizeof ((({name} *)0)->{field}) == {layout.size}"
-        yield f'_Static_assert({condition}, "{_path(mirror)} has {field} at another place");'
+        yield f'_Static_assert({condition}, "{_path(mirror)} has {field} at a different offset");'
     yield f'_Static_assert(sizeof({name}) == {ctypes.sizeof(mirror)}, "{_path(mirror)} lacks a field");'
 
 

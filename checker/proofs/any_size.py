@@ -153,7 +153,7 @@ class _AnySize:
         if checks:
             text = f"cross-checked by a search with {' and with '.join(map(str, checks))}."
             return [Diagnostic(NoteCode.CROSS_CHECKED, text)]
-        why = self.session.out_of_budget() or "no larger instance is allowed and small enough"
+        why = self.session.out_of_budget() or "no larger instance is both valid and small enough to search"
         return [Diagnostic(NoteCode.NOT_CROSS_CHECKED, f"not cross-checked by a search: {why}.")]
 
     def _holds_for(self, name: str, tried: Sequence[tuple[int, Result | None]]) -> str:
@@ -233,7 +233,7 @@ class _AnySize:
             return induction.undecided[prop.name]
         if WELL_DEFINED in induction.undecided:
             return f"an error could not be ruled out in {induction.undecided[WELL_DEFINED]}"
-        return f"for the constants of the model it is {prop.verdict} ({prop.evidence})"
+        return f"with the model's own constants, the verdict is {prop.verdict} ({prop.evidence})"
 
     def _prove_instance(self, declaration: Declaration, names: Sequence[str]) -> Result | None:
         """Run the finite-instance prover on one instance; None if it has nothing to prove or time has run out."""

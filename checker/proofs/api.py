@@ -130,7 +130,7 @@ def _emit_and_recheck(request: ProofRequest, attempt: Attempt, session: Session)
             title,
             timeout_s=session.query_timeout_s or DEFAULT_QUERY_S,
             stopped=lambda: bool(session.out_of_budget()),
-            told=lambda done: session.begin(f"asking cvc5: {done} of {total}"),
+            on_progress=lambda done: session.begin(f"rechecking with cvc5: {done} of {total}"),
         )
     if folder is not None:
         write_conditions(attempt.conditions, folder, title)

@@ -137,5 +137,5 @@ def _use_real_trace(failure: InductionFailure, violated: PropertyResult) -> Indu
         why=violated.why,
         reachable=True,
         minimal=False,
-        explanation=f"{headline}: a behaviour of {number} step{'s' * (number != 1)} from an initial state ends like this",
+        explanation=f"{headline}: a behaviour of {number} step{'s' * (number != 1)} from an initial state ends with this step",
     )

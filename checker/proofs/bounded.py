@@ -122,7 +122,7 @@ class BoundedChecker:
         if invalid == FALSE:
             return ""
         with self.session.solver(self.circuit) as solver:
-            answer = self.session.ask(solver, [invalid])
+            answer = self.session.run_query(solver, [invalid])
         if answer.status == "sat":
             self.system.validate_initial()
             raise InternalError("Z3 finds an invalid initial state, but CPython does not")
@@ -173,7 +173,7 @@ class BoundedChecker:
         Stop when the remaining conditions are unsatisfiable or the solver gives up.
         """
         while (any_condition := self.circuit.any(conditions.values())) != FALSE:
-            answer = self.session.ask(solver, [any_condition])
+            answer = self.session.run_query(solver, [any_condition])
             if answer.status == "unknown":
                 bounded.stopped = answer.reason
                 return
@@ -258,7 +258,7 @@ class BoundedChecker:
         """Decode the trace in a satisfying assignment, replaying each step in CPython."""
         states = [self.model.state(assignment, frame.value) for frame in self.unrolling.frames]
         if all(state != states[0] for state in self.system.initial()):
-            raise InternalError(f"Z3 begins in {states[0]!r}, but CPython does not")
+            raise InternalError(f"Z3 finds the initial state {states[0]!r}, but CPython does not")
         moves = [Move(states[0])]
         for frame, (before, after) in zip(self.unrolling.frames, itertools.pairwise(states), strict=False):
             moves.append(self._replay_step(frame, before, after, assignment))

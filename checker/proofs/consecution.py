@@ -52,7 +52,7 @@ class Consecution:
             self._solvers[context] = self.session.solver(self.theory.circuit)
             for lit in context:
                 self._solvers[context].require(lit)
-        answer = self.session.ask(self._solvers[context], list(assumed))
+        answer = self.session.run_query(self._solvers[context], list(assumed))
         if answer.status == "unknown":
             raise Undecided(answer.reason)
         return answer

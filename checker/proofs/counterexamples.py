@@ -34,7 +34,7 @@ from checker.result.why.explain import explain_deadlock, explain_false, explain_
 MINIMISE_S = 5.0
 """Time limit for minimising one counterexample."""
 
-STARTS_IN_INITIAL_STATE = "A real bug: it is an initial state"
+STARTS_IN_INITIAL_STATE = "A real bug: the counterexample starts in an initial state"
 """The explanation for a counterexample that starts in an initial state."""
 
 CONFIRM_S = 5.0
@@ -116,7 +116,9 @@ class CounterexampleBuilder:
             for lit in fixed:
                 solver.require(lit)
             while distance > 0 and self.session.seconds < deadline:
-                answer = self.session.ask(solver, [-at_least[distance - 1]], deadline - self.session.seconds)
+                answer = self.session.run_query(
+                    solver, [-at_least[distance - 1]], deadline - self.session.seconds
+                )
                 if answer.status != "sat":
                     return Minimised(best, distance, answer.status == "unsat")
                 best = answer.assignment

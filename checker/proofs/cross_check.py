@@ -76,7 +76,7 @@ def cross_check(
                 break
             if error.problem.code in EXCLUDED_BY_PROOF:
                 raise InternalError(
-                    f"it is proved for any size that nothing raises, but with {constants}: {error.problem.what}"
+                    f"the proof for any size says that no step raises an error, but one does with {constants}: {error.problem.what}"
                 ) from error
             error.add(f"This happens with {constants}, and a proof for any size includes these constants.")
             raise

@@ -74,7 +74,7 @@ def recheck_conditions(
     *,
     timeout_s: float | None,
     stopped: Callable[[], bool] | None,
-    told: Callable[[int], None],
+    on_progress: Callable[[int], None],
 ) -> RecheckResults:
     """Recheck every query with cvc5.
 
@@ -92,7 +92,7 @@ def recheck_conditions(
         with ThreadPoolExecutor(PARALLEL_SOLVERS) as pool:
             for answer in pool.map(recheck_file, paths):
                 answers.append(answer)
-                told(len(answers))
+                on_progress(len(answers))
     for query, answer in zip(queries, answers, strict=True):
         if answer.status == "sat":
             raise InternalError(

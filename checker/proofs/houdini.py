@@ -124,7 +124,7 @@ class Houdini:
         while unproved:
             some_fails = -self.circuit.all(unproved.values())
             assumptions = [hypotheses[name] for name in kept.names if name in hypotheses]
-            answer = self.session.ask(solver, [*assumptions, some_fails])
+            answer = self.session.run_query(solver, [*assumptions, some_fails])
             if answer.status == "unknown":
                 raise Undecided(answer.reason)
             if answer.status == "unsat":

@@ -133,7 +133,7 @@ class InductionProver:
         lits: dict[Lit, str] = {}
         if claim.action != INITIAL:
             lits = {self.theory.hypothesis(name): name for name in assumed}
-        answer = self.session.ask(self._solver(claim), [*lits, *claim.context, claim.violation])
+        answer = self.session.run_query(self._solver(claim), [*lits, *claim.context, claim.violation])
         core = frozenset(lits[lit] for lit in answer.core if lit in lits)
         return answer.status, core, answer.assignment, answer.reason, answer.seconds
 

@@ -1,6 +1,6 @@
 """The context of one proof attempt: its budgets, solvers, query count and progress reporting.
 
-Every solver query goes through `Session.ask`, which counts it, limits it to the remaining time, and turns an
+Every solver query goes through `Session.run_query`, which counts it, limits it to the remaining time, and turns an
 exhausted budget into an "unknown" answer with a reason. Verification conditions are kept, so that they can be
 written to files and rechecked with a second solver.
 """
@@ -91,7 +91,9 @@ class Session:
         """Limit the block to `seconds`. `what` names the phase in the stop reason."""
         before = self._until
         if seconds is not None:
-            reason = Diagnostic(StopReason.PHASE_TIME_LIMIT, f"the {seconds:g} s for {what} ran out")
+            reason = Diagnostic(
+                StopReason.PHASE_TIME_LIMIT, f"the time limit of {seconds:g} s for {what} was reached"
+            )
             self._until = (self.seconds + seconds, reason)
         try:
             yield
@@ -111,7 +113,7 @@ class Session:
         """Create a solver, which the caller must close."""
         return Z3Solver(circuit, seed=self.seed, memory_mb=self.memory_mb, stopped=self.stopped)
 
-    def ask(self, solver: Z3Solver, assumptions: Sequence[Lit], most_s: float | None = None) -> Answer:
+    def run_query(self, solver: Z3Solver, assumptions: Sequence[Lit], most_s: float | None = None) -> Answer:
         """Run one query within the remaining budgets."""
         reason = self.out_of_budget()
         if reason:

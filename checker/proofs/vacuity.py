@@ -55,8 +55,8 @@ def check_vacuity(declaration: Declaration, session: Session) -> Vacuity:
         return Vacuity(empty="" if inside else exhausted.reason)
     if inside:
         return Vacuity(
-            warning="no step leads from an initial state to another state within the bounds, so what is proved "
-            "is about initial states only."
+            warning="no step leads from an initial state to another state within the bounds, so the proof "
+            "covers only the initial states."
         )
     return Vacuity(NO_INITIAL_STATE, f"{NO_INITIAL_STATE}, so any proof would be vacuous.")
 

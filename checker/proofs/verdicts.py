@@ -112,7 +112,7 @@ class Verdicts:
                 f"inductive, but it was not decided whether a step can raise: {attempt.why_not[WELL_DEFINED]}"
             )
         if name in attempt.invariant:
-            return "inductive, but a step from a state of the invariant raises"
+            return "inductive, but a step raises an error in a state that satisfies the invariant"
         return "not inductive" if not attempt.stopped else f"not inductive; {attempt.stopped}"
 
     # -- reachability properties --

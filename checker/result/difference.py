@@ -160,7 +160,7 @@ class Difference(InNotebook):
     """Properties that the old version was seen to violate only when given the new version's bounds."""
 
     def __str__(self) -> str:
-        lost = [prop.name for prop in self.lost] + ["safety while both run"] * self.unsafe_together
+        lost = [prop.name for prop in self.lost] + ["safety during a rolling upgrade"] * self.unsafe_together
         head = "nothing is lost" if self.is_decided else "inconclusive"
         summary = f"lost: {', '.join(lost)}" if lost else "; ".join((head, *self.open[:1]))
         return f"{self.old} → {self.new}: {summary}"
@@ -233,10 +233,10 @@ class Difference(InNotebook):
             names = [prop.name for prop in self.properties if prop.outcome == outcome]
             reasons += [f"the property {name} {phrase}" for name in names]
         if any(prop.outcome == "vacuous" for prop in self.properties):
-            reasons.append("a property holds because nothing tests it any more")
+            reasons.append("a property now holds only vacuously")
         if self.rolling and (self.mixture is None or self.mixture.stopped):
             why = "" if self.mixture is None else f": {self.mixture.stopped}"
-            reasons.append(f"not every mixture was searched{why}")
+            reasons.append(f"not every mix of old and new nodes was searched{why}")
         if not self.needs_decided:
             reasons.append("not every assumption was tested")
         if not (self.same_steps or self.lost or self.unsafe_together or self.gained or self.observed_by):
@@ -244,14 +244,14 @@ class Difference(InNotebook):
                 reasons.append(self.behaviours)
             elif not self.differs:
                 reasons.append(
-                    "the versions do the same within these bounds, so nothing here tests the change"
+                    "both versions behave the same within these bounds, so the change is not tested"
                 )
             elif not self.tested and not self.untested:
-                reasons.append("nothing shows that a property depends on the change")
+                reasons.append("no property was shown to depend on the change")
             if self.untested:
                 reasons.append("not every changed condition was tested")
             if self.unnoticed:
-                reasons.append("no property notices when a changed condition is left out")
+                reasons.append("no property fails when a changed condition is removed")
         return tuple(reasons)
 
     @property

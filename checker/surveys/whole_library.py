@@ -32,7 +32,7 @@ class _Task:
     def run(self, progress: ProgressSink | None, stopped: Callable[[], bool] | None) -> LibraryResult:
         """Check the model. An error is reported in its result and does not affect the other models."""
         if self.expected is None:
-            return LibraryResult(self.entry.id, None, "the manifest lacks it")
+            return LibraryResult(self.entry.id, None, "the model is not listed in the manifest")
         try:
             result = check(
                 self.entry.cls(**self.expected.constants),

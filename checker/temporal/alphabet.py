@@ -95,8 +95,8 @@ class Letters:
             if len(self.marks) > MAX_MARKS:
                 raise SpecError(
                     "temporal/too-many-steps",
-                    f"fairness and formulas tell more than {MAX_MARKS} kinds of steps apart",
-                    why="Each kind is tested on every step from every state.",
+                    f"fairness conditions and formulas distinguish more than {MAX_MARKS} sets of steps",
+                    why="Every transition is tested for membership of each set.",
                     instead="Require fairness for fewer values, or for a group of steps: taken(self.act, where=...).",
                 )
         return self._known[key]

@@ -205,7 +205,7 @@ class _PropertyChecker:
         """
         if self.graph.has(ANYTHING, claim.constraints):
             return None
-        return "no fair behaviour stays within the bounds: it would hold vacuously"
+        return "no fair behaviour stays within the bounds, so the property would hold vacuously"
 
     def _find_vacuous(self, claim: Claim) -> list[VacuousClaim]:
         """Return a one-item list if the claim holds vacuously, else an empty one. A partial graph cannot show

@@ -36,7 +36,7 @@ from checker.temporal.alphabet import Letters
 from checker.temporal.graph import Constraint
 from checker.temporal.normal_form import Normal, both, normal
 from checker.temporal.ordered import ordered
-from checker.temporal.titles import formula_title, kind_of_steps
+from checker.temporal.titles import formula_title, step_set_title
 
 
 @frozen
@@ -55,7 +55,7 @@ class Assumption:
 class AbstractFairness(Formula[Any]):
     """A fairness condition of an abstract model, expressed over the states of the model that refines it.
 
-    `said` is the equivalent LTL formula, and `enabled` is true where the abstract step is enabled. `title`
+    `formula` is the equivalent LTL formula, and `enabled` is true where the abstract step is enabled. `title`
     and `kind` are as in `Assumption`. It appears only as a top-level conjunct of a property, never nested in
     a formula.
     """
@@ -63,7 +63,7 @@ class AbstractFairness(Formula[Any]):
     title: str
     kind: str
     enabled: Formula[Any]
-    said: Formula[Any]
+    formula: Formula[Any]
 
 
 @frozen
@@ -102,7 +102,7 @@ def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumpti
             if not isinstance(part, Fair):
                 raise SpecError(
                     "fairness/not-fairness",
-                    f"`{method.name}` returns more than fairness: {formula_title(part)}",
+                    f"`{method.name}` returns a formula that is not a fairness condition: {formula_title(part)}",
                     why="Assumptions about all behaviours are written with weakly_fair and strongly_fair; any "
                     "other assumption belongs to the property that needs it.",
                     instead="Write implies(assumption, property) in the temporal property.",
@@ -135,7 +135,7 @@ def _assumption(fair: Fair[Any], letters: Letters) -> Assumption:
         return [parameter.name for parameter in actions[name].parameters] if name in actions else []
 
     constraint = Constraint(fair.strength, letters.mark(fair.steps))
-    kind = f"{fair.strength} fairness of {fair.title or kind_of_steps(fair.steps, names)}"
+    kind = f"{fair.strength} fairness of {fair.title or step_set_title(fair.steps, names)}"
     return Assumption(constraint, formula_title(fair), kind)
 
 
@@ -190,7 +190,7 @@ def _claim(
     name: str, instance: str, formula: Formula[Any], letters: Letters, fairness: Sequence[Assumption]
 ) -> Claim:
     kept = formula if isinstance(formula, AbstractFairness) else None
-    formula = formula if kept is None else kept.said
+    formula = formula if kept is None else kept.formula
     letters.asker = _make_describer(name, kept)
     assumed = [*fairness]
     premises: list[Normal] = []

@@ -42,7 +42,7 @@ MAX_CLUSTER_STEPS = 5_000
 
 
 def _bound_warning(code: WarningCode, name: str, details: str) -> Diagnostic:
-    text = f"`{name}` may hold only because a bound ends the behaviours that would break it: {details}"
+    text = f"`{name}` may hold only because a bound truncates the behaviours that would violate it: {details}"
     return Diagnostic(code, text, name=name)
 
 
@@ -116,7 +116,7 @@ class CutLoops:
         bound = BOUNDARY if fault is None else f"`{fault.path}: {fault.bound}`"
         return (
             f"after {position} {'step' if position == 1 else 'steps'}, {system.describe(step.action, step.arguments)} "
-            f"leads beyond {bound}. Raise this bound, and see whether it still holds."
+            f"leads beyond {bound}. Raise this bound and check the property again."
         )
 
 

@@ -109,14 +109,14 @@ def _leads_to(e: Evaluation, formula: LeadsTo[Any]) -> Truth:
 
 
 _HANDLERS: dict[type[Any], Callable[[Evaluation, Any], Truth]] = {
-    Now: lambda e, f: e.bits(lambda place: e.lasso.atoms[place], e.letters.atom(f.predicate)),
+    Now: lambda e, f: e.bits(lambda position: e.lasso.atoms[position], e.letters.atom(f.predicate)),
     Taken: lambda e, f: e.bits(e.lasso.taken, e.letters.mark(f)),
-    Enabled: lambda e, f: e.bits(lambda place: e.lasso.enabled[place], e.letters.mark(f.steps)),
+    Enabled: lambda e, f: e.bits(lambda position: e.lasso.enabled[position], e.letters.mark(f.steps)),
     Negation: lambda e, f: _not(e.of(f.operand)),
-    Conjunction: lambda e, f: e.each(lambda place: all(e.of(part)[place] for part in f.parts)),
-    Disjunction: lambda e, f: e.each(lambda place: any(e.of(part)[place] for part in f.parts)),
+    Conjunction: lambda e, f: e.each(lambda position: all(e.of(part)[position] for part in f.parts)),
+    Disjunction: lambda e, f: e.each(lambda position: any(e.of(part)[position] for part in f.parts)),
     Implication: lambda e, f: _implies(e.of(f.premise), e.of(f.conclusion)),
-    NextState: lambda e, f: e.each(lambda place: e.of(f.operand)[e.lasso.after(place)]),
+    NextState: lambda e, f: e.each(lambda position: e.of(f.operand)[e.lasso.after(position)]),
     Always: lambda e, f: _always(e, f.operand),
     Eventually: lambda e, f: _eventually(e, f.operand),
     Until: _until,

@@ -104,7 +104,7 @@ def _absent(e: Evaluation, formula: Formula[Any]) -> str:
     if e.lasso.stops:
         return f"it is false in state {e.lasso.loop}, where the behaviour stops"
     subject = "no step" if isinstance(formula, Taken) else "no state"
-    return f"{subject} of the loop {'is one' if isinstance(formula, Taken) else 'satisfies it'}"
+    return f"{subject} of the loop {'matches it' if isinstance(formula, Taken) else 'satisfies it'}"
 
 
 def _eventually(e: Evaluation, formula: Eventually[Any], position: int, depth: int) -> Iterator[str]:
@@ -112,7 +112,7 @@ def _eventually(e: Evaluation, formula: Eventually[Any], position: int, depth: i
     if isinstance(inner, Always):
         at = next(p for p in e.lasso.round if not e.of(inner.operand)[p])
         where = "where it stops" if e.lasso.stops else "which recurs infinitely often"
-        yield f"{_title(inner.operand)} is not true from some time on: it is false in state {at}, {where}"
+        yield f"{_title(inner.operand)} never becomes permanently true: it is false in state {at}, {where}"
         return
     yield f"{_title(inner)} is not true {_never(e, position)}"
 
@@ -161,7 +161,7 @@ def _negation(e: Evaluation, formula: Negation[Any], position: int, depth: int) 
 
 
 def _next(e: Evaluation, formula: NextState[Any], position: int, depth: int) -> Iterator[str]:
-    yield f"the state after {position} is {e.lasso.after(position)}, and there"
+    yield f"the state after {position} is {e.lasso.after(position)}, and in that state"
     yield from _explain_false(e, formula.operand, e.lasso.after(position), depth)
 
 

@@ -47,7 +47,7 @@ def describe_lasso_verdict(
     if not unfair:
         why = why_false(claim, evaluation)
         return (f"`{prop.name}` is false of this behaviour, which is fair", *meaning_lines, *why)
-    head = f"`{prop.name}` is false of this behaviour, but it is not fair, so it does not count"
+    head = f"`{prop.name}` is false of this behaviour, but the behaviour is unfair, so it is not a counterexample"
     return (head, *meaning_lines, *unfair)
 
 

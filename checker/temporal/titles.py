@@ -110,7 +110,7 @@ Names = Callable[[str], Sequence[str]]
 """A function from an action's name to its parameter names."""
 
 
-def kind_of_steps(steps: Taken[Any], names: Names) -> str:
+def step_set_title(steps: Taken[Any], names: Names) -> str:
     """Format a set of steps with parameter names in place of the fixed arguments, as in `deliver(m)`."""
     return " or ".join(_kind_of(pattern, names) for pattern in steps.patterns) or "no step"
 

@@ -103,8 +103,8 @@ def _format_warning(claims: Sequence[Claim], alike: Sequence[VacuousClaim], ever
     if claim.kept is not None:
         condition = claim.kept.title if len(alike) == 1 else f"{claim.kept.kind} for {len(alike):,} values"
         return (
-            f"in no fair behaviour are the steps of {condition} enabled infinitely often, so nothing tests that "
-            f"`{name}` keeps it."
+            f"in no fair behaviour are the steps of {condition} enabled infinitely often, so "
+            f"`{name}` satisfies this fairness condition vacuously."
         )
     if reason == NO_PREMISE:
         reason = f"no fair behaviour satisfies the premise of {subject}"

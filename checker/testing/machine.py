@@ -171,7 +171,7 @@ def state_machine(
     """
     declaration = declare(model)
     selection = only_safety(
-        select(declaration, properties, deadlock), properties, "a random walk ends too soon"
+        select(declaration, properties, deadlock), properties, "a finite random walk cannot check liveness"
     )
     system = ReferenceSystem(declaration)
     body: dict[str, Any] = {

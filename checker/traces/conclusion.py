@@ -43,7 +43,7 @@ def _evaluate_at_end(
     last = behaviour[-1].state
     if name == DEADLOCK:
         stuck = is_deadlock(system, last)
-        return (f"the last state is {'a deadlock' if stuck else 'no deadlock of this spec'}",)
+        return (f"the last state is {'a deadlock' if stuck else 'not a deadlock in this spec'}",)
     properties = (*declaration.properties, *declaration.lemmas)
     prop = next((prop for prop in properties if prop.name == name), None)
     if prop is None:
@@ -79,7 +79,7 @@ def _evaluate_refinement_on_lasso(
     if fairness is None:
         return (f"`{mapping.name}` is true of this behaviour",)
     abstract = mapping.abstract.name
-    meaning = f"it is mapped to steps of {abstract}, and the fairness of {abstract} is not kept"
+    meaning = f"it maps to steps of {abstract}, but violates the fairness of {abstract}"
     return describe_lasso_verdict(declaration, fairness, system, behaviour, loop, meaning)
 
 

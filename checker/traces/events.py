@@ -49,7 +49,7 @@ class Event:
     def argument_filter(self, action: int) -> Callable[[Arguments], bool]:
         """Return a predicate that tests whether arguments of the action match the logged ones."""
         known = self.actions[action].items()
-        return lambda arguments: all(fits(part, arguments[place]) for place, part in known)
+        return lambda arguments: all(fits(part, arguments[position]) for position, part in known)
 
     def matches_state(self, state: State) -> bool:
         """True if a state matches the logged state."""
@@ -196,7 +196,7 @@ def _parse_action(declaration: Declaration, piece: LogValue) -> int:
 
 def _parse_arguments(action: Action, logged: LogValue | None) -> KnownArguments:
     """Parse the logged arguments of an action."""
-    positions = {parameter.name: place for place, parameter in enumerate(action.parameters)}
+    positions = {parameter.name: position for position, parameter in enumerate(action.parameters)}
     arguments = {}
     for name in () if logged is None else logged.data:
         assert logged is not None
@@ -257,7 +257,7 @@ def is_timestamped(events: Sequence[Sequence[Event]]) -> bool:
             if (after.time or 0) < (before.time or 0):
                 raise CallError(
                     "log/time-goes-back",
-                    f"this line is from {after.time}, and the one before it from {before.time}",
+                    f"this line has the timestamp {after.time}, but the previous line has {before.time}",
                     why="Every line has a `time`, so the timestamps must agree with the order of the lines.",
                     instead="Sort the lines, or leave `time` out where clocks cannot be trusted.",
                     at=after.line.root["time"].at,

@@ -101,7 +101,7 @@ def _parse_lines(
     if not entries:
         raise CallError(
             "log/empty",
-            f"no line of {', '.join(f'`{log.file}`' for log in logs)} is one that the mapping knows",
+            f"no line of {', '.join(f'`{log.file}`' for log in logs)} is recognised by the mapping",
             instead=f"See `event_in` of {mapping.__module__}.{mapping.__qualname__}: it defines the expected line format.",
         )
     return entries, sorted(names, key=lambda name: (len(name), name)), notes
@@ -110,14 +110,14 @@ def _parse_lines(
 def _differences(mapping: MappingClass) -> Iterator[str]:
     """Yield a note that lists the known differences between the logged system and the spec, if there are any."""
     if mapping.differences:
-        yield f"the rules follow the system where it differs from the spec: {'; '.join(mapping.differences)}"
+        yield f"the mapping models these known differences between the system and the spec: {'; '.join(mapping.differences)}"
 
 
 def _format_ignored(log: Log, others: Sequence[tuple[int, str]]) -> str:
     """Format a note on the lines of a log that the mapping ignores."""
     number, text = min(others)
     return (
-        f"left out: {len(others):,} line{'s' * (len(others) != 1)} of {log.file} that the mapping does not know; "
+        f"left out: {len(others):,} line{'s' * (len(others) != 1)} of {log.file} that the mapping does not recognise; "
         f"the first is line {number}: {' '.join(text.split())[:60]}"
     )
 
@@ -213,7 +213,9 @@ class _Replay:
             return self._explain_failure(first, error)
         silent = [name for name in self.mapping.names_in(first.event) if name not in self.nodes]
         if silent:
-            raise _incomplete_log_error(f"a message is received, and no line is of node {silent[0]}", first)
+            raise _incomplete_log_error(
+                f"a message is received, but the logs have no line from node {silent[0]}", first
+            )
         return _refusal(first, "a message is received before any node has sent it")
 
     def _is_never_sent(self, name: str, missing: NotSent) -> bool:
@@ -260,7 +262,7 @@ def _mapping_error(node: LoggedNode[Any, Any], error: Exception, entry: NodeLine
     return SpecError(
         "action/raises",
         f"`{type(node).__name__}` raises {type(error).__name__}: {error}",
-        why=f"It does so at {entry.line}.",
+        why=f"The error occurred while replaying {entry.line}.",
         instead="Fix the mapping, or the rules that it uses, in the line shown here.",
         at=source.at_raise(error, lambda name: not name.startswith("<")),
     )

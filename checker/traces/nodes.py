@@ -102,7 +102,11 @@ class NodeReplayer:
             recovered = {name: state for name, state in started.states.items() if state != self._fresh()}
             if recovered not in (with_last, without):
                 return Unexplained(
-                    self.me, index, "it starts with other states than it had written", with_last, recovered
+                    self.me,
+                    index,
+                    "the node restarts with a state that differs from what it had persisted",
+                    with_last,
+                    recovered,
                 )
             if recovered != with_last:
                 lost = self.turns.pop()
@@ -127,11 +131,15 @@ class NodeReplayer:
         """Check that the protocol produces the journalled effects and state for an event."""
         event, instance = entry.event, entry.instance
         if instance in self.discarded:
-            return Unexplained(self.me, index, f"it takes a step in {instance}, which it has forgotten")
+            return Unexplained(
+                self.me, index, f"the node takes a step in {instance}, which it has already discarded"
+            )
         if instance in self.started and isinstance(event, Start):
-            return Unexplained(self.me, index, "an instance starts again, and the node has not")
+            return Unexplained(
+                self.me, index, "an instance starts a second time, although the node has not restarted"
+            )
         if instance not in self.started and not isinstance(event, Start):
-            return Unexplained(self.me, index, f"an instance begins with {event} and not with its start")
+            return Unexplained(self.me, index, f"an instance begins with {event} instead of a start event")
         self.started.add(instance)
         self.states.setdefault(instance, self.protocol.boot(self.me))
         if isinstance(event, Timeout):
@@ -159,7 +167,7 @@ class NodeReplayer:
             return Unexplained(
                 self.me,
                 index,
-                f"{event} leads to another state",
+                f"{event} leads to a different state than the recorded one",
                 diff_fields(before, self.states[instance]),
                 entry.after,
             )
@@ -172,7 +180,9 @@ class NodeReplayer:
         self.discarded.update(instances)
         for instance in instances:
             if any(waiting == instance for waiting, _ in self.timers):
-                return Unexplained(self.me, index, f"it discards {instance}, which still waits for a timer")
+                return Unexplained(
+                    self.me, index, f"the node discards {instance}, which still has a pending timer"
+                )
             self.states.pop(instance, None)
         return None
 
@@ -270,4 +280,4 @@ def _blame_unsent(remaining: Mapping[Any, Any], complete: Container[Any], sent: 
             if index is not None:
                 event = dict(turns[-1])[index].event
                 return Unexplained(node, index, f"{event} is received before it is sent", None, event)
-    raise AssertionError("some node waits for a message")
+    raise AssertionError("expected a node that is waiting for a message")

@@ -251,7 +251,7 @@ def _parse_union(piece: LogValue, kind: UnionType) -> PartialValue:
 
 
 def _parse_items(piece: LogValue, kind: FiniteType, items: list[FiniteType]) -> PartialValue:
-    parts = tuple(parse_partial(piece[place], item) for place, item in enumerate(items))
+    parts = tuple(parse_partial(piece[position], item) for position, item in enumerate(items))
     values = _exact_values(parts)
     if values is None:
         if isinstance(kind, SeqType) and kind.limit is not None and len(parts) > kind.limit:
@@ -278,7 +278,7 @@ def _parse_subset(piece: LogValue, kind: SetType | BagType) -> PartialValue:
         piece.decode(kind)  # raises the appropriate error
     if isinstance(kind, SetType):
         return Members(Bag(_decode_rewritten(piece, {"#set": piece.data[HAS]}, kind)))
-    members = Bag(piece[HAS][place].decode(kind.item) for place in range(len(piece.data[HAS])))
+    members = Bag(piece[HAS][position].decode(kind.item) for position in range(len(piece.data[HAS])))
     return Members(_check_bounds(piece, members, kind))
 
 

@@ -139,7 +139,9 @@ def _parse_loop(trace: dict[str, Any], steps: int) -> int | None:
     if loop is None:
         return None
     if isinstance(loop, bool) or not isinstance(loop, int) or not 0 <= loop < steps:
-        raise _no_trace_error(f"its loop begins at {json.dumps(loop)}, which is none of its {steps} states")
+        raise _no_trace_error(
+            f"its loop begins at {json.dumps(loop)}, which is not one of its {steps} states"
+        )
     return loop
 
 
@@ -198,7 +200,7 @@ def _parse_meta_object(value: Any, where: str) -> dict[str, Any]:
 def _no_trace_error(why: str) -> CallError:
     return CallError(
         "replay/no-trace",
-        f"the file holds no trace to replay: {why}",
+        f"the file contains no trace to replay: {why}",
         why="A trace is what `quorate check --save-trace FILE.json` or `--format json` writes, or one in ITF.",
         instead="Pass a file in one of these formats; see docs/results.md.",
     )

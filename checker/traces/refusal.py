@@ -55,13 +55,16 @@ def _find_near_misses(
     """Yield the steps that match the line's action and arguments, each with its differences from the logged state."""
     if event.is_observation:
         unchanged = tuple(event.state.differences(state, ""))
-        yield "the state is not as it was logged, and no step makes it so", unchanged
+        yield (
+            "the spec's state differs from the logged state, and no step leads to the logged state",
+            unchanged,
+        )
     for index in event.actions:
         for arguments, after in system.transitions(index, state, event.argument_filter(index)):
             step, fault = system.describe(index, arguments), system.fault(after, state)
             if fault is None:
                 differences = tuple(event.state.differences(after, ""))
-                yield f"{step} does not lead to what was logged", differences
+                yield f"{step} does not lead to the logged state", differences
             else:
                 yield f"{step} would leave the bounds of a type: {fault.path}: {fault.bound}", ()
 
@@ -98,7 +101,9 @@ def explain_no_initial_state(
     refusals = []
     for line, known in headers:
         nearest = min((tuple(known.differences(state, "")) for state in system.initial()), key=len)
-        refusals.append(_build_refusal(line, "no initial state is as logged", [DIFFERENCES_HEADING], nearest))
+        refusals.append(
+            _build_refusal(line, "no initial state matches the logged state", [DIFFERENCES_HEADING], nearest)
+        )
     return tuple(refusals)
 
 

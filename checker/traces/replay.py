@@ -143,7 +143,7 @@ class _Replayer:
     def _replay_step(self, number: int, step: Mapping[str, Any], state: State | None) -> Divergence | None:
         name = step["action"]
         if name is None:
-            assert state is not None, "the reader has refused a step with neither"
+            assert state is not None, "the reader rejects steps that have neither an action nor a state"
             return self._take_any(number, state)
         try:
             index = find_action(self.declaration, str(name))
@@ -204,7 +204,7 @@ class _Replayer:
                 return Divergence(number, what, ("every step of a lasso must change the state",))
         if states[loop] == states[-1]:
             return None
-        why = f"the last state should be state {loop} again; from that one, it differs in this:"
+        why = f"the last state should be state {loop} again, but differs from it in:"
         return Divergence(
             len(states) - 1, "the loop does not close", (why,), tuple(changes(states[loop], states[-1]))
         )

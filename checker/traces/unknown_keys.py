@@ -44,15 +44,15 @@ def describe_ignored(logs: Sequence[Log]) -> Iterator[str]:
     names: dict[str, None] = {}
     for file, count in Counter(log.file for log in logs).items():
         if count > 1:
-            yield f"{file} has the lines of {count} containers: each keeps its order, and they may interleave in any way"
+            yield f"{file} mixes lines from {count} containers: each container's lines stay in order, and any interleaving is allowed"
     for log in logs:
         if log.others:
             number, text = log.others[0]
-            yield f"left out: {_format_line_count(len(log.others))} of {log.file} without an object; {_format_first_line(number, text)}"
+            yield f"left out: {_format_line_count(len(log.others))} of {log.file} without a JSON object; {_format_first_line(number, text)}"
         foreign = [line for line in log.lines if not is_spec_line(line)]
         if foreign:
             first = _format_first_line(foreign[0].number, foreign[0].source)
-            yield f"left out: {_format_line_count(len(foreign))} of {log.file} about no step; {first}"
+            yield f"left out: {_format_line_count(len(foreign))} of {log.file} not describing a step; {first}"
         for line in select_spec_lines(log):
             names |= dict.fromkeys(name for name in line.data if name not in (*STEP_KEYS, *HEADER_KEYS))
     if names:
@@ -114,7 +114,7 @@ def _suggest_section(line: LogValue, name: str, declaration: Declaration) -> str
     ):
         return None
     section = _find_section(line, name, types)
-    return section and f"What it says fits the spec: write it under `{section}`."
+    return section and f"Its content matches the spec: move it under `{section}`."
 
 
 def _find_section(line: LogValue, name: str, types: Mapping[str, Mapping[str, FiniteType]]) -> str | None:
@@ -136,9 +136,13 @@ def _suggest_unwrapping(data: Any, name: str, actions: Mapping[str, Action]) -> 
     try:
         inner, command = unwrap_field(name, data, "LOG")
     except ValueError:
-        return "It holds a part of a step, as text that was cut off." if '"action"' in data else None
+        return (
+            "The field contains a step as JSON text, but the text is truncated."
+            if '"action"' in data
+            else None
+        )
     if isinstance(inner, dict) and isinstance(inner.get("action"), str) and inner["action"] in actions:
-        return f"It holds a step: take it out, as in {command}."
+        return f"The field contains a step: extract it, as in {command}."
     return None
 
 

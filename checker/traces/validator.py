@@ -175,7 +175,7 @@ class _Validator:
             return self._add_refusals(search, result)
         except OutOfBudget as error:
             return evolve(
-                result, notes=(*result.notes, f"why it is not explained is left out: {error.reason}")
+                result, notes=(*result.notes, f"the reason for the mismatch was not computed: {error.reason}")
             )
 
     def _add_refusals(self, search: Search, result: Validation) -> Validation:
@@ -202,5 +202,5 @@ class _Validator:
         untimed = next((event for event in events if event.time is None), None)
         if len(self.events) < 2 or untimed is None or not any("time" in event.line.data for event in events):
             return
-        lacks = "has text there" if "time" in untimed.line.data else "has none"
-        yield f"`time` orders nothing here, since {untimed.line} {lacks}"
+        lacks = "has a non-numeric `time`" if "time" in untimed.line.data else "has no `time`"
+        yield f"`time` is not used to order the lines, since {untimed.line} {lacks}"

@@ -67,4 +67,6 @@ def test_links_with_order_deliver_the_first_message_first() -> None:
     for _ in range(2):
         view = explorer.look({"run": view["run"], "take": step(view, "n1", "election")})
     ready = [(one["to"], one["waits"]) for one in view["steps"]["messages"]]
-    assert ready == [(to, waits) for to in ("n2", "n3") for waits in ("", "an earlier message comes first")]
+    assert ready == [
+        (to, waits) for to in ("n2", "n3") for waits in ("", "an earlier message must be delivered first")
+    ]

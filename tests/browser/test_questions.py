@@ -64,8 +64,8 @@ def test_a_search_that_was_stopped_excludes_nothing() -> None:
 def test_a_search_without_time_promises_no_more_steps_than_its_bounds_allow() -> None:
     """With one message under way, two servers cannot both ask for votes: no depth excludes what follows from that."""
     for spec, constants, said in (
-        ("raft", ("max_in_flight=1",), "violate nothing within the bounds of this model."),
-        ("paxos", (), "violate nothing."),
+        ("raft", ("max_in_flight=1",), "steps within the bounds of this model."),
+        ("paxos", (), "steps."),
     ):
         game = explorer_of(spec, *constants).get_simulator(LinkedTrace())
         hunt = BackgroundSearch(game.model, game.follow(()).states, max_states=200)

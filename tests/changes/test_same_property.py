@@ -292,7 +292,7 @@ def test_no_line_of_a_lost_refinement_ends_at_its_colon(tmp_path: Path) -> None:
     base = (("by <= 3", "by <= 2"),)
     difference = climb(tmp_path, ("None if s.k >= 2", "State(0) if s.k >= 2"), base=base)
     lines = render(difference, width=200).splitlines()
-    assert "and it would lead elsewhere:" in map(str.strip, lines)
+    assert "and it would lead to a different state:" in map(str.strip, lines)
     indents = [len(line) - len(line.lstrip()) for line in (*lines, "")]
     assert all(indents[index + 1] > indents[index] for index, line in enumerate(lines) if line.endswith(":"))
 

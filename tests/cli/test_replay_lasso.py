@@ -50,7 +50,10 @@ def test_the_loop_that_is_shown_has_the_recorded_steps(quorate, lock, recorded):
 def test_a_lasso_that_is_no_longer_fair_says_what_it_breaks(quorate, specs, recorded):
     """With strong fairness, the lasso is still a behaviour, and refutes nothing."""
     result = quorate("replay", f"{specs / 'lock.py'}:PatientLock", recorded)
-    assert "`served` is false of this behaviour, but it is not fair, so it does not count" in result.stdout
+    assert (
+        "`served` is false of this behaviour, but the behaviour is unfair, so it is not a counterexample"
+        in result.stdout
+    )
     assert "it breaks strong fairness of grant(c" in result.stdout
     assert result.exit_code == 0
 
@@ -170,7 +173,10 @@ def test_a_lasso_that_breaks_abstract_fairness_is_false_and_fair(quorate, specs,
 def test_a_lasso_that_the_model_forbids_does_not_refute_its_refinement(quorate, specs, tmp_path):
     """What stops at once is not fair to a battery that is charged."""
     result = replayed(quorate, specs, tmp_path, "IdleBattery", "Battery")
-    assert "`as_light` is false of this behaviour, but it is not fair, so it does not count" in result.stdout
+    assert (
+        "`as_light` is false of this behaviour, but the behaviour is unfair, so it is not a counterexample"
+        in result.stdout
+    )
     assert "it breaks weak fairness of charges" in result.stdout
 
 

@@ -312,7 +312,7 @@ def test_long_values_are_shortened_and_still_differ(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("content", "advice"),
     [
-        (gzip.compress(read_back(JSON_EVENT % 1).encode())[:-20], "cut off or damaged"),
+        (gzip.compress(read_back(JSON_EVENT % 1).encode())[:-20], "truncated or corrupt"),
         (gzip.compress(b"\n" * (2 << 20)), "Record a shorter run"),
         (b"process,type,f,value\n0,invoke,write," + b"x" * 200_000, "A cell may have 131,072 characters"),
     ],

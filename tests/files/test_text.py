@@ -86,7 +86,7 @@ def test_what_is_no_text_is_refused_with_the_reason(tmp_path: Path, content: byt
     problem = refused.value.problem
     assert problem.code == "some/code"
     if words in ("ended before", "Unknown compression method"):
-        assert "cut off or damaged" in problem.instead
+        assert "truncated or corrupt" in problem.instead
     else:
         assert problem.instead == "Give another one."
 

@@ -313,4 +313,4 @@ def test_a_bank_that_forgets_what_it_waits_for_is_not_explained() -> None:
             banks.journal.logs[RM(2)] = [*log[:place], evolve(noted, forgotten=(noted.instance,))]
     found = validate(TWO.protocol, banks.journal.logs)
     assert isinstance(found, Unexplained)
-    assert "which still waits" in found.why
+    assert "which still has a pending timer" in found.why

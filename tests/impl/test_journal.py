@@ -296,9 +296,9 @@ def test_instances_begin_with_their_start_and_only_then(tmp_path: Path) -> None:
     assert len(starts) == 2
     for place in starts:
         without = judged(log[:place] + log[place + 1 :])
-        assert (without.place, "not with its start" in without.why) == (place, True)
+        assert (without.place, "instead of a start event" in without.why) == (place, True)
         again = judged(log[: place + 1] + log[place:])
-        assert (again.place, "starts again" in again.why) == (place + 1, True)
+        assert (again.place, "starts a second time" in again.why) == (place + 1, True)
 
 
 @pytest.mark.slow

@@ -116,5 +116,5 @@ def test_a_folder_that_cannot_be_written_is_replaced_by_a_temporary_one(
 def test_a_compiler_that_does_not_work_is_told(folder: Path, command: str) -> None:
     """Whether it complains or makes nothing."""
     broken = Compiler((command,), f"/bin/{command}")
-    with pytest.raises(CallError, match="does not compile the generated code"):
+    with pytest.raises(CallError, match="failed to compile the generated code"):
         cache.library(TEXT, "model", broken)

@@ -98,7 +98,7 @@ def test_text_that_does_not_compile_is_reported_with_its_first_errors(tmp_path: 
 def test_a_library_that_is_none_is_told(tmp_path: Path) -> None:
     """As for another processor, or from a folder from which nothing may run."""
     (tmp_path / "model.so").write_text("no library")
-    with pytest.raises(CallError, match="does not load") as raised:
+    with pytest.raises(CallError, match="cannot be loaded") as raised:
         load(tmp_path / "model.so")
     assert "QUORATE_CACHE" in raised.value.problem.instead
 
@@ -147,7 +147,7 @@ def test_a_program_that_the_system_cannot_run_compiles_nothing(tmp_path: Path) -
     foreign = tmp_path / "cc"
     foreign.write_bytes(b"\x7fELF for a processor that nobody has")
     foreign.chmod(0o755)
-    assert "It compiles no program at all." in told(Compiler((str(foreign),), str(foreign)))
+    assert "The compiler fails even on a trivial program." in told(Compiler((str(foreign),), str(foreign)))
 
 
 def test_flags_in_any_encoding_are_passed_on(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

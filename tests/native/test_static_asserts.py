@@ -50,8 +50,8 @@ def test_what_is_the_same_compiles() -> None:
 @pytest.mark.parametrize(
     ("fields", "said"),
     [
-        ((Y, X, Z), "here.Point has y at another place"),
-        ((X, Y, ("z", ctypes.c_uint16)), "here.Point has z at another place"),
+        ((Y, X, Z), "here.Point has y at a different offset"),
+        ((X, Y, ("z", ctypes.c_uint16)), "here.Point has z at a different offset"),
         ((X, Y), "here.Point lacks a field"),
     ],
     ids=["moved", "narrower", "missing"],

@@ -229,7 +229,10 @@ class Rewires(Rises):
 @pytest.mark.parametrize("model", [Rises(top=9), Rewires()], ids=repr)
 def test_a_proof_that_is_not_cross_checked_says_so(model: Rises) -> None:
     result = prove(model, any_size=True, deadlock=False)
-    assert "not cross-checked by a search: no larger instance is allowed and small enough." in result.notes
+    assert (
+        "not cross-checked by a search: no larger instance is both valid and small enough to search."
+        in result.notes
+    )
 
 
 @frozen
@@ -257,7 +260,7 @@ def test_an_encoding_that_overlooks_an_exception_is_an_internal_error(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setitem(HANDLERS, nodes.Less, lambda *_: TRUE)
-    with pytest.raises(InternalError, match="nothing raises, but with nodes=3"):
+    with pytest.raises(InternalError, match="no step raises an error, but one does with nodes=3"):
         prove(BoundaryRaises(), any_size=True)
 
 

@@ -103,7 +103,7 @@ def test_a_condition_that_can_be_satisfied_is_a_fault_of_ours(tmp_path: Path) ->
             "ring",
             timeout_s=20.0,
             stopped=None,
-            told=lambda done: None,
+            on_progress=lambda done: None,
         )
         return [answer.status for _, answer in second.answers]
 

@@ -72,7 +72,7 @@ def test_what_is_not_known_is_not_true() -> None:
     """A budget that ran out is no pass."""
     assert not check(RIGHT, max_states=5)
     assert not Verdict(Evidence.SAMPLED)
-    assert not LibraryResult("it", None, "the manifest lacks it")
+    assert not LibraryResult("it", None, "the model is not listed in the manifest")
     assert LibraryResult("it", None, None)
 
 

@@ -102,7 +102,7 @@ def test_a_budget_that_ran_out_is_not_as_expected() -> None:
 def test_a_model_that_the_manifest_lacks_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     """Nothing is taken for granted."""
     monkeypatch.setattr(everything, "expected_of", lambda *_: None)
-    assert {one.difference for one in check_all()} == {"the manifest lacks it"}
+    assert {one.difference for one in check_all()} == {"the model is not listed in the manifest"}
 
 
 @pytest.mark.slow

@@ -127,7 +127,7 @@ def test_a_behaviour_that_stops_is_not_said_to_come_again(engine: str) -> None:
     prop = judged(run(model, engine))["asked"]
     assert prop.trace is not None
     assert prop.trace.stops
-    assert prop.why == ("`s.n == 2` is not true from some time on: it is false in state 0, where it stops",)
+    assert prop.why == ("`s.n == 2` never becomes permanently true: it is false in state 0, where it stops",)
 
 
 def test_a_behaviour_that_goes_round_is_said_to_come_again() -> None:

@@ -107,8 +107,8 @@ def test_what_is_left_out_is_told(validate: Callable[[bytes], Result]) -> None:
     marked = [{"level": "info", **line} for line in LINES]
     told = " ".join(validate((others + lines(marked)).encode()).stdout.split())
     assert "1 line of" in told
-    assert "without an object; the first is line 1: listening on :80" in told
-    assert 'about no step; the first is line 2: {"level": "info", "msg": "ready"}' in told
+    assert "without a JSON object; the first is line 1: listening on :80" in told
+    assert 'not describing a step; the first is line 2: {"level": "info", "msg": "ready"}' in told
     assert "left out: `level`, unknown to the spec" in told
 
 
@@ -116,13 +116,16 @@ COMMITS = '{"action": "tm_commits"}\n'
 REFUSED = {
     # what stands in the log: what the message says, with its place
     COMMITS + '2026 F {"action": "tm_com\n': (":2:", "holds no JSON object"),
-    COMMITS + 'mits", "state": {"decision": "COMMIT"}}\n': (":2:", "seems to hold a part of one"),
-    COMMITS + "\0\0\0\0": (":2:", "as a crash of the machine leaves them"),
+    COMMITS + 'mits", "state": {"decision": "COMMIT"}}\n': (
+        ":2:",
+        "seems to contain a truncated JSON object",
+    ),
+    COMMITS + "\0\0\0\0": (":2:", "contains NUL bytes"),
     COMMITS + "{'action': 'tm_commits'}": (":2:", "this is how Python prints values"),
     "{'action': 'tm_commits'}": (":1:", "json.dumps"),
-    '{"action": "tm_commits"} and more\n': (":1:26", "something else follows it"),
-    '[{"action": "tm_commits"},\n': (":2:", "has no end"),
-    '[{"action": "tm_commits"}]\nstopped\n': (":2:", "something else follows the array"),
+    '{"action": "tm_commits"} and more\n': (":1:26", "there is unexpected text after the JSON object"),
+    '[{"action": "tm_commits"},\n': (":2:", "is not closed"),
+    '[{"action": "tm_commits"}]\nstopped\n': (":2:", "there is unexpected text after the JSON array"),
     '[\n  {\n    "action": "tm_comits"\n  }\n]': (":3:15", "no action"),
     '{\n  "action": "tm_commits",\n  "state": {\n    "decison": null\n  }\n}': (":4:5", "no field `decison`"),
     '{"Action": "tm_commits"}': (":1:2", "Did you mean `action`?"),
@@ -170,7 +173,7 @@ def test_the_lines_of_several_containers_may_interleave(validate: Callable[[byte
     banks = [line for line in LINES if line not in manager]
     found = validate((lines(manager, "manager-1  | ") + lines(banks, "bank-1     | ")).encode())
     assert found.exit_code == 0, found.output
-    assert "has the lines of 2 containers" in " ".join(found.stdout.split())
+    assert "mixes lines from 2 containers" in " ".join(found.stdout.split())
     assert validate((lines(manager) + lines(banks)).encode()).exit_code == 1
 
 
@@ -199,5 +202,5 @@ def test_what_json_lacks_does_no_harm_beside_a_step(tmp_path: Path) -> None:
     (line,) = read_log(str(file)).lines
     assert line.data["action"] == "tm_commits"
     file.write_text('{"action": "tm_commits", "arguments": {"rm": NaN}}\n')
-    with pytest.raises(CallError, match="NaN is no number of JSON"):
+    with pytest.raises(CallError, match="NaN is not a valid JSON number"):
         read_log(str(file))

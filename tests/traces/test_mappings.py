@@ -79,7 +79,7 @@ def test_a_log_may_have_other_lines_and_a_mark(validate: Validate, tmp_path: Pat
     [
         (lambda number, line: number > 505, "which has entries already"),
         (lambda number, line: number > 100, "the trace begins after the first start"),
-        (lambda number, line: '"nid":"2","state"' not in line, "no line is of node 2"),
+        (lambda number, line: '"nid":"2","state"' not in line, "no line from node 2"),
     ],
 )
 def test_a_trace_that_lacks_lines_is_not_judged(

@@ -101,7 +101,7 @@ def test_several_logs_interleave_in_any_way_unless_times_order_them(validate: Va
     assert validate("two-phase-commit", *early, options="-c rms=2").exit_code == 1
     partly = timed(manager, 1), "\n".join(others[1:3])
     found = validate("two-phase-commit", *partly, options="-c rms=2")
-    assert "`time` orders nothing here, since log2.jsonl:1 has none" in found.stdout
+    assert "`time` is not used to order the lines, since log2.jsonl:1 has no `time`" in found.stdout
     assert found.exit_code == 0
 
 

@@ -6,7 +6,7 @@ const place = document.getElementById("exercise");
 const id = new URLSearchParams(location.search).get("exercise");
 
 const HOW = {
-  predict: "Type the value as the page shows values.",
+  predict: "Type the value in the notation that this page uses.",
   reach: "Take the steps below. Then submit the trace.",
   "too late": "Step through the trace, and type the number of the step.",
   mend: "Complete the program, then submit it.",
@@ -37,7 +37,7 @@ async function show() {
       const found = await judge(id, exercise.kind === "reach" ? "#run=" + run : answer.value);
       said.replaceChildren(
         h("p", { class: "verdict " + (found.right ? "good" : "bad") }, found.right ? "Right" : "Not yet"),
-        h("p", {}, found.right || exercise.kind !== "predict" ? found.said + "." : "Take the step below, and look."),
+        h("p", {}, found.right || exercise.kind !== "predict" ? found.said + "." : "Take the step below to see what happens."),
         found.run ? h("p", {}, h("a", { href: "#run=" + found.run }, "Show the trace")) : "",
       );
     } catch (error) {

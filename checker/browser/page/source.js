@@ -10,7 +10,7 @@ export async function ask(question, data) {
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify(data || {}),
   }).catch(() => null);
-  if (!answer) throw { what: "the explorer does not answer", why: "Its command has ended.", instead: "Start it again, and reload this page: the URL contains the trace." };
+  if (!answer) throw { what: "the explorer's server is not responding", why: "The command that started it has exited.", instead: "Start it again, and reload this page: the URL contains the trace." };
   if (answer.ok) return answer.json();
   if (answer.status === 422) throw (await answer.json()).error;
   throw { what: await answer.text(), why: "", instead: "" };

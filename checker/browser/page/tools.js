@@ -74,7 +74,7 @@ function forbiddenPart(act) {
   const { forbidden } = asked;
   return tool(
     "forbidden",
-    "What cannot happen here, and why",
+    "Disabled steps and their guards",
     (event) => event.target.open && act.forbidden(),
     !forbidden && h("p", { class: "faint" }, "Evaluating the guards …"),
     forbidden && !forbidden.length && h("p", { class: "faint" }, "No step is disabled here."),

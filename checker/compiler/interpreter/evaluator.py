@@ -300,7 +300,7 @@ def _make_tuple(evaluator: Evaluator, node: nodes.MakeTuple | nodes.MakeSeq) -> 
 
 
 def _item(evaluator: Evaluator, node: nodes.Item) -> Evaluate:
-    items, get = evaluator.compile(node.tuple), operator.itemgetter(node.place)
+    items, get = evaluator.compile(node.tuple), operator.itemgetter(node.position)
     return lambda env: get(items(env))
 
 

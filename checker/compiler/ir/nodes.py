@@ -238,10 +238,10 @@ class MakeTuple(_Node):
 
 @frozen
 class Item(_Node):
-    """Read the item of a fixed-length tuple at the constant, zero-based index `place`."""
+    """Read the item of a fixed-length tuple at the constant, zero-based index `position`."""
 
     tuple: Expr
-    place: int
+    position: int
 
 
 @frozen

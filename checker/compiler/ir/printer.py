@@ -401,7 +401,7 @@ HANDLERS: dict[type[Any], Handler] = {
     nodes.As: lambda p, n: (SUM, (p.operand(n.value, PRODUCT), f" as {_format_type(n.type)}")),
     nodes.Coerce: _coerce,
     nodes.MakeTuple: _make_tuple,
-    nodes.Item: lambda p, n: (POSTFIX, (p.operand(n.tuple, POSTFIX), f".{n.place}")),
+    nodes.Item: lambda p, n: (POSTFIX, (p.operand(n.tuple, POSTFIX), f".{n.position}")),
     nodes.MakeSeq: lambda p, n: (ATOM, bracket("[", p.operands(n.items), "]")),
     nodes.Concat: lambda p, n: p.chain("++", SUM, n.parts),
     nodes.Index: _get,

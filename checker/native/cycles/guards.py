@@ -77,7 +77,7 @@ def pack_fairness(view: GraphView, fair: Iterable[Constraint], *strengths: Stren
 def _word(number: int, first: int, words: int) -> int:
     """Return the index of the word that holds bit `number`, in a field of `words` words starting at `first`."""
     if number >= words * 64:
-        raise InternalError(f"bit {number} is asked for, and the graph has {words * 64}")
+        raise InternalError(f"bit {number} is out of range: the graph's labels have {words * 64} bits")
     return first + number // 64
 
 

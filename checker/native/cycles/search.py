@@ -244,7 +244,7 @@ def _build_query(
             "temporal/too-large",
             f"the automaton of this formula has {automaton.sets} acceptance sets, one per eventuality, "
             f"but the native engine supports at most {MAX_SETS}",
-            why="A loop has to go through each of them.",
+            why="The loop of a counterexample must visit every acceptance set.",
             instead="Split the property into several; give fairness with weakly_fair and strongly_fair at "
             "the top level, where it needs no sets.",
         )

@@ -322,7 +322,7 @@ def _tuple_value(body: Body, node: MakeTuple) -> Value:
 def _item(body: Body, node: Item) -> Value:
     value = body.emit_value(node.tuple)
     assert isinstance(node.tuple.type, TupleType)
-    return value.parts[node.place] if value.parts else body.types.tuple_item(value, node.place)
+    return value.parts[node.position] if value.parts else body.types.tuple_item(value, node.position)
 
 
 VALUES: dict[type[Any], Callable[[Body, Any], Value]] = {

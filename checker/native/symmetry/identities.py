@@ -44,7 +44,7 @@ class Identities:
     def start(self, sort: FiniteType) -> int:
         """Return the index of the first member of a sort."""
         if sort not in self._starts:
-            raise InternalError(f"{sort} is not in the group")
+            raise InternalError(f"{sort} is not in the symmetry group")
         return self._starts[sort]
 
     def index(self, sort: FiniteType, number: str) -> str:

@@ -40,7 +40,7 @@ def emit_symmetry(layouts: Layouts, state: RecordType, sorts: Sequence[SortType]
     sort_names = ", ".join(str(sort) for sort in sorts)
     lines = [
         f"/* The identities that may be exchanged, those of {sort_names}:",
-        " * the place of the first of its sort for each. */",
+        " * for each, the index of the first member of its sort. */",
         f"static const Place identity_start[IDENTITIES] = {{ {starts} }};\n",
     ]
     bit_columns = find_columns(layouts, identities, state)

@@ -290,7 +290,7 @@ def _make_tuple(m: Evaluator, node: nodes.MakeTuple, env: Environment) -> Value:
 
 
 def _item(m: Evaluator, node: nodes.Item, env: Environment) -> Value:
-    return expect(Items, m.value(node.tuple, env)).items[node.place]
+    return expect(Items, m.value(node.tuple, env)).items[node.position]
 
 
 SCALARS: dict[type[Expr], Handler] = {

@@ -103,5 +103,5 @@ def _parse_outcome(code: int, output: str, memory_mb: int) -> tuple[Status, str]
         return "unknown", f"the solver ended with exit code {code}"
     first, _, rest = output.partition(" ")
     if first not in _ANSWERS or (rest and first != "unknown"):
-        return "unknown", f"the solver said: {output or 'nothing'}"
+        return "unknown", f"unexpected solver output: {output or 'nothing'}"
     return _ANSWERS[first], (rest or "it gave no reason") if first == "unknown" else ""

@@ -44,7 +44,7 @@ def _limit_resources(memory: int) -> str:
     try:
         import resource
     except ImportError:
-        return "Python has no module `resource` here"
+        return "Python's `resource` module is not available on this platform"
     _set_limit(resource, "RLIMIT_STACK", _STACK)  # if this fails, a deep formula is reported as a crash
     return _set_limit(resource, "RLIMIT_AS", memory)
 

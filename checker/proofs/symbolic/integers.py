@@ -250,7 +250,7 @@ def between(c: Circuit, number: Number, low: int | None, high: int | None) -> Li
 def extreme(c: Circuit, which: Literal["min", "max"], numbers: Sequence[Number]) -> Number:
     """Return the minimum or maximum of one or more numbers."""
     if not numbers:
-        raise InternalError(f"the {which} of no numbers")
+        raise InternalError(f"cannot take the {which} of an empty list of numbers")
     distinct = list(dict.fromkeys(numbers))
     cases = [number for number in distinct if isinstance(number, Cases)]
     if len(cases) == len(distinct):
@@ -311,7 +311,7 @@ def _select_lit(c: Circuit, options: Sequence[tuple[Lit, Lit]]) -> Lit:
 def cases_of(c: Circuit, number: Number, low: int, high: int) -> dict[int, Lit]:
     """Return the condition for each value from `low` to `high`, in ascending order."""
     if high - low >= MAX_INDICES:
-        raise TooLarge(f"an integer is one of more than {MAX_INDICES:,} indices")
+        raise TooLarge(f"an index has more than {MAX_INDICES:,} possible values")
     conditions = (
         bit_vectors.to_cases(c, number.bits, low, high)
         if isinstance(number, Bits)

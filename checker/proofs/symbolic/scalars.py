@@ -160,7 +160,7 @@ def _coerce(m: Evaluator, node: nodes.Coerce, value: Value) -> Value:
 
 
 def _item(_: Evaluator, node: nodes.Item, value: Product) -> Value:
-    return value.parts[node.place]
+    return value.parts[node.position]
 
 
 BINARY = operand_fields("left", "right")

@@ -74,7 +74,7 @@ def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
     lines = ["no action is enabled here for any arguments, and the state is not declared @final:"]
     for action in declaration.actions:
         if any(not parameter.over_type for parameter in action.parameters):
-            lines.append(f"  {action.name}: there is nothing for it to range over, or its guard is false")
+            lines.append(f"  {action.name}: a parameter has no possible value, or its guard is false")
             continue
         arguments = tuple(next(iter(p.type.members()), None) for p in action.parameters)
         guard = explain_disabled(declaration, action, state, arguments)
@@ -102,7 +102,7 @@ def diagnose_disabled(
         if outcome is not None and not outcome.returned:
             return Disabled(("not enabled: it ends without returning anything; is a `return` missing?",))
         if outcome is not None and outcome.value is not None:
-            return Disabled(("a fault, which the bounds rule out here",))
+            return Disabled(("a fault action, which the model's bounds rule out in this state",))
         if outcome is None or not outcome.tests:
             return Disabled(("not enabled",))
         guard = outcome.tests[-1]

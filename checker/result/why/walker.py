@@ -263,7 +263,7 @@ class Walker:
                     return Reason(self.text(node), stops_at, bindings, parts=parts)
         finally:
             self.local = saved_locals
-        note = "there is nothing to range over" if count == 0 else f"of {count} tried"
+        note = "the collection is empty" if count == 0 else f"of {count} tried"
         return Reason(self.text(node), not stops_at, note=note)
 
     def assignments(self, generators: list[ast.comprehension]) -> Iterator[tuple[tuple[str, Any], ...]]:

@@ -29,7 +29,7 @@ def abstract_of(declaration: Declaration, refinement: Refinement) -> Declaration
         raise SpecError(
             "refinement/not-a-model",
             f"`{refinement.name}` of `{declaration.name}` refines `{name}`, which is not a model",
-            why="A refinement mapping leads to the states of another model, a frozen class derived from Model.",
+            why="A refinement mapping returns a state of another model, a frozen class derived from Model.",
             instead="Name the class of the abstract model: @refines(Consensus).",
             at=source.at_function(refinement.function),
         )
@@ -118,7 +118,7 @@ def _check_return_type(declaration: Declaration, refinement: Refinement, abstrac
     state = abstract.state.cls.__name__
     raise SpecError(
         "refinement/result",
-        f"`{refinement.name}` of `{declaration.name}` leads to {annotation} by its annotation, and should lead to "
+        f"`{refinement.name}` of `{declaration.name}` is annotated to return {annotation}, but should return "
         f"`{state}`",
         why=f"`{state}` is the state of `{abstract.name}`, the model that it refines.",
         instead=f"Write def {refinement.name}(self, s: {declaration.state}) -> {state}.",

@@ -85,7 +85,9 @@ def explain_refinement(mapping: Mapping, behaviour: Sequence[Move]) -> list[str]
     assert move.action is not None
     action = mapping.declaration.actions[move.action]
     step = f"step {len(behaviour) - 1}, {_format_call(action, move.arguments)}"
-    lines = [f"no step of {mapping.abstract.name} does what {step}, does to the abstract state:"]
+    lines = [
+        f"no step of {mapping.abstract.name} matches the change that {step}, makes to the abstract state:"
+    ]
     lines += [f"  {line}" for line in _format_changes(changes(before, after))]
     near = _nearest(mapping, before, after)
     if not near:
@@ -97,11 +99,11 @@ def explain_refinement(mapping: Mapping, behaviour: Sequence[Move]) -> list[str]
 
 def _explain_initial_state(mapping: Mapping, state: State) -> list[str]:
     image = mapping.image(state)
-    lines = [f"the initial state is mapped to no initial state of {mapping.abstract.name}"]
+    lines = [f"the initial state does not map to an initial state of {mapping.abstract.name}"]
     starts = islice(mapping.system.initial(), MAX_TRIED)
     nearest = min((changes(start, image) for start in starts), key=len, default=None)
     if nearest:
-        lines.append("from the nearest one it differs in:")
+        lines.append("it differs from the nearest initial state in:")
         lines += [f"  {line}" for line in _format_changes(nearest)]
     return lines
 
@@ -189,7 +191,7 @@ def _describe_near_miss(mapping: Mapping, near: _NearMiss, before: State, after:
         names = [parameter.name for parameter in near.action.parameters]
         fixed = [(n, v) for n, v in zip(names, near.arguments, strict=True) if n != near.empty]
         label = call(near.action.name, fixed)
-        lines = [f"nearest is {label}: not enabled, since there is nothing for `{near.empty}` to range over"]
+        lines = [f"nearest is {label}: not enabled, since `{near.empty}` has no possible value"]
         guards = explain_disabled(mapping.abstract, near.action, before, near.arguments)
         if (
             len(guards) > 1
@@ -198,14 +200,14 @@ def _describe_near_miss(mapping: Mapping, near: _NearMiss, before: State, after:
         ):
             lines += [f"  and {guards[0]}", *[f"    {line}" for line in guards[1:]]]
     elif near.enabled:
-        lines = [f"nearest is {_format_call(near.action, near.arguments)}, which leads elsewhere:"]
+        lines = [f"nearest is {_format_call(near.action, near.arguments)}, which leads to a different state:"]
         return [*lines, *[f"  {line}" for line in _format_changes(changes(before, near.result))]]
     else:
         guard = explain_disabled(mapping.abstract, near.action, before, near.arguments)
         lines = [f"nearest is {_format_call(near.action, near.arguments)}: {guard[0]}"]
         lines += [f"  {line}" for line in guard[1:]]
     if near.distance:
-        lines.append("  and it would lead elsewhere:")
+        lines.append("  and it would lead to a different state:")
         lines += [f"    {line}" for line in _format_changes(changes(before, near.result))]
     return lines
 

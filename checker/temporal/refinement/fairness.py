@@ -135,7 +135,7 @@ def fairness_formulas(mapping: Mapping) -> tuple[tuple[str, Formula[Any]], ...]:
 
     Raises SpecError if the abstract model's fairness is invalid.
     """
-    return tuple((assumption.title, kept.said) for assumption, kept in _abstract_fairness(mapping))
+    return tuple((assumption.title, kept.formula) for assumption, kept in _abstract_fairness(mapping))
 
 
 def _abstract_fairness(mapping: Mapping) -> Iterator[tuple[Assumption, AbstractFairness]]:
@@ -197,7 +197,7 @@ def without_fairness(
             parts.append(refinement)
             continue
         parts.append(refinement.steps)
-        kept = f"that the fairness of {mapping.abstract.name} is kept"
+        kept = f"which states that the fairness of {mapping.abstract.name} is preserved"
         text = f"left out: `{refinement.name}{FAIRNESS}`, {kept}; {why}."
         notes.append(Diagnostic(NoteCode.PROPERTIES_SKIPPED, text, name=refinement.name))
     return tuple(parts), tuple(notes)

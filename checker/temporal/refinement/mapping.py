@@ -15,7 +15,7 @@ from typing import Any
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Arguments, Predicate, State
 from checker.frontend.declarations import Declaration, Refinement
-from checker.temporal.refinement import faults
+from checker.temporal.refinement import errors
 
 MAX_IMAGES = 100_000
 """Maximum number of cached results of the refinement mapping. A full cache is cleared."""
@@ -82,18 +82,18 @@ class Mapping:
             twice = self._runs <= ALWAYS_TWICE or not self._runs & SAMPLE_MASK
             again = function(model, state) if twice else value
         except Exception as error:
-            raise faults.raised(self.declaration, self.refinement, error, state) from error
+            raise errors.raised(self.declaration, self.refinement, error, state) from error
         if again != value:
-            raise faults.nondeterministic(self.declaration, self.refinement, state)
+            raise errors.nondeterministic(self.declaration, self.refinement, state)
         if type(value) is not self.abstract.state.cls:
-            raise faults.wrong_class(self.declaration, self.refinement, self.abstract, value, state)
+            raise errors.wrong_class(self.declaration, self.refinement, self.abstract, value, state)
         try:
             hash(value)
             fault = self.system.fault(value, None)
         except TypeError:
-            raise faults.mutable(self.declaration, self.refinement, value, state) from None
+            raise errors.mutable(self.declaration, self.refinement, value, state) from None
         if fault is not None:
-            raise faults.outside(self.declaration, self.refinement, self.abstract, fault, state)
+            raise errors.outside(self.declaration, self.refinement, self.abstract, fault, state)
         return value
 
     # -- abstract steps --

@@ -178,7 +178,10 @@ class _RefinementCompiler:
         ):
             within = both([part for part in (self._within(here), self._within(there)) if part is not YES])
             condition = If(
-                within, condition, Stuck("the mapping leaves the abstract types", type=BOOL), type=BOOL
+                within,
+                condition,
+                Stuck("the mapped state is outside the types of the abstract model", type=BOOL),
+                type=BOOL,
             )
         second = Let(THERE, Call(mapping.name, (after,), type=there.type), condition, type=BOOL)
         body = Let(HERE, Call(mapping.name, (before,), type=here.type), second, type=BOOL)
@@ -205,7 +208,7 @@ class _RefinementCompiler:
                     raise subset_error(
                         "subset/refinement",
                         f"the constant `{node.name}` of `{self._abstract.name}` holds a member of a sort",
-                        "Generated code has no way to name one.",
+                        "Generated code cannot refer to a specific member of a sort.",
                         "Check it with --engine python.",
                         self._at,
                     )

@@ -108,7 +108,8 @@ def prepare_refinements(declaration: Declaration, chosen: Sequence[Refinement]) 
         if time.monotonic() > until:
             raise OutOfBudget(
                 Diagnostic(
-                    StopReason.PHASE_TIME_LIMIT, f"CPython checks them for at most {INITIAL_STATES_S:g} s"
+                    StopReason.PHASE_TIME_LIMIT,
+                    f"CPython checks initial states for at most {INITIAL_STATES_S:g} s",
                 )
             )
 
@@ -129,7 +130,7 @@ def _provable(declaration: Declaration, refinement: Refinement) -> tuple[Refinem
     mapping = Mapping(declaration, refinement, abstract_of(declaration, refinement))
     if refinement.steps_only or not fairness_formulas(mapping):
         return refinement, None
-    kept = f"the fairness of {mapping.abstract.name} is kept"
-    evidence = f"Z3 proves steps, not that {kept}; `quorate check` decides it"
+    kept = f"the fairness of {mapping.abstract.name} is preserved"
+    evidence = f"Z3 proves only safety, not that {kept}; `quorate check` decides that"
     name, doc = f"{refinement.name}{FAIRNESS}", refinement.doc
     return refinement.steps, PropertyResult(name, "refinement", doc, Verdict(Evidence.UNKNOWN), evidence)

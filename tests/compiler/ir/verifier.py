@@ -430,8 +430,8 @@ def _make_tuple(node: nodes.MakeTuple) -> None:
 
 def _item(node: nodes.Item) -> None:
     items = check_type_class(node.tuple.type, TupleType, "the tuple").items
-    require(0 <= node.place < len(items), f"{node.tuple.type} has no item {node.place}")
-    check_exact_type(node, items[node.place])
+    require(0 <= node.position < len(items), f"{node.tuple.type} has no item {node.position}")
+    check_exact_type(node, items[node.position])
 
 
 # -- sequences ------------------------------------------------------------------------------------

@@ -26,7 +26,7 @@ KINDS = {
     "macOS": (REFUSES.format(error="ValueError"), "RLIMIT_AS cannot be set: current limit exceeds maximum limit"),
     "container": (REFUSES.format(error="OSError"), "RLIMIT_AS cannot be set: current limit exceeds maximum limit"),
     "no such limit": ("RLIM_INFINITY = -1", "RLIMIT_AS cannot be set: module 'resource' has no attribute 'RLIMIT_AS'"),
-    "Windows": ("raise ImportError", "Python has no module `resource` here"),
+    "Windows": ("raise ImportError", "Python's `resource` module is not available on this platform"),
 }  # fmt: skip
 
 

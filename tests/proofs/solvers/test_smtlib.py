@@ -128,7 +128,7 @@ def test_time_memory_and_nonsense_are_unknown_with_the_reason(
     starved = recheck(file, solver, memory_mb=10)
     assert (starved.status, bool(starved.reason)) == ("unknown", True)
     file.write_text("(assert (and")
-    assert recheck(file, solver).reason.startswith("the solver said: refused:")
+    assert recheck(file, solver).reason.startswith("unexpected solver output: refused:")
     file.write_text("(check-sat)(check-sat)" if solver == "cvc5" else "(assert nonsense)")
     assert recheck(file, solver).status == "unknown"
 

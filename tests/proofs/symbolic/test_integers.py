@@ -324,7 +324,7 @@ def test_the_total_of_nothing_is_0() -> None:
 
 def test_no_number_has_no_extreme() -> None:
     """The caller's fault, which is ours."""
-    with pytest.raises(InternalError, match="min of no numbers"):
+    with pytest.raises(InternalError, match="min of an empty list"):
         integers.extreme(Circuit(), "min", [])
 
 

@@ -132,7 +132,7 @@ WHY = {
         false: any(n in s.votes and n > 5 for n in s.log)   (of 3 tried)
     """,
     "none_there": """
-        false: any(n > 0 for n in s.log if n > 100)   (there is nothing to range over)
+        false: any(n > 0 for n in s.log if n > 100)   (the collection is empty)
     """,
     "for_all": """
         false: all(n < 7 for n in s.log)

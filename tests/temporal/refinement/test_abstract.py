@@ -118,7 +118,7 @@ def test_constants_are_given_as_expressions() -> None:
         ({"most": "most +"}, "bound/not-a-number", "cannot be evaluated"),
         ({"most": "5"}, "refinement/constant-outside-type", "is 5, not one of"),
         ({"sizes": True}, "refinement/sort-size", "`Node` has 3 members in `Made`, and 2 in `Above`"),
-        ({"result": Table}, "refinement/result", "leads to `Table`"),
+        ({"result": Table}, "refinement/result", "annotated to return `Table`"),
         ({"abstract": Needy}, "refinement/missing-constant", "gives no value for the constant `needed`"),
         ({"abstract": Number}, "refinement/not-a-model", "which is not a model"),
     ],

@@ -206,7 +206,7 @@ def test_a_proof_is_of_the_steps_and_leaves_fairness_unknown(model: Model, metho
     }
     assert {one.kind for one in found.properties} == {"refinement"}
     assert (found.verdict.evidence, found.exit_code) == (Evidence.UNKNOWN, 3)
-    assert "`quorate check` decides it" in found["as_light.fairness"].evidence
+    assert "`quorate check` decides that" in found["as_light.fairness"].evidence
 
 
 def test_whoever_asks_for_the_steps_alone_gets_them_proved() -> None:

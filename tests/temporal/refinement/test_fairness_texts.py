@@ -217,6 +217,6 @@ def test_abstract_fairness_that_asks_nothing_is_noted_in_words_of_the_spec(
     result, prop = found(model, name, engine)
     assert prop.holds
     assert [note for note in result.notes if "fair behaviour" in note] == [
-        f"in no fair behaviour are the steps of {asked} enabled infinitely often, so nothing tests that "
-        f"`{keeps}` keeps it."
+        f"in no fair behaviour are the steps of {asked} enabled infinitely often, so "
+        f"`{keeps}` satisfies this fairness condition vacuously."
     ]

@@ -88,7 +88,7 @@ def test_a_mapping_that_gives_no_abstract_state_is_a_mistake(function: Any, code
     assert raised.value.problem.code == code
     assert raised.value.problem.at is not None
     assert raised.value.problem.at.file == __file__
-    assert raised.value.problem.notes[0].startswith("It happened in the state Booked(")
+    assert raised.value.problem.notes[0].startswith("The mapping was applied to the state Booked(")
 
 
 @pytest.mark.slow

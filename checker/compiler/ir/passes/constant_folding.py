@@ -179,7 +179,7 @@ def _field(folder: _Folder, node: nodes.Field, facts: FactSet) -> Expr:
 def _item(folder: _Folder, node: nodes.Item, facts: FactSet) -> Expr:
     match node.tuple:
         case nodes.MakeTuple(items=items):
-            return _project(folder, node, items, node.place, facts)
+            return _project(folder, node, items, node.position, facts)
         case _:
             return node
 

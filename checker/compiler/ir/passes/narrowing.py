@@ -23,7 +23,7 @@ def path_of(node: Expr) -> str | None:
         case Field(record=inner, name=name):
             path = path_of(inner)
             return path and f"{path}.{name}"
-        case Item(tuple=inner, place=index):
+        case Item(tuple=inner, position=index):
             path = path_of(inner)
             return path and f"{path}.{index}"
         case Get(map=inner, key=key):

@@ -16,7 +16,7 @@ from checker.lang.types import Fault
 
 
 def _context_notes(state: State) -> tuple[str, ...]:
-    return (f"It happened in the state {show(state)}.",)
+    return (f"The mapping was applied to the state {show(state)}.",)
 
 
 def raised(declaration: Declaration, refinement: Refinement, error: Exception, state: State) -> Exception:
@@ -55,7 +55,7 @@ def wrong_class(
     return SpecError(
         "refinement/wrong-type",
         f"`{refinement.name}` returned {show(value)}, which is not a `{wanted}`",
-        why=f"It leads to the states of `{abstract.name}`.",
+        why=f"The mapping must return a state of `{abstract.name}`.",
         instead=f"Return {wanted}(...) in every case.",
         at=source.at_last_line(refinement.function, declaration.model, state),
         notes=_context_notes(state),
