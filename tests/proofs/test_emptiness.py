@@ -155,8 +155,8 @@ def test_a_proof_about_initial_states_only_says_so() -> None:
     result = prove(Asleep(), properties=["even", "cool"])
     assert result["cool"].verdict.evidence is Evidence.PROVED
     assert result.warnings == (
-        "no step leads from an initial state to another state within the bounds, so what is proved is about "
-        "initial states only.",
+        "no step leads from an initial state to another state within the bounds, so the proof covers "
+        "only the initial states.",
     )
 
 
