@@ -18,6 +18,7 @@ from checker.checking.one_check import run_check
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.selection import only_safety, select
 from checker.checking.task import checks_of as checks_of  # re-exported for backward compatibility
+from checker.diagnostics import Diagnostic
 from checker.explore.budget import Budget, ProgressSink
 from checker.explore.options import (
     CheckOptions,
@@ -199,24 +200,14 @@ def prove(
     """
     from checker.proofs.any_size import proof_for_any_size
     from checker.proofs.api import ProofRequest, proof_of
-    from checker.proofs.attempt import Method, Plan
+    from checker.proofs.attempt import Plan
     from checker.proofs.session import Session, memory_of
     from checker.temporal.refinement.step_property import prepare_refinements
 
-    require_choice("method", method, get_args(Method))
-    require_integer("depth", depth, 1)
-    require_integer("seed", seed)
-    require_number("timeout_s", timeout_s, 0)
-    require_number("query_timeout_s", query_timeout_s, 0)
+    _validate_proof_arguments(method, depth, seed, timeout_s, query_timeout_s)
     declaration = declare(model)
     lints = lint_warnings(declaration)
-    for choice in order_dependent_choices(declaration):
-        raise SpecError(
-            "subset/order",
-            choice,
-            why="A set has no order in the language, so a proof does not know which one is meant.",
-            instead="Let a parameter of the action range over them.",
-        )
+    _reject_order_dependence(declaration)
     selection = only_safety(
         select(declaration, properties, deadlock),
         properties,
@@ -240,9 +231,38 @@ def prove(
     )
     session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped)
     result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
+    result = _add_caveats(result, selection.notes, lints)
+    return _remember(flag_unexpected_pass(result, declaration))
+
+
+def _validate_proof_arguments(
+    method: str, depth: int | None, seed: int, timeout_s: float | None, query_timeout_s: float | None
+) -> None:
+    """Raise CallError if an argument of `prove` has the wrong type or is out of range."""
+    from checker.proofs.attempt import Method
+
+    require_choice("method", method, get_args(Method))
+    require_integer("depth", depth, 1)
+    require_integer("seed", seed)
+    require_number("timeout_s", timeout_s, 0)
+    require_number("query_timeout_s", query_timeout_s, 0)
+
+
+def _reject_order_dependence(declaration: Declaration) -> None:
+    """Raise SpecError if the spec depends on the iteration order of a set."""
+    for choice in order_dependent_choices(declaration):
+        raise SpecError(
+            "subset/order",
+            choice,
+            why="A set has no order in the language, so a proof does not know which one is meant.",
+            instead="Let a parameter of the action range over them.",
+        )
+
+
+def _add_caveats(result: Result, notes: Sequence[Diagnostic], lints: Sequence[Diagnostic]) -> Result:
+    """Add notes and lint warnings to a result. Warnings are listed among the notes too."""
     lints = locate(lints, result.places)
-    notes, warnings = (*result.notes, *selection.notes, *lints), (*result.warnings, *lints)
-    return _remember(flag_unexpected_pass(evolve(result, notes=notes, warnings=warnings), declaration))
+    return evolve(result, notes=(*result.notes, *notes, *lints), warnings=(*result.warnings, *lints))
 
 
 recent: list[Result] = []

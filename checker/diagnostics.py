@@ -8,12 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from enum import Enum
-from typing import TYPE_CHECKING, Any, Literal
+from typing import Any, Literal
 
-if TYPE_CHECKING:
-    from checker.lang.errors import Location
-
-Severity = Literal["error", "stop", "warning", "note"]
+from checker.lang.errors import Location, Severity
 
 
 class StopReason(Enum):
@@ -81,7 +78,11 @@ class NoteCode(Enum):
 
 Code = StopReason | WarningCode | NoteCode
 
-_SEVERITIES: dict[type[Code], Severity] = {StopReason: "stop", WarningCode: "warning", NoteCode: "note"}
+_SEVERITIES: dict[type[Code], Severity | Literal["stop"]] = {
+    StopReason: "stop",
+    WarningCode: Severity.WARNING,
+    NoteCode: Severity.NOTE,
+}
 
 
 class Diagnostic(str):
@@ -107,8 +108,8 @@ class Diagnostic(str):
         return Diagnostic, (self.code, str(self), self.at, self.name)
 
     @property
-    def severity(self) -> Severity:
-        """The severity, which follows from the code."""
+    def severity(self) -> Severity | Literal["stop"]:
+        """The severity of a warning or a note, or "stop" for a stop reason."""
         return _SEVERITIES[type(self.code)]
 
     def with_suffix(self, suffix: str) -> Diagnostic:

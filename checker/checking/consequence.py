@@ -7,6 +7,7 @@ counts states and not seconds, so it finds the same invariant on every machine.
 
 from __future__ import annotations
 
+import time
 from typing import Any, cast
 
 from attrs import evolve
@@ -30,8 +31,8 @@ def add_violated_invariant(model: Model[Any] | Declaration, result: Result, opti
     """Continue the search after a violation, and add an invariant that also fails to `result`.
 
     If several undecided invariants fail, the first one declared is chosen, because specs list their main
-    invariant first. The overall verdict and the state counts do not change. `options` has the engine and what
-    is left of the user's budget.
+    invariant first. The overall verdict and the state counts do not change, but the time includes this
+    search. `options` has the engine and what is left of the user's budget.
     """
     undecided = [
         prop.name
@@ -48,13 +49,16 @@ def add_violated_invariant(model: Model[Any] | Declaration, result: Result, opti
     # The first search never ran the spec in these states, and a function may not return there.
     watchdog = Watchdog(budget.timeout_s, options.stopped, (options.progress,))
     options = evolve(options, properties=undecided, budget=budget, keep_going=True, stopped=watchdog)
+    start = time.monotonic()
     try:
-        further = watchdog.run(lambda: run_check(model, options))
+        violated = watchdog.run(lambda: run_check(model, options)).violated
     except (SpecError, CallError):
-        return result  # an error beyond the violation must not hide the violation
-    if not further.violated:
+        violated = ()  # an error beyond the violation must not hide the violation
+    result = evolve(result, seconds=result.seconds + time.monotonic() - start)
+    if not violated:
         return result
-    harm = further.violated[0]
-    harm = evolve(harm, evidence=f"{harm.evidence}, found by searching past the first violation")
-    properties = tuple(harm if prop.name == harm.name else prop for prop in result.properties)
+    invariant = evolve(
+        violated[0], evidence=f"{violated[0].evidence}, found by searching past the first violation"
+    )
+    properties = tuple(invariant if prop.name == invariant.name else prop for prop in result.properties)
     return evolve(result, properties=properties)

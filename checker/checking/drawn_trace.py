@@ -64,12 +64,12 @@ class _DrawingHints:
         self.undrawn = ""
         self._late = False
 
-    def hint(self, name: str, number: int, ask: Callable[[], R]) -> R | None:
+    def hint(self, name: str, number: int, compute: Callable[[], R]) -> R | None:
         """Return the value of a drawing hook, or None if it fails."""
         if self._late:
             return None
         try:
-            return ask()
+            return compute()
         except Exception as error:
             where = "" if name == "lanes" else f"at step {number} "
             self.undrawn = self.undrawn or f"{where}`{name}` raised {said_where(error)}"

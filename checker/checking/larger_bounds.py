@@ -276,7 +276,7 @@ class _LargerBoundsSearch:
         notes = [
             note
             for note in result.notes
-            if note.severity == "note" and note.code is not NoteCode.SOMETIMES_SKIPPED
+            if isinstance(note.code, NoteCode) and note.code is not NoteCode.SOMETIMES_SKIPPED
         ]
         return evolve(
             result,

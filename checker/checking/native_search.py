@@ -34,7 +34,7 @@ NOT_READY = Diagnostic(
 
 RESTARTED = (
     "the search in {folder} was started again from the initial states: it was saved by a different version of "
-    "the spec or of Quorate, so its states cannot be reused."
+    "Quorate, so its states cannot be reused."
 )
 
 

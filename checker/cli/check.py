@@ -155,7 +155,7 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     for option in ("disk_limit", "keep_disk"):
         if given[option]:
             raise click.UsageError(f"--{option.replace('_', '-')} requires --disk or --resume")
-    asked = [(spec, given) for spec in specs] or requests(ctx, given)
-    if not asked:
+    selected = [(spec, given) for spec in specs] or requests(ctx, given)
+    if not selected:
         raise click.MissingParameter(ctx=ctx, param=ctx.command.params[0])
-    ctx.exit(run(asked))
+    ctx.exit(run(selected))

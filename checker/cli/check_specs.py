@@ -168,13 +168,13 @@ def _load_and_check(
             ray=RayOptions(options["ray"], options["ray_workers"]) if options["ray"] else None,
         )
         if result.violated and not watch.pressed:
-            result = _add_harm(model, result, options, watch, time.monotonic() - began)
+            result = _search_past_violation(model, result, options, watch, time.monotonic() - began)
     if cache is not None and not watch.pressed and _had_time(options["timeout"], time.monotonic() - began):
         cache.keep(result)
     return result, watch.pressed
 
 
-def _add_harm(
+def _search_past_violation(
     model: Any, result: Result, options: Mapping[str, Any], watch: Watch[Progress], elapsed_s: float
 ) -> Result:
     """Check whether a violation also leads to a broken invariant, and add that to the result.

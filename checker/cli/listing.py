@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     "--verbose", is_flag=True, help="Show the constants, properties and variants of every protocol."
 )
 def command(words: tuple[str, ...], verbose: bool) -> None:
-    """List the protocols in the library, one per line.
+    """List the protocols in the library.
 
     WORDs filter the list and show details: `quorate list paxos`, or `quorate list locks`. Each WORD must be the start of a
     word in a spec's name, family or description. A matching protocol is shown with all its variants. If only variants
@@ -51,9 +51,7 @@ def _group_by_family(protocols: Sequence[Match]) -> Iterator[tuple[str, Iterator
 
 
 def _render_overview(protocols: Sequence[Match], width: int, colour: bool) -> str:
-    """Format one line per protocol, with its description shortened to fit."""
-    from textwrap import shorten
-
+    """Format one entry per protocol. A long description wraps within its column."""
     from checker.lang.errors import counted
     from checker.library.search import description
     from checker.report.text import render_lines
@@ -64,9 +62,8 @@ def _render_overview(protocols: Sequence[Match], width: int, colour: bool) -> st
     for heading, members in _group_by_family(protocols):
         lines.append(line(heading, "bold"))
         for match in members:
-            name = f"  {match.entry.id:<{column}}  "
-            room = max(width - len(name), 1)
-            lines.append(line(name + shorten(description(match.entry), room, placeholder="…")))
+            text = f"{match.entry.id:<{column}}  {description(match.entry)}"
+            lines += wrapped(text, width, 2, hang=min(column + 2, width // 2))
     variants = {variant.id for match in protocols for variant in match.variants}
     footer = (
         f"{counted(len(protocols), 'protocol')} with {counted(len(variants), 'variant')}. "

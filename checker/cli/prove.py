@@ -114,18 +114,9 @@ def run(
     """Run the proof and return the exit code."""
     from checker.cli.output import Destination, prepare_folder
     from checker.cli.watch import watching_proof
-    from checker.library.constants import instantiate
-    from checker.library.discovery import find
 
-    if depth is not None and method == "induction":
-        raise click.UsageError("--depth goes with --method k-induction, bmc or auto")
-    if find_lemmas and method == "bmc":
-        raise click.UsageError("--find-lemmas goes with a proof by induction, not with --method bmc")
-    if any_size and (method in ("k-induction", "bmc") or depth is not None):
-        raise click.UsageError("--any-size proves by induction: leave out --method and --depth")
-    model = instantiate(find(spec), constants)
-    if any_size:
-        _require_free(model, constants)
+    _reject_conflicts(method, depth, find_lemmas=find_lemmas, any_size=any_size)
+    model = _load_model(spec, constants, any_size=any_size)
     destination = Destination(
         form, output, trace_file, strict=strict, strict_bounds=strict_bounds, reports=reports, verbose=verbose
     )
@@ -154,6 +145,27 @@ def run(
             stopped=watch.stopped,
         )
     return destination.write(result)
+
+
+def _reject_conflicts(method: str, depth: int | None, *, find_lemmas: bool | None, any_size: bool) -> None:
+    """Raise UsageError if an option does not apply to the proof method."""
+    if depth is not None and method == "induction":
+        raise click.UsageError("--depth goes with --method k-induction, bmc or auto")
+    if find_lemmas and method == "bmc":
+        raise click.UsageError("--find-lemmas goes with a proof by induction, not with --method bmc")
+    if any_size and (method in ("k-induction", "bmc") or depth is not None):
+        raise click.UsageError("--any-size proves by induction: leave out --method and --depth")
+
+
+def _load_model(spec: str, constants: tuple[str, ...], *, any_size: bool) -> Model[Any]:
+    """Load the spec and apply its constants."""
+    from checker.library.constants import instantiate
+    from checker.library.discovery import find
+
+    model = instantiate(find(spec), constants)
+    if any_size:
+        _require_free(model, constants)
+    return model
 
 
 def _require_free(model: Model[Any], constants: tuple[str, ...]) -> None:

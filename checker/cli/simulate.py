@@ -10,10 +10,13 @@ import click
 from checker.cli import options
 
 if TYPE_CHECKING:
+    from checker.cli.output import Destination
     from checker.explore.options import CheckOptions
     from checker.lang.model import Model
     from checker.result.result import Result
     from checker.result.trace import Trace
+
+DIAGRAM_FORMATS = ("mermaid", "svg")
 
 
 @click.command("simulate", cls=options.GroupedCommand, short_help="Run random behaviours to find violations.")
@@ -94,15 +97,7 @@ def run(
     from checker.library.constants import instantiate
     from checker.library.discovery import find
 
-    drawn = show and form in ("mermaid", "svg")
-    if show and not drawn and (form != "text" or output is not None):
-        raise click.UsageError("--show requires a text report on standard output, or --format mermaid or svg")
-    if show and engine == "native":
-        raise click.UsageError("--show needs the reference engine: leave --engine native out")
-    if ray is not None and (show or workers is not None or engine == "python"):
-        raise click.UsageError(
-            "--ray uses native code on all processors of the cluster: leave --show, --workers and --engine python out"
-        )
+    _reject_conflicts(show=show, form=form, output=output, engine=engine, workers=workers, ray=ray)
     model = instantiate(find(spec), constants)
     destination = Destination(form, output, trace_file, witnesses, reports=reports, verbose=verbose)
     destination.prepare()
@@ -135,18 +130,34 @@ def run(
             progress=watch.sink,
             stopped=watch.stopped,
         )
-    if drawn:
-        _draw(
-            first_behaviour(model, depth, seed),
-            f"{result.spec}: the first behaviour of seed {seed}",
-            form,
-            output,
+    if show:
+        return _write_with_behaviour(destination, result, first_behaviour(model, depth, seed), seed)
+    return destination.write(result)
+
+
+def _reject_conflicts(
+    *, show: bool, form: str, output: str | None, engine: str, workers: int | None, ray: str | None
+) -> None:
+    """Raise UsageError if --show or --ray is combined with an option that it does not support."""
+    if show and form not in DIAGRAM_FORMATS and (form != "text" or output is not None):
+        raise click.UsageError("--show requires a text report on standard output, or --format mermaid or svg")
+    if show and engine == "native":
+        raise click.UsageError("--show needs the reference engine: leave --engine native out")
+    if ray is not None and (show or workers is not None or engine == "python"):
+        raise click.UsageError(
+            "--ray uses native code on all processors of the cluster: leave --show, --workers and --engine python out"
         )
+
+
+def _write_with_behaviour(destination: Destination, result: Result, behaviour: Trace, seed: int) -> int:
+    """Write the output of --show, either a diagram or a report with the behaviour. Return the exit code."""
+    title = f"the first behaviour of seed {seed}"
+    if destination.form in DIAGRAM_FORMATS:
+        _draw(behaviour, f"{result.spec}: {title}", destination.form, destination.output)
         return result.exit_code
     outcome = destination.add(destination.with_exit_code(result))
-    if show:
-        destination.echo_trace(first_behaviour(model, depth, seed), f"the first behaviour of seed {seed}")
-        destination.echo("\n")
+    destination.echo_trace(behaviour, title)
+    destination.echo("\n")
     return destination.finish([outcome])
 
 

@@ -33,17 +33,20 @@ from checker.library.discovery import SPECS
 COURSE = SPECS / "exercises"
 """The folder with the course's exercises."""
 
-Kind = Literal["predict", "reach", "too late", "mend", "rests on"]
+Kind = Literal["predict", "reach", "too late", "fix", "assumptions"]
 """The types of exercise: predict a value, reach a state, find the decisive step, fix a method, name the
 assumptions that a property needs.
 """
+
+KIND_ALIASES: Mapping[str, Kind] = {"mend": "fix", "rests on": "assumptions"}
+"""Other names that exercise files may use for a kind."""
 
 REQUIRED_KEYS: Mapping[str, tuple[str, ...]] = {
     "predict": ("next", "asks"),
     "reach": ("goal",),
     "too late": ("goal",),
-    "mend": ("methods", "start"),
-    "rests on": ("goal",),
+    "fix": ("methods", "start"),
+    "assumptions": ("goal",),
 }
 """The additional keys that each type of exercise requires."""
 
@@ -113,6 +116,7 @@ def read_exercise(file: Path) -> Exercise:
     except ValueError as error:
         raise malformed_error(file, f"it is not TOML: {error}") from error
     kind = data.get("kind")
+    kind = data["kind"] = KIND_ALIASES.get(str(kind), kind)
     if kind not in get_args(Kind):
         raise malformed_error(file, f"`kind` is {kind!r}", suggestion(str(kind), get_args(Kind)))
     for name in ("lecture", "title", "question", "spec", "solution", *REQUIRED_KEYS[str(kind)]):

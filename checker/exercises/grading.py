@@ -236,6 +236,6 @@ GRADERS: Mapping[Kind, Callable[[Exercise, str], Grade]] = {
     "predict": _grade_prediction,
     "reach": _grade_trace,
     "too late": _grade_decisive_step,
-    "mend": _grade_fix,
-    "rests on": _grade_assumptions,
+    "fix": _grade_fix,
+    "assumptions": _grade_assumptions,
 }

@@ -18,14 +18,14 @@ from checker.exercises.traces import build_simulator
 
 
 def answer(name: str, text: str) -> str:
-    """Grade an answer, and return the grade or an error as JSON text. For a "mend" exercise, `text` is the
+    """Grade an answer, and return the grade or an error as JSON text. For a "fix" exercise, `text` is the
     source code.
     """
     return as_json(lambda: _grade(find_exercise(name), text))
 
 
 def _grade(exercise: Exercise, text: str) -> dict[str, Any]:
-    if exercise.kind != "mend":
+    if exercise.kind != "fix":
         return _encode_grade(exercise, grade_answer(exercise, text))
     with TemporaryDirectory() as folder:
         file = Path(folder) / "answer.py"
@@ -36,7 +36,7 @@ def _grade(exercise: Exercise, text: str) -> dict[str, Any]:
 def _encode_grade(exercise: Exercise, grade: Grade) -> dict[str, Any]:
     """Convert a grade to JSON for the page. A counterexample to a student's fix becomes a link."""
     run = ""
-    if exercise.kind == "mend" and grade.run is not None:
+    if exercise.kind == "fix" and grade.run is not None:
         run = encode_link(
             LinkedTrace(steps_of_trace(build_simulator(exercise), grade.run), exercise.constants)
         )

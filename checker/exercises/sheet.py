@@ -17,8 +17,8 @@ ANSWER_FORMS: Mapping[Kind, str] = {
     "predict": "a value, written as in the trace",
     "reach": "a link of `quorate explore {spec}`, or a file with a step on each line",
     "too late": "the number of a step",
-    "mend": "your edited copy of the file that `quorate exercise {id} --start FILE` writes",
-    "rests on": "assumption numbers from `quorate assumptions {spec}`, as in '1 3'",
+    "fix": "your edited copy of the file that `quorate exercise {id} --start FILE` writes",
+    "assumptions": "assumption numbers from `quorate assumptions {spec}`, as in '1 3'",
 }
 """The expected form of an answer, by type of exercise."""
 

@@ -30,9 +30,10 @@ def build_course_files() -> dict[str, str]:
 
 def encode_exercise(exercise: Exercise) -> dict[str, Any]:
     """Convert an exercise to JSON for the page, without its solution."""
-    run = "" if exercise.kind in ("reach", "mend", "rests on") else _link(exercise)
+    run = "" if exercise.kind in ("reach", "fix", "assumptions") else _link(exercise)
     return {
-        "kind": exercise.kind,
+        # TEMPORARY: exercise.js still uses the aliases.
+        "kind": {"fix": "mend", "assumptions": "rests on"}.get(exercise.kind, exercise.kind),
         "title": exercise.title,
         "question": " ".join(exercise.question.split()),
         "next": exercise.next,

@@ -22,6 +22,17 @@ from checker.result.result import Evidence, PropertyResult, Result
 ERROR_EXIT_CODE = 2
 """The exit code for an error in a spec or on the command line."""
 
+OUTCOME_LABELS = {
+    1: "violated",
+    ERROR_EXIT_CODE: "not checked because of an error",
+    3: "inconclusive",
+    0: "without a violation",
+}
+"""How the summary of several specs describes each exit code, most serious first."""
+
+MAX_NAMED_SPECS = 5
+"""Maximum number of specs that the summary names for each outcome."""
+
 
 @frozen
 class Checked:
@@ -232,12 +243,17 @@ def _caveats(checked: Checked) -> Iterator[Finding]:
 
 
 def headline(outcomes: Sequence[Outcome]) -> str:
-    """Summarise the outcomes of several specs in one line."""
-    counts = {
-        "violated": sum(outcome.exit_code == 1 for outcome in outcomes),
-        "not checked because of an error": sum(outcome.exit_code == ERROR_EXIT_CODE for outcome in outcomes),
-        "inconclusive": sum(outcome.exit_code == 3 for outcome in outcomes),
-        "without a violation": sum(outcome.exit_code == 0 for outcome in outcomes),
-    }
-    summary = ", ".join(f"{number} {what}" for what, number in counts.items() if number)
+    """Summarise the outcomes of several specs in one line, naming those that did not pass."""
+    groups = []
+    for code, label in OUTCOME_LABELS.items():
+        specs = [outcome.spec for outcome in outcomes if outcome.exit_code == code]
+        if specs:
+            groups.append(f"{len(specs)} {label}" + (f" ({_list_specs(specs)})" if code else ""))
+    summary = ", ".join(groups)
     return f"{counted(len(outcomes), 'spec')}: {summary}"
+
+
+def _list_specs(specs: Sequence[str]) -> str:
+    names = escape(", ".join(specs[:MAX_NAMED_SPECS]))
+    omitted = len(specs) - MAX_NAMED_SPECS
+    return f"{names} and {omitted} more" if omitted > 0 else names

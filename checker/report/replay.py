@@ -32,6 +32,8 @@ def _format_verdict(replay: Replay) -> Line:
     model = escape(replay.model)
     if replay.divergence is None:
         evidence = f"the trace is a behaviour of {model}: {counted(replay.steps, 'step')} replayed"
+        if replay.conclusion:  # it may say that a property is false, which seems to contradict PASS
+            evidence += " (this checks the trace, not the property)"
         return line(format_verdict_line(0, evidence), "green")
     step = replay.divergence.step
     where = f"at step {step} of {replay.steps}" if step else "in the initial state"

@@ -252,7 +252,7 @@ def test_exercises_are_judged(ask: Ask, exercise: Exercise) -> None:
         if exercise.kind == "reach":
             steps = parse_steps(build_simulator(exercise), exercise.solution.strip().splitlines())
             answer = "#at=0&run=" + encode_link(LinkedTrace(steps if right else steps[:2]))
-        if exercise.kind == "mend":
+        if exercise.kind == "fix":
             answer = re.sub("return .*", text, exercise.start)
         told = ask("judge", name=exercise.id, text=answer)
         assert told.get("right") is right, told

@@ -67,7 +67,8 @@ def test_the_invariant_that_fails_later_is_added() -> None:
     assert [prop.name for prop in first.violated] == ["stays"]
     both = add_violated_invariant(Counting(), first, PYTHON)
     assert {prop.name for prop in both.violated} == {"small", "stays"}
-    assert evolve(both, properties=first.properties) == first
+    assert evolve(both, properties=first.properties, seconds=first.seconds) == first
+    assert both.seconds > first.seconds
 
 
 @pytest.mark.parametrize(
@@ -82,4 +83,6 @@ def test_a_fault_beyond_the_violation_does_not_hide_it(model: Counting, timeout_
     first = check(model, engine="python")
     assert first.exit_code == 1
     options = evolve(PYTHON, budget=Budget(timeout_s=timeout_s))
-    assert add_violated_invariant(model, first, options) == first
+    result = add_violated_invariant(model, first, options)
+    assert evolve(result, seconds=first.seconds) == first
+    assert result.seconds > first.seconds

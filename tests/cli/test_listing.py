@@ -10,7 +10,7 @@ import pytest
 from checker.lang import Model, action, frozen, initial, variant_of
 from checker.library.discovery import Entry, library
 from checker.library.discovery import variant_of as original_of
-from checker.library.search import matches
+from checker.library.search import description, matches
 
 
 def words(output: str) -> str:
@@ -27,10 +27,13 @@ def test_every_spec_of_the_library_is_listed(quorate: Any) -> None:
     assert " paxos-sketch-picks-again: Broken: " in text
 
 
-def test_the_overview_has_one_line_per_protocol(quorate: Any) -> None:
+def test_the_overview_describes_each_protocol_in_full(quorate: Any) -> None:
     lines = quorate("list").stdout.splitlines()
-    listed = [line.split()[0] for line in lines if line.startswith("  ")]
-    assert sorted(listed) == sorted(entry.id for entry in library()[0] if entry.variant_of is None)
+    listed = [line.split()[0] for line in lines if line.startswith("  ") and line[2] != " "]
+    protocols = [entry for entry in library()[0] if entry.variant_of is None]
+    assert sorted(listed) == sorted(entry.id for entry in protocols)
+    text = "".join("".join(lines).split())
+    assert all("".join(description(entry).split()) in text for entry in protocols)
     assert max(map(len, lines)) <= 100
 
 

@@ -26,7 +26,8 @@ def edit(file, change):
 def test_a_recorded_trace_is_a_behaviour_of_its_spec(quorate, specs, recorded):
     result = quorate("replay", specs / "counter.py", recorded)
     assert result.stdout == (
-        "`stays_below` is false in the last state\nPASS: the trace is a behaviour of Counter: 3 steps replayed\n"
+        "`stays_below` is false in the last state\nPASS: the trace is a behaviour of Counter: 3 steps replayed"
+        " (this checks the trace, not the property)\n"
     )
     assert result.exit_code == 0
 

@@ -21,7 +21,7 @@ COURSE = {exercise.id: exercise for exercise in course()}
 
 def answer(exercise: Exercise, text: str, folder: Path) -> str:
     """What a student gives: a value, or a file."""
-    if exercise.kind == "mend":
+    if exercise.kind == "fix":
         file = folder / "mine.py"
         body, _, last = exercise.start.rstrip().rpartition("\n")
         file.write_text(f"{body}\n{last[: len(last) - len(last.lstrip())]}{text}\n")
@@ -51,7 +51,7 @@ def test_every_lecture_has_each_kind_that_it_needs() -> None:
     for exercise in COURSE.values():
         kinds[exercise.lecture].add(exercise.kind)
         assert exercise.hints
-    assert all({"predict", "reach", "too late", "mend"} <= found for found in kinds.values())
+    assert all({"predict", "reach", "too late", "fix"} <= found for found in kinds.values())
 
 
 @pytest.mark.slow
@@ -192,3 +192,13 @@ def test_the_command_lists_shows_and_judges(tmp_path: Path) -> None:
     assert (begun.returncode, (tmp_path / "mine.py").is_file()) == (0, True)
     assert quorate("who-must-be-asked", "--start", str(tmp_path / "mine.py")).returncode == 2
     assert quorate("nothing").returncode == 2
+
+
+@pytest.mark.parametrize(
+    ("alias", "kind", "keys"),
+    [("mend", "fix", 'methods = []\nstart = ""'), ("rests on", "assumptions", 'goal = "no_disagreement"')],
+)
+def test_a_kind_may_be_written_as_its_alias(tmp_path: Path, alias: str, kind: str, keys: str) -> None:
+    exercise = own(tmp_path, f'kind = "{alias}"\n{keys}')
+    assert exercise.kind == kind
+    assert exercise == own(tmp_path, f'kind = "{kind}"\n{keys}')

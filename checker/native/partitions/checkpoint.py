@@ -78,8 +78,9 @@ class Checkpoint:
     work so far. `settled` is the tally that an uninterrupted search has after finding all states at `depth`,
     and `decided` is True once that tally has shown that the search must continue. `taken` says which
     partitions have merged their spill file for `depth`. `asked` holds the runtime options that determine what
-    is checked. `constants` holds the `repr` of each
-    constant of the model. With `kept`, the files stay after the search has a result.
+    is checked. `constants` holds the `repr` of each constant of the model. With `kept`, the files stay after
+    the search has a result. `identity` is a hash of the generated code and the C runtime, and `runtime` a hash
+    of the runtime alone.
     """
 
     identity: str
@@ -100,6 +101,7 @@ class Checkpoint:
     left_to_python: dict[str, int] = Factory(dict)
     constants: dict[str, str] = Factory(dict)
     version: int = VERSION
+    runtime: str = ""
 
     @property
     def states(self) -> int:

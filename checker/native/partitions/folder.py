@@ -9,6 +9,7 @@ from attrs import evolve
 
 from checker.explore.storage import DiskOptions
 from checker.lang.errors import CallError
+from checker.native.cache import hash_source
 from checker.native.compiled_model import NativeModel
 from checker.native.library import Options
 from checker.native.partitions import checkpoint, partition_files
@@ -41,16 +42,22 @@ def claim_folder(disk: DiskOptions, model: NativeModel, spec: str, options: Opti
 
 
 def _is_outdated(saved: Checkpoint, spec: str, model: NativeModel) -> bool:
-    """True if a checkpoint is for this spec and these constants, but cannot be resumed.
+    """True if another version of Quorate saved this search, in a form that this version cannot resume.
 
-    That happens if its format is old, or if the generated code or the runtime has changed. A checkpoint for
-    another spec or other constants is never outdated, so that a mistaken resume does not delete it.
+    That happens if the folder format is old or the C runtime has changed. Different generated code is not
+    enough: an option or an edit to the spec also changes the code, and the user can undo either. A checkpoint
+    for another spec or other constants is never outdated, so that a mistaken resume does not delete it.
     """
     if saved.spec != spec:
         return False
     if any(saved.constants.get(name, value) != value for name, value in model.constants.items()):
         return False
-    return saved.version == checkpoint.OUTDATED or saved.identity != model.source.identity
+    return saved.version == checkpoint.OUTDATED or saved.runtime != _hash_runtime()
+
+
+def _hash_runtime() -> str:
+    """Return a hash of the C runtime alone, which depends on neither the spec nor the options."""
+    return hash_source("")
 
 
 def discard_outdated(disk: DiskOptions, spec: str, model: NativeModel) -> DiskOptions | None:
@@ -68,15 +75,15 @@ def discard_outdated(disk: DiskOptions, spec: str, model: NativeModel) -> DiskOp
 
 def _open_checkpoint(disk: DiskOptions, model: NativeModel, spec: str, options: Options) -> Checkpoint:
     """Return the checkpoint to resume from, or a new one."""
-    asked = {name: int(getattr(options, name)) for name in CHECK_OPTIONS}
+    settings = {name: int(getattr(options, name)) for name in CHECK_OPTIONS}
     if disk.resume:
-        return _read_matching(disk, model, spec, asked)
+        return _read_matching(disk, model, spec, settings)
     partition_files.require_no_search(disk.folder)
     created = partition_files.prepare(disk.folder)
     return Checkpoint(
         identity=model.source.identity,
         spec=spec,
-        asked=asked,
+        asked=settings,
         arguments=disk.arguments,
         made_folder=created,
         kept=disk.keep,
@@ -86,10 +93,11 @@ def _open_checkpoint(disk: DiskOptions, model: NativeModel, spec: str, options: 
         taken=[True] * disk.parts,
         decided=True,
         constants=model.constants,
+        runtime=_hash_runtime(),
     )
 
 
-def _read_matching(disk: DiskOptions, model: NativeModel, spec: str, asked: dict[str, int]) -> Checkpoint:
+def _read_matching(disk: DiskOptions, model: NativeModel, spec: str, settings: dict[str, int]) -> Checkpoint:
     folder = disk.folder
     saved = checkpoint.read(folder)
     if saved.spec != spec:
@@ -98,6 +106,16 @@ def _read_matching(disk: DiskOptions, model: NativeModel, spec: str, asked: dict
             f"{folder} holds a search of {saved.spec}, not of {spec}",
             instead=f"Resume it with `quorate check --resume {folder}`, without a SPEC.",
         )
+    # Options come first: some of them also change the generated code, and this error is more specific.
+    if saved.asked != settings:
+        changed = next(name for name in CHECK_OPTIONS if saved.asked.get(name) != settings[name])
+        raise CallError(
+            "disk/other-options",
+            f"the search in {folder} was started with different options: `{changed}` is {saved.asked.get(changed)} there, and "
+            f"{settings[changed]} here",
+            why="The states explored so far were checked with different properties or options.",
+            instead="Resume the search with the properties and options that it was started with, or start again.",
+        )
     if saved.identity != model.source.identity:
         raise CallError(
             "disk/another-version",
@@ -105,14 +123,5 @@ def _read_matching(disk: DiskOptions, model: NativeModel, spec: str, asked: dict
             why="The spec, its constants, the properties that are checked or Quorate itself have changed since. The states of "
             "one version say nothing about another.",
             instead="Resume with the version that started the search, or start again in another folder.",
-        )
-    if saved.asked != asked:
-        changed = next(name for name in CHECK_OPTIONS if saved.asked.get(name) != asked[name])
-        raise CallError(
-            "disk/other-options",
-            f"the search in {folder} was started with different options: `{changed}` is {saved.asked.get(changed)} there, and "
-            f"{asked[changed]} here",
-            why="The states explored so far were checked with different properties or options.",
-            instead="Resume the search with the properties and options that it was started with, or start again.",
         )
     return saved

@@ -426,6 +426,8 @@ def test_an_outdated_search_is_started_again_with_a_note(version: int, tmp_path:
     assert native(model, max_depth=3, disk=DiskOptions(folder, parts=2)).stopped
     saved = checkpoint.read(folder)
     saved.version, saved.identity = version, "of another runtime"
+    if version == checkpoint.VERSION:
+        saved.runtime = "another runtime"
     checkpoint.write(folder, saved)
 
     with pytest.raises(CallError) as caught:
@@ -437,3 +439,24 @@ def test_an_outdated_search_is_started_again_with_a_note(version: int, tmp_path:
     assert told(result) == told(native(model))
     assert any("started again" in note for note in result.notes)
     assert not folder.exists()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("options", "code"), [({"symmetry": False}, "disk/other-options"), ({}, "disk/another-version")]
+)
+def test_resuming_with_other_generated_code_keeps_the_saved_states(
+    options: dict[str, Any], code: str, tmp_path: Path
+) -> None:
+    model, folder = MODELS["two-phase commit"], tmp_path / "states"
+    assert native(model, max_depth=3, disk=DiskOptions(folder, parts=2)).stopped
+    if not options:
+        saved = checkpoint.read(folder)
+        saved.identity = "of the spec before an edit"
+        checkpoint.write(folder, saved)
+    before = {file: file.read_bytes() for file in folder.rglob("*") if file.is_file()}
+
+    with pytest.raises(CallError) as caught:
+        native(model, disk=DiskOptions(folder, resume=True), **options)
+    assert caught.value.problem.code == code
+    assert {file: file.read_bytes() for file in before} == before
