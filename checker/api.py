@@ -254,8 +254,8 @@ def _reject_order_dependence(declaration: Declaration) -> None:
         raise SpecError(
             "subset/order",
             choice,
-            why="A set has no order in the language, so a proof does not know which one is meant.",
-            instead="Let a parameter of the action range over them.",
+            why="A set has no order in the language, so a proof cannot tell which element is chosen.",
+            instead="Make the choice a parameter of the action.",
         )
 
 

@@ -92,7 +92,7 @@ def _never_taken(exploration: Exploration) -> list[str]:
     never = ", ".join(f"`{name}`" for name, count in exploration.actions.items() if count.taken == 0)
     if not never or (exploration.violations and not exploration.complete):
         return []
-    unchecked = "What they would do has not been checked."
+    unchecked = "Their effects have not been checked."
     if exploration.behaviours:
         return [f"not taken in any of these behaviours: {never}. {unchecked}"]
     if not exploration.complete:

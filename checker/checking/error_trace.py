@@ -57,4 +57,4 @@ def format_trace_to(declaration: Declaration, state: object, seconds: float = SE
     if not steps:
         return "This is an initial state."
     before = [f"(the first {len(steps) - MAX_STEPS:,} steps are omitted)"] * (len(steps) > MAX_STEPS)
-    return "\n".join(["These steps lead there:", *before, *steps[-MAX_STEPS:]])
+    return "\n".join(["Steps to this state:", *before, *steps[-MAX_STEPS:]])

@@ -74,7 +74,7 @@ def search_by_native_code(task: Task) -> Explored:
         raise SpecError(
             "native/initial-states",
             f"the initial states of `{task.declaration.name}` cannot be computed by generated code",
-            why="One of them needs a value that does not fit its storage, or raises an exception.",
+            why="An initial state needs a value that does not fit its storage, or raises an exception.",
             instead="Run with --engine python to see where.",
         ) from None
     return Explored(exploration, "native", reduction.sorts if reduction else (), notes)
@@ -122,8 +122,8 @@ class _NoGraph(AbstractContextManager[StateGraph]):
 
     def __enter__(self) -> StateGraph:
         text = (
-            f"the graph of {self._states:,} states needs all of them in the memory of one process; "
-            f"{self._remedy} it may fit, and a new search with --no-temporal leaves these properties out"
+            f"the graph of {self._states:,} states must fit in the memory of one process; "
+            f"{self._remedy} it may fit, and a new search with --no-temporal skips these properties"
         )
         raise OutOfBudget(Diagnostic(StopReason.TOO_LARGE, text))
 

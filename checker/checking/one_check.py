@@ -69,7 +69,7 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
 
 def _order_warning(choice: str) -> Diagnostic:
     """Return the warning for an action whose choice depends on iteration order."""
-    text = f"{choice}: the other choices are not explored. Let a parameter of the action range over them."
+    text = f"{choice}: the other choices are not explored. Make the choice a parameter of the action."
     return Diagnostic(WarningCode.ORDER_DEPENDENT_CHOICE, text)
 
 

@@ -51,7 +51,7 @@ def select(
         raise CallError(
             "call/contradiction",
             f"`{DEADLOCK}` is selected, but deadlock checking is turned off",
-            instead="Leave one of the two out (on the command line, --no-deadlock or the --property).",
+            instead="Remove one of the two (on the command line, --no-deadlock or the --property).",
         )
     return Selection(
         tuple(prop for prop in states.values() if prop.name in names or prop in added),
@@ -78,7 +78,7 @@ def _fairness_alone(refinement: str) -> CallError:
         f"`{refinement}{FAIRNESS}` cannot be checked on its own",
         why="The abstract fairness can be checked only after every step is known to refine an abstract step.",
         instead=f"Name `{refinement}`, which covers both parts, and let `quorate check` decide it; "
-        f"`{refinement}{STEPS}` is about initial states and steps.",
+        f"`{refinement}{STEPS}` covers only initial states and steps.",
     )
 
 
@@ -117,7 +117,7 @@ def without_temporal(chosen: Selection, names: Sequence[str] | None) -> Selectio
         raise CallError(
             "call/contradiction",
             f"{titles} is selected, but temporal properties are turned off",
-            instead="Leave one of the two out (on the command line, --no-temporal or the --property).",
+            instead="Remove one of the two (on the command line, --no-temporal or the --property).",
         )
     note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"liveness was not checked ({titles}): {NOT_ASKED}.")
     return evolve(chosen, temporal=(), notes=(note,))

@@ -10,6 +10,6 @@ def main() -> None:
     try:
         from checker.cli.app import main as run
     except KeyboardInterrupt:
-        print("interrupted before anything was found out", file=sys.stderr)
+        print("interrupted before there was a result", file=sys.stderr)
         sys.exit(3)
     run()

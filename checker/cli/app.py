@@ -124,7 +124,7 @@ class LazyGroup(click.Group):
 
             location = find_interrupted_call(error)
             where = "" if location is None else f" {location}"
-            click.echo(f"interrupted{where} before anything was found out", err=True)
+            click.echo(f"interrupted{where} before there was a result", err=True)
             ctx.exit(EXIT_UNKNOWN)  # not 1, which means a violation
         except Exception as error:
             ctx.exit(_report_error(error))

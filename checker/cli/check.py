@@ -50,7 +50,7 @@ from checker.cli import options
     "--seed",
     type=int,
     metavar="N",
-    help="Break ties in an order that N determines. The counterexample may differ; the counts stay the same.",
+    help="Seed the order in which ties are broken. The counterexample may differ; the counts stay the same.",
 )
 @options.engine
 @options.workers
@@ -139,7 +139,7 @@ def command(ctx: click.Context, /, **given: Any) -> None:
         check_all.validate_options(ctx)
         ctx.exit(check_all.run(given["timeout"], given["engine"], given["workers"], jobs, given["ray"]))
     if jobs is not None:
-        raise click.UsageError("--jobs goes with --all; one spec has --workers")
+        raise click.UsageError("--jobs requires --all; for a single spec, use --workers")
     from checker.cli.check_specs import run
     from checker.cli.project import requests
 

@@ -220,8 +220,8 @@ def _no_trace() -> Exception:
 
     return CallError(
         "call/contradiction",
-        "--save-trace and --without do not go together",
+        "--save-trace and --without cannot be combined",
         why="A saved trace is replayed against the unmodified spec, which would reject it.",
-        instead="Leave one of them out; for a constant, -c NAME=VALUE does what --without does.",
+        instead="Remove one of them. To drop an assumption that is a constant, use -c NAME=VALUE.",
         at=on_command_line("--save-trace"),
     )

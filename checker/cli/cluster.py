@@ -81,7 +81,7 @@ def _refuse_both(count: int) -> NoReturn:
 
     raise CallError(
         "call/contradiction",
-        "--nodes and --node do not go together",
+        "--nodes and --node cannot be combined",
         why="--nodes creates a number of local nodes, whereas --node names each node and its host.",
         instead="Use either --nodes, or one --node for each node.",
         at=on_command_line(f"--nodes {count}"),

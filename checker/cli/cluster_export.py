@@ -133,7 +133,7 @@ def check_importing(service: str) -> None:
     if service != "store":
         raise CallError(
             "call/contradiction",
-            f"`{service}` cannot begin with an export",
+            f"`{service}` cannot be initialised from an export",
             why="An export holds the state of a `store`.",
             instead="Leave --service out.",
             at=on_command_line(f"--service {service}"),

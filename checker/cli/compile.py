@@ -81,5 +81,5 @@ def format_summary(name: str, code: Generated) -> str:
         f"{len(code.text.splitlines()):,} lines of C, compiled to {library}",
     ]
     if packed.bounds:
-        lines += ["bounds that a step may leave:", *[f"  {bound}" for bound in packed.bounds]]
+        lines += ["bounds that a step may exceed:", *[f"  {bound}" for bound in packed.bounds]]
     return "\n".join(lines)

@@ -36,7 +36,7 @@ def resolve_disk_options(specs: Sequence[str], given: Mapping[str, Any]) -> tupl
     if given["resume"] is None:
         return _new(specs, given)
     if given["disk"] is not None:
-        raise click.UsageError("--disk starts a search and --resume continues one: leave one of them out")
+        raise click.UsageError("--disk starts a search and --resume continues one: use only one of them")
     folder = Path(given["resume"])
     stored = checkpoint.read(folder).arguments
     if not specs and not stored.get("spec"):
@@ -61,7 +61,7 @@ def resolve_disk_options(specs: Sequence[str], given: Mapping[str, Any]) -> tupl
             "disk/other-options",
             f"the search in {folder} was started with a different value of {option}",
             why="A search cannot be resumed with different constants or properties.",
-            instead=f"Leave {option} out, or begin again with --disk.",
+            instead=f"Leave {option} out, or start a new search with --disk.",
             at=on_command_line(option),
         )
     spec = specs[0] if specs else str(stored.get("spec", ""))

@@ -132,7 +132,7 @@ def _serve(explorer: Explorer, link: str, port: int | None, no_open: bool) -> No
     listener = _open_listener(port)
     address = f"http://localhost:{listener.getsockname()[1]}/{link}"
     try:
-        write_report(f"{explorer.name} is at {address}\nCtrl-C ends the command.\n", colour=False)
+        write_report(f"{explorer.name} is at {address}\nPress Ctrl-C to stop.\n", colour=False)
         if not no_open:
             webbrowser.open(address)
         server(explorer, listener).run(sockets=[listener])
@@ -155,5 +155,5 @@ def _open_listener(port: int | None) -> Any:
         raise CallError(
             "explore/port",
             f"port {port} cannot be used: {error.strerror}",
-            instead="Name another port, or leave out `--port`.",
+            instead="Choose another port, or omit `--port`.",
         ) from error

@@ -74,7 +74,7 @@ def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]
     if isinstance(result, Unexplained):
         return _format_mismatch(result, *sources[result.node]) + gaps, 1
     unseen = f"; {result.unseen:,} messages have no send event in any journal" if result.unseen else ""
-    return f"what the nodes did is a behaviour of their protocol: {result.steps:,} steps{unseen}{gaps}", 0
+    return f"the journals match the protocol: {result.steps:,} steps{unseen}{gaps}", 0
 
 
 def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
@@ -132,7 +132,7 @@ def _check_file(path: Path) -> None:
 def _format_gap(node: str, missing: range) -> str:
     """Describe a range of lines that is missing from a journal."""
     lines = f"line {missing[0]}" if missing[0] == missing[-1] else f"lines {missing[0]} to {missing[-1]}"
-    return f"the journal of {node} lacks {lines}: what the node did there is not known"
+    return f"the journal of {node} lacks {lines}: those steps cannot be checked"
 
 
 def protocol_of(assembly: Any) -> type[Any]:
@@ -159,7 +159,7 @@ def _format_mismatch(mismatch: Any, path: Path, node: str) -> str:
     lines = [f"{path}:{mismatch.place + 2}: {_truncate(mismatch.why)}"]
     if isinstance(mismatch.logged, str):  # a digest
         lines.append(
-            f"  according to the protocol, the step changes {_truncate(mismatch.expected or 'nothing')}, which has another digest"
+            f"  according to the protocol, the step changes {_truncate(mismatch.expected or 'nothing')}, whose digest differs from the recorded one"
         )
     elif mismatch.logged is not None:
         lines += [

@@ -27,9 +27,9 @@ class Finite(click.FloatRange):
         """Parse and validate the number."""
         number = float(super().convert(value, param, ctx))
         if number > LARGEST and math.isfinite(number):
-            self.fail(f"`{value}` is more than {LARGEST:g}; leave the option out for its default", param, ctx)
+            self.fail(f"`{value}` is more than {LARGEST:g}; omit the option to use its default", param, ctx)
         if not math.isfinite(number):
-            self.fail(f"`{value}` is not a finite number; leave the option out for its default", param, ctx)
+            self.fail(f"`{value}` is not a finite number; omit the option to use its default", param, ctx)
         return number
 
 
@@ -189,7 +189,7 @@ def _reports(formats: Collection[str]) -> Callable[[F], F]:
         callback=lambda _ctx, _param, given: _split(formats, given),
         multiple=True,
         metavar="FORMAT=FILE",
-        help="Write a further report to FILE, for example sarif=checks.sarif. May be repeated.",
+        help="Write an additional report to FILE, for example sarif=checks.sarif. May be repeated.",
     )
 
 

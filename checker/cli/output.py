@@ -159,7 +159,7 @@ def prepare_folder(option: str, folder: str) -> None:
             "call/cannot-write",
             f"the folder `{folder}` cannot be written to",
             why=f"Permission is denied, or its parent folder is missing ({error.strerror}).",
-            instead="Name a folder that exists, or a new one in a folder that exists.",
+            instead="Choose an existing folder, or a new one whose parent exists.",
             at=at,
         ) from error
     if full:
@@ -167,6 +167,6 @@ def prepare_folder(option: str, folder: str) -> None:
             "call/not-empty",
             f"the folder `{folder}` is not empty",
             why="A later check of the folder would also read the old files.",
-            instead="Name a new folder, or an empty one.",
+            instead="Choose a new or empty folder.",
             at=at,
         )

@@ -150,11 +150,11 @@ def run(
 def _reject_conflicts(method: str, depth: int | None, *, find_lemmas: bool | None, any_size: bool) -> None:
     """Raise UsageError if an option does not apply to the proof method."""
     if depth is not None and method == "induction":
-        raise click.UsageError("--depth goes with --method k-induction, bmc or auto")
+        raise click.UsageError("--depth requires --method k-induction, bmc or auto")
     if find_lemmas and method == "bmc":
-        raise click.UsageError("--find-lemmas goes with a proof by induction, not with --method bmc")
+        raise click.UsageError("--find-lemmas requires a proof by induction, not --method bmc")
     if any_size and (method in ("k-induction", "bmc") or depth is not None):
-        raise click.UsageError("--any-size proves by induction: leave out --method and --depth")
+        raise click.UsageError("--any-size proves by induction: omit --method and --depth")
 
 
 def _load_model(spec: str, constants: tuple[str, ...], *, any_size: bool) -> Model[Any]:

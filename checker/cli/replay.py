@@ -164,5 +164,5 @@ def _describe_invalid_json(text: str, error: Exception) -> str:
     if position >= len(text.rstrip()):
         return "The text ends there, so the file is truncated."
     if getattr(error, "msg", "") == "Extra data":
-        return f"It begins with {describe_json(parse(text[:position]))}, and more follows."
+        return f"It begins with {describe_json(parse(text[:position]))}, followed by extra data."
     return ""

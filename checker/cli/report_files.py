@@ -89,8 +89,8 @@ def check_writable(option: str, file: str) -> None:
     raise CallError(
         "call/cannot-write",
         f"the file `{file}` cannot be written",
-        why="Its folder is missing, or may not be written to.",
-        instead="Name a file in a folder that exists.",
+        why="Its folder is missing or not writable.",
+        instead="Choose a file in an existing folder.",
         at=on_command_line(text, len(text) - len(file)),
     )
 
@@ -111,5 +111,5 @@ def write_file(file: str, text: str) -> None:
         raise CallError(
             "call/cannot-write",
             f"the file `{file}` cannot be written: {error.strerror}",
-            instead="Name another file; the search has to be run again.",
+            instead="Choose another file, and run the command again.",
         ) from error

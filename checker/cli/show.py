@@ -91,7 +91,7 @@ def build_sections(declaration: Declaration) -> list[Section]:
         "always": [(p.name, p.doc) for p in declaration.properties if p.kind == "always"],
         "always, for every step": [(p.name, p.doc) for p in declaration.properties if p.kind == "step"],
         "sometimes": [(p.name, p.doc) for p in declaration.properties if p.kind == "sometimes"],
-        "temporal, of every fair behaviour": [(_format_signature(p), p.doc) for p in declaration.temporal],
+        "temporal, in every fair behaviour": [(_format_signature(p), p.doc) for p in declaration.temporal],
         "fair behaviours": _list_fairness(declaration),
         "lemmas": [(p.name, p.doc) for p in declaration.lemmas],
         "may end where": [(p.name, p.doc) for p in declaration.final],

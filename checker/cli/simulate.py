@@ -142,10 +142,10 @@ def _reject_conflicts(
     if show and form not in DIAGRAM_FORMATS and (form != "text" or output is not None):
         raise click.UsageError("--show requires a text report on standard output, or --format mermaid or svg")
     if show and engine == "native":
-        raise click.UsageError("--show needs the reference engine: leave --engine native out")
+        raise click.UsageError("--show needs the reference engine: omit --engine native")
     if ray is not None and (show or workers is not None or engine == "python"):
         raise click.UsageError(
-            "--ray uses native code on all processors of the cluster: leave --show, --workers and --engine python out"
+            "--ray uses native code on all processors of the cluster: omit --show, --workers and --engine python"
         )
 
 

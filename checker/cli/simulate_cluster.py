@@ -46,22 +46,24 @@ SHOWN = 14
     show_default=True,
     help="The simulated time of a run.",
 )
-@click.option("--lossy", type=options.Finite(0, 1), help="The maximum share of lost messages, from 0 to 1.")
+@click.option(
+    "--lossy", type=options.Finite(0, 1), help="The maximum fraction of lost messages, from 0 to 1."
+)
 @click.option(
     "--duplicating",
     type=options.Finite(0, 1),
-    help="The maximum share of messages that arrive twice, from 0 to 1.",
+    help="The maximum fraction of duplicated messages, from 0 to 1.",
 )
 @click.option("--fifo", is_flag=True, default=None, help="Deliver messages between two nodes in order.")
 @click.option("--crashes", type=click.IntRange(0), help="The maximum number of crashes in a run.")
-@click.option("--pauses", type=click.IntRange(0), help="The maximum number of pauses of nodes in a run.")
+@click.option("--pauses", type=click.IntRange(0), help="The maximum number of node pauses in a run.")
 @click.option("--partitions", type=click.IntRange(0), help="The maximum number of partitions in a run.")
 @click.option(
-    "--lost-disks", type=click.IntRange(0), help="How many nodes lose their disks in a run, and come back."
+    "--lost-disks",
+    type=click.IntRange(0),
+    help="The number of nodes that lose their disks and rejoin in a run.",
 )
-@click.option(
-    "--drift", type=options.Finite(0, 0.9), help="The maximum error of the clocks' speed, as a share."
-)
+@click.option("--drift", type=options.Finite(0, 0.9), help="The maximum clock drift, as a fraction.")
 @click.pass_context
 def command(
     ctx: click.Context, /, subject: str, runs: int, seed: int, jobs: int | None, seconds: float, **faults: Any
@@ -207,7 +209,7 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
     if not issubclass(cls, NodeProtocol):
         raise CallError(
             "sim/no-nodes",
-            f"`{name}` is a model of a whole system, without nodes that can run alone",
+            f"`{name}` is a model of a whole system, not of nodes that can run separately",
             instead=f"Use a service ({', '.join(SUBJECTS)}), or a spec whose class derives from a NodeProtocol, like raft.",
         )
     protocol = with_large_bounds(cls)

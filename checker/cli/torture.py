@@ -91,7 +91,7 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
         if done
         else (NOTHING, 1)
     )
-    click.echo(problem or f"what clients saw is linearizable; the history is in {folder}", file=reports())
+    click.echo(problem or f"the client history is linearizable; it is in {folder}", file=reports())
     if code:
         violation = "the client history has a violation" if done else NOTHING
         problems[code] = violation if code == 1 else "the check of the client history did not finish"
@@ -107,7 +107,7 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
         if not wiped:
             problems.setdefault(3, "no disk was wiped")
     if given["members"] and not any(strike.startswith(("replaces", "adds")) for strike in run.strikes):
-        click.echo("no member was changed: the run was too short", file=reports())
+        click.echo("no membership change happened: the run was too short", file=reports())
     if run.failure is not None:
         last = f" from `{run.strikes[-1]}`" if run.strikes else ""
         click.echo(f"the cluster did not recover{last}: {run.failure}", file=reports())

@@ -139,7 +139,7 @@ def _validate_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str |
     if code == 0:
         evidence, *details = text.splitlines()  # a summary, then any gaps in the journals
     else:
-        evidence, details = "what the nodes did is not a behaviour of their protocol", [text]
+        evidence, details = "the journals do not match the protocol", [text]
     return "\n".join([*details, format_verdict_line(code, evidence), ""]), code
 
 

@@ -171,7 +171,7 @@ def malformed_error(file: Path, what: str, instead: str = "") -> CallError:
     return CallError(
         "exercise/malformed",
         f"`{file.name}` is not a valid exercise: {what}",
-        why="An exercise is a file in TOML; docs/course/README.md has an example.",
+        why="An exercise is a TOML file; docs/course/README.md has an example.",
         instead=instead or "Compare it with the example.",
         at=Location(str(file), 1),
     )

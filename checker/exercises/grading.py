@@ -108,7 +108,7 @@ def _grade_trace(exercise: Exercise, answer: str) -> Grade:
     declaration = played.system.declaration
     kinds = {each.name: each.kind for each in declaration.properties}
     if exercise.goal not in kinds:
-        problem = f"`{exercise.spec}` has no property `{exercise.goal}` of states or steps"
+        problem = f"`{exercise.spec}` has no property `{exercise.goal}` that is evaluated on states or steps"
         raise malformed_error(exercise.file, problem, suggestion(exercise.goal, kinds))
     wanted = kinds[exercise.goal] == "sometimes"
     steps = len(moments) - 1
@@ -141,7 +141,7 @@ def _grade_decisive_step(exercise: Exercise, answer: str) -> Grade:
         raise CallError(
             "exercise/malformed",
             f"`{exercise.spec}` has no correct base protocol that rejects a step of this trace",
-            instead="Give the run of a broken variant.",
+            instead="Use a trace of a broken variant.",
         )
     if not 1 <= int(answer) < len(moments):
         raise CallError(
@@ -179,7 +179,7 @@ def _grade_assumptions(exercise: Exercise, answer: str) -> Grade:
         return Grade(True, f"without each of them, `{exercise.goal}` fails")
     if extra := chosen - needed:
         return Grade(False, f"`{exercise.goal}` holds with {names[int(min(extra)) - 1]}")
-    return Grade(False, f"{len(needed - chosen)} more: there is another one without which it fails")
+    return Grade(False, f"{len(needed - chosen)} more: there is another one that the property depends on")
 
 
 # -- fix a protocol --

@@ -15,7 +15,7 @@ from checker.result.trace import Trace
 
 ANSWER_FORMS: Mapping[Kind, str] = {
     "predict": "a value, written as in the trace",
-    "reach": "a link of `quorate explore {spec}`, or a file with a step on each line",
+    "reach": "a link from `quorate explore {spec}`, or a file with a step on each line",
     "too late": "the number of a step",
     "fix": "your edited copy of the file that `quorate exercise {id} --start FILE` writes",
     "assumptions": "assumption numbers from `quorate assumptions {spec}`, as in '1 3'",

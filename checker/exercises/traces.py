@@ -124,7 +124,7 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
             raise CallError(
                 "exercise/no-run",
                 f"`{answer}` is neither a file nor a link",
-                instead="Give a link of `quorate explore`, or a file with a step on each line.",
+                instead="Give a link from `quorate explore`, or a file with a step on each line.",
             )
         return require_complete(game.follow(decode_link(answer.rpartition("#")[2]).steps)).states
     text = read_text(answer, "exercise/no-run", "Give a saved trace, or a file with a step on each line.")

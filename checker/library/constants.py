@@ -201,7 +201,7 @@ def parse(assignment: str, kind: FiniteType) -> Any:
             "constant/bad-value",
             f"the constant `{name.strip()}` cannot be `{culprit}`"
             if culprit
-            else f"the constant `{name.strip()}` lacks a value",
+            else f"the constant `{name.strip()}` needs a value",
             why=f"It should be: {describe(error.kind)}.",
             instead=_advice(error.kind, culprit),
             at=on_command_line(f"-c {assignment}", 3 + error.start, 3 + max(error.end, error.start + 1)),

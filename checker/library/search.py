@@ -79,11 +79,11 @@ def no_match_error(entries: Sequence[Entry], words: Sequence[str]) -> CallError:
         alone = [
             f"`{word}` fits {counted(number, 'spec')}" for word, number in zip(words, counts, strict=True)
         ]
-        why += f" Alone, {', and '.join(alone)}; together they fit none."
+        why += f" Alone, {', and '.join(alone)}; together they match none."
         at = on_command_line(query)
-        instead = "Leave out a word, since each narrows the list."
+        instead = "Remove a word: each one narrows the list."
     return CallError(
-        "call/nothing-fits", f"no spec of the library fits `{query}`", why=why, instead=instead, at=at
+        "call/nothing-fits", f"no spec in the library matches `{query}`", why=why, instead=instead, at=at
     )
 
 

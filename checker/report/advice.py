@@ -75,7 +75,7 @@ def _unreached(result: Result, proof: Proof) -> str | None:
     names = _names(prop.name for prop in result.properties if prop.kind == "sometimes" and not prop.holds)
     if not names or result.stopped:  # a witness may still exist within the planned depth
         return None
-    return f"{names}: look deeper, by `--method bmc` with more `--depth`, or by `quorate check`."
+    return f"{names}: search deeper with `--method bmc` and a larger `--depth`, or `quorate check`."
 
 
 def _unknown(result: Result, proof: Proof) -> str | None:

@@ -92,7 +92,7 @@ def _format_scope(diff: Difference, width: int) -> list[Line]:
         )
     )
     return [
-        *wrapped(f"changed: {names or 'nothing that takes part in a step'}", width),
+        *wrapped(f"changed: {names or 'nothing that affects a step'}", width),
         *wrapped(f"constants: {constants or 'none'}", width),
         *(wrapped(f"observed by: {', '.join(diff.observed_by)}", width) if diff.observed_by else ()),
         *(
@@ -190,7 +190,7 @@ def _format_release_order(diff: Difference, width: int) -> Iterator[Line]:
     yield line()
     if not diff.order:
         yield from wrapped(
-            "no order of releases was found that is safe node by node: stop all nodes, and start the new version",
+            "no safe order for a rolling upgrade was found: stop all nodes, and start the new version",
             width, 0, "bold",
         )  # fmt: skip
         return
@@ -204,7 +204,7 @@ def _format_new_assumptions(diff: Difference, width: int) -> Iterator[Line]:
         return
     yield line()
     if not diff.needs:
-        more = "" if diff.needs_decided else ", as far as this was decided"
+        more = "" if diff.needs_decided else ", among those that were decided"
         yield from wrapped(f"the new version needs no assumption that the old one did not need{more}", width)
     for need in diff.needs:
         names = ", ".join(need.properties)
@@ -244,7 +244,7 @@ def _format_counterexample(prop: ComparedProperty, diff: Difference, width: int)
     old = "" if not nodes else f", {' and '.join(map(show, nodes))} {'is' if len(nodes) == 1 else 'are'} old"
     where = f"a mixture{old}" if nodes else "the new version"
     if nodes and diff.mixture is not None and diff.mixture.upgraded:
-        where = "a cluster whose nodes are upgraded while it runs"
+        where = "a cluster during a rolling upgrade"
     yield line()
     name = prop.name if result is not prop.old_on_new else f"{prop.name}, as the old version defines it,"
     yield from wrapped(f"{name} fails in {where}:", width, 0, "bold red")

@@ -22,7 +22,7 @@ MESSAGES = {
     GapReason.REFUSED: "cannot be compared with these options: {}",
     GapReason.LISTED: "was added to [tool.quorate]",
     GapReason.UNLISTED: "was removed from [tool.quorate], so `quorate check` no longer checks it",
-    GapReason.SETTINGS: "has other settings in [tool.quorate]: {}",
+    GapReason.SETTINGS: "has different settings in [tool.quorate]: {}",
     GapReason.UNTRACKED: "depends on {}, which this repository does not track, so its old content is unknown",
     GapReason.ESCAPED: "uses {}, so the old version may have read files of the working tree",
     GapReason.PATCHED: "assigns to {}, which both versions share. Override it in a subclass instead",

@@ -109,7 +109,7 @@ def _format_violation(violation: Violation, object_type: str, width: int) -> lis
     these = "this operation" if count == 1 else f"these {count:,} operations"
     condition = "whenever the others took effect" if object_type == "queue" else "whatever the others did"
     if violation.anything_before:
-        condition = "whatever was there before them, and whatever was done at the same time"
+        condition = "regardless of earlier and concurrent operations"
     helpers = violation.helpers if len(violation.helpers) <= MAX_HELPERS else ()
     lines += [line(), *_wrapped(f"impossible: {these}, {condition}", width, 2, "bold")]
     drawn = _draw_lanes(violation, helpers, width) if count <= MAX_LISTED else []

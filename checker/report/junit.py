@@ -99,7 +99,7 @@ def _explain_undecided(result: Result) -> str:
 def _build_strict_case(result: Result) -> ET.Element:
     """Create the failing test case for a pass whose warnings are treated as errors."""
     case = _build_empty_case(result, STRICT)
-    message = "every property holds, and what follows puts that in doubt"
+    message = "every property holds, but with the following caveats"
     add_problem(case, "error", "inconclusive", message, "\n".join(_reservations(result)))
     return case
 

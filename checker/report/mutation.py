@@ -91,7 +91,7 @@ def _count_outcomes(mutation: Mutation) -> str:
     if not mutation.total and mutation.unchanged:
         return "nothing that can be mutated has changed since the revision"
     if not mutation.total:
-        return "there is nothing to change, so nothing was tested"
+        return "there is nothing to mutate, so nothing was tested"
     of_steps = mutation.about == "steps"
     one, several = ("mutant", "mutants") if of_steps else ("part of a property", "parts of properties")
     survive = sum(one.survives for one in mutation.tried)
@@ -129,7 +129,7 @@ def _describe_scope(mutation: Mutation) -> Iterator[str]:
     if mutation.total:
         yield f"changed: the {what} that are tested in {mutation.spec}"
     yield f"not changed: {what} that are tested in other specs, {shared}"
-    yield f"`quorate mutate {most.spec}{option}` tests those of {most.spec}; --inherited changes all of them here too"
+    yield f"`quorate mutate {most.spec}{option}` tests those of {most.spec}; --inherited mutates them here too"
 
 
 def _group_by_outcome(mutation: Mutation) -> Iterator[tuple[str, list[MutantResult]]]:

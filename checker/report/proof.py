@@ -139,7 +139,7 @@ def failure_lines(failure: InductionFailure, width: int, repeated: bool = False)
         lines += [each for text in failure.why for each in wrapped(text, width, 4, hang=4)]
     lines.append(line())
     if repeated:
-        lines += wrapped("it ends the counterexample that follows", width, 2)
+        lines += wrapped("it is the last state of the counterexample below", width, 2)
     else:
         start = "a state that satisfies the invariant" if failure.action else "an initial state"
         lines += trace_lines(failure.trace, width, start)

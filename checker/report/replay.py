@@ -53,7 +53,7 @@ def _format_divergence(divergence: Divergence, width: int) -> list[Line]:
         for text in divergence.available:
             lines += wrapped(text, width, 2)
     elif divergence.step > 0 and not divergence.differences and divergence.refused:
-        lines += [line(), line("nothing is available instead: no action is enabled here", "bold")]
+        lines += [line(), line("no action is enabled in this state", "bold")]
     return lines
 
 

@@ -332,7 +332,7 @@ def table(entries: str, common: str = "") -> None:
         (
             '"s.py", { spec = "raft", constants = { crashes = 0 } }',
             "",
-            "raft has other settings in [tool.quorate]: from the defaults to crashes=0",
+            "raft has different settings in [tool.quorate]: from the defaults to crashes=0",
         ),
         ('"s.py", "raft"', "deadlock = false", "s.py has other settings"),
         ('"s.py", "raft"', "unknown = 1", "pyproject.toml does not load"),

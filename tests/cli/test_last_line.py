@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from checker.lang.errors import CallError
+from checker.report.checks import NotChecked, headline
 from checker.report.verdict_line import VERDICTS
 
 HISTORIES = Path(__file__).parents[1] / "history" / "files"
@@ -75,3 +77,17 @@ def test_replay_shows_the_steps_before_the_verdict(quorate) -> None:
 @pytest.mark.parametrize(("answer", "code"), [("{rm2}", 0), ("{rm1}", 1)])
 def test_an_exercise_answer_gets_a_verdict(quorate, answer: str, code: int) -> None:
     assert_verdict(quorate("exercise", "what-the-manager-knows", answer), code)
+
+
+def test_the_summary_names_the_specs_that_did_not_pass() -> None:
+    error = CallError("run/unfinished", "stopped")
+    outcomes = [NotChecked("bad.py", error), *(NotChecked(name, error, 3) for name in "abcdefg")]
+    assert headline(outcomes) == (
+        "8 specs: 1 not checked because of an error (bad.py), 7 inconclusive (a, b, c, d, e and 2 more)"
+    )
+
+
+def test_an_error_in_a_single_spec_leaves_standard_output_empty(quorate) -> None:
+    result = quorate("check", "missing.py")
+    assert (result.exit_code, result.stdout) == (2, "")
+    assert result.stderr.startswith("error[")

@@ -97,14 +97,14 @@ def test_words_without_letters_leave_nothing_out(quorate: Any) -> None:
         (["raft", "sketh"], "Did you mean `quorate list raft sketch`?"),
         (["raft", "qqqq"], "Leave out `qqqq`."),
         (["qqqq"], "Try a family (availability, consensus,"),
-        (["locks", "raft"], "together they fit none."),
+        (["locks", "raft"], "together they match none."),
     ],
 )
 def test_nothing_found_is_an_error_that_suggests(quorate: Any, arguments: list[str], said: str) -> None:
     """Nothing on standard output, and the exit code of a wrong call."""
     result = quorate("list", *arguments)
     assert result.stderr.startswith(
-        f"error[call/nothing-fits]: no spec of the library fits `{' '.join(arguments)}`\n"
+        f"error[call/nothing-fits]: no spec in the library matches `{' '.join(arguments)}`\n"
     )
     assert said in words(result.stderr)
     assert (result.stdout, result.exit_code) == ("", 2)

@@ -98,7 +98,7 @@ def test_the_report_begins_with_what_was_searched_and_what_was_not_changed() -> 
         "then with nodes=3, for mutants that survived\n"
         "changed: the methods that are tested in layer\n"
         "not changed: methods that are tested in other specs, 24 in raft, 3 in raft-reads\n"
-        "`quorate mutate raft` tests those of raft; --inherited changes all of them here too"
+        "`quorate mutate raft` tests those of raft; --inherited mutates them here too"
     )
 
 

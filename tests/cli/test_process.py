@@ -177,4 +177,4 @@ def test_ctrl_c_while_the_command_is_imported() -> None:
     )
     done = subprocess.run([sys.executable, "-c", code, "list"], capture_output=True, text=True, check=False)
     assert (done.returncode, done.stdout) == (3, "")
-    assert done.stderr == "interrupted before anything was found out\n"
+    assert done.stderr == "interrupted before there was a result\n"

@@ -33,8 +33,8 @@ def test_help_names_every_option(quorate):
     ("options", "said"),
     [
         (["--method", "magic"], "'magic' is not one of"),
-        (["--method", "induction", "--depth", "3"], "--depth goes with"),
-        (["--method", "bmc", "--find-lemmas"], "--find-lemmas goes with"),
+        (["--method", "induction", "--depth", "3"], "--depth requires"),
+        (["--method", "bmc", "--find-lemmas"], "--find-lemmas requires"),
         (["--depth", "0"], "0 is not in the range x>=1"),
         (["--query-timeout", "0"], "0.0 is not in the range x>0"),
         (["--timeout", "nan"], "not a finite number"),

@@ -64,7 +64,7 @@ def test_a_lasso_that_no_longer_refutes_its_property_says_so(quorate, lock, reco
     assert quorate("replay", lock, recorded).stdout == (
         "it stays in state 0 forever\n"
         "`served` is true of this behaviour\n"
-        "PASS: the trace is a behaviour of Lock: 0 steps replayed\n"
+        "PASS: the trace is a behaviour of Lock: 0 steps replayed (this checks the trace, not the property)\n"
     )
 
 
@@ -108,7 +108,7 @@ def test_a_step_that_changes_nothing_is_no_step_of_a_lasso(quorate, tmp_path):
     trace.write_text(json.dumps({"steps": [{"action": None, **step}, {"action": "wait", **step}], "loop": 0}))
     result = quorate("replay", spec, trace)
     assert "wait() changes nothing, so it cannot be a step of a lasso" in result.stdout
-    assert "nothing is available" not in result.stdout
+    assert "no action is enabled" not in result.stdout
     assert result.exit_code == 1
     data = data_of(trace)
     trace.write_text(json.dumps({**data, "loop": None}))

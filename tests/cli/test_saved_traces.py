@@ -133,7 +133,7 @@ LOOKS = {
     '{"states": 3}': "`states` is not a list",
     '{"schema": "quorate.trace/1", "steps": [': "the file is truncated",
     '{"process": 0, "type": "invoke"}\n{"process": 0, "type": "ok"}\n': "begins with a history",
-    '{"action": "tm_commits", "state": {}}\n{"action": "tm_aborts"}\n': "begins with a line of a log, and more follows",
+    '{"action": "tm_commits", "state": {}}\n{"action": "tm_aborts"}\n': "begins with a line of a log, followed by extra data",
 }
 
 

@@ -62,7 +62,7 @@ def sections(text):
 
 def test_show_names_temporal_properties_with_their_parameters_and_what_is_fair(quorate, specs):
     found = sections(quorate("show", f"{specs / 'lock.py'}:Lock").stdout)
-    assert found["temporal, of every fair behaviour"] == [
+    assert found["temporal, in every fair behaviour"] == [
         "served(c: Client) Whoever waits for the lock gets it."
     ]
     assert found["fair behaviours"] == [

@@ -122,7 +122,11 @@ def test_other_services_are_refused_with_what_to_do(service: str, tmp_path: Path
     (tmp_path / "file").write_bytes(b"".join(lines(State(), build_header(State(), {}))))
     begin = ("cluster", "init", "--from", str(tmp_path / "file"), "--service", service)
     code, told = run(*begin, "--cluster", str(tmp_path / "new"))
-    assert (code, "cannot begin with an export" in told, (tmp_path / "new").exists()) == (2, True, False)
+    assert (code, "cannot be initialised from an export" in told, (tmp_path / "new").exists()) == (
+        2,
+        True,
+        False,
+    )
 
 
 class Broken:

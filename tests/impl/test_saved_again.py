@@ -46,7 +46,7 @@ def test_a_journal_that_was_saved_again_tells_the_same(form: str, journal: str, 
     assert is_journal(str(file))
     assert explain([file], None) == explain([plain], None)
     found = CliRunner().invoke(group, ["validate", "raft-snapshots", str(file)])
-    assert found.stdout.startswith("PASS: what the nodes did is a behaviour of their protocol"), found.output
+    assert found.stdout.startswith("PASS: the journals match the protocol"), found.output
 
 
 def test_a_journal_that_was_laid_out_anew_is_refused_as_one(journal: str, tmp_path: Path) -> None:

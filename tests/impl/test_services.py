@@ -190,4 +190,4 @@ def test_torture_for_a_while(tmp_path: Path) -> None:
         group, ["torture", "--seconds", "40", "--folder", str(tmp_path / "torture"), "--seed", "3"]
     )
     assert done.exit_code == 0, done.output
-    assert "what clients saw is linearizable" in done.output
+    assert "the client history is linearizable" in done.output

@@ -101,8 +101,8 @@ def test_nodes_of_one_machine_have_ports_of_their_own(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "why"),
     [
-        ("--nodes 5 --node a=x", "--nodes and --node do not go together --> command line | | --nodes 5"),
-        ("--node a=x --nodes 3", "--nodes and --node do not go together"),
+        ("--nodes 5 --node a=x", "--nodes and --node cannot be combined --> command line | | --nodes 5"),
+        ("--node a=x --nodes 3", "--nodes and --node cannot be combined"),
         ("--node a=10.0.0.1:7100", "without a port"),
         ("--node token=x", "No node can be called `token`"),
         ("--node a", "is not a valid host"),

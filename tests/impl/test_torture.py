@@ -66,7 +66,7 @@ def test_a_torture_that_is_interrupted_is_judged(tmp_path: Path) -> None:
         process.send_signal(signal.SIGINT)
         said, _ = process.communicate(timeout=60)
     assert process.returncode == 0, said
-    assert "what clients saw is linearizable" in said
+    assert "the client history is linearizable" in said
     assert (tmp_path / "torture" / "kv.jsonl").read_text()
 
 
@@ -150,7 +150,7 @@ def test_a_cluster_that_does_not_recover_is_judged_and_does_not_pass(
     monkeypatch.setattr(Clients, "start", lambda self: (histories.append(self.history), start(self)))
     done = CliRunner().invoke(group, ["torture", "--folder", str(folder), "--seconds", "600", "--members"])
     assert done.exit_code == 3, done.output
-    assert "no member was changed" in done.output
+    assert "no membership change happened" in done.output
     for words in ("0 of 600 s: 0 faults", "is linearizable", f"did not recover from `kills n2`: {why}"):
         assert words in done.output
     assert (folder / "strikes.txt").read_text() == "kills n2\n"

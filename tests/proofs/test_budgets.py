@@ -81,7 +81,7 @@ def test_what_has_to_be_reached_says_that_time_ran_out() -> None:
     assert all("the time budget of 1e-09 s ran out" in prop.evidence for prop in reached)
     text = flat(found)
     assert "allow more `--timeout`; or try smaller constants." in text
-    assert "look deeper" not in text
+    assert "search deeper" not in text
 
 
 @pytest.mark.parametrize(

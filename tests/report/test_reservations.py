@@ -18,7 +18,7 @@ from checker.report.text import render, render_brief
 from checker.result.result import Result
 
 SPECS = Path(__file__).parents[1] / "cli" / "specs"
-NEVER = "warning: never taken: `breaks`. What they would do has not been checked."
+NEVER = "warning: never taken: `breaks`. Their effects have not been checked."
 
 
 def checked(name: str, **options: Any) -> Result:

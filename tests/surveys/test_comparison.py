@@ -103,7 +103,7 @@ def test_a_green_cell_with_a_warning_behind_it_is_marked() -> None:
     code, text = ran(f"{ROUNDS}:Rounds", f"{ROUNDS}:Broken", f"{ROUNDS}:Clipped")
     assert code == 0
     assert "stays_below ✓ ✓! (✓)! " in text
-    assert "2: warning: never taken: `breaks`. What they would do" in text
+    assert "2: warning: never taken: `breaks`. Their effects" in text
     assert "3: warning: never taken: `breaks`, within the bounds" in text
     assert "is_full" not in text
     assert "✓! holds, with a warning" in text

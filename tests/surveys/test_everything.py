@@ -157,7 +157,7 @@ def test_one_spec_has_no_jobs() -> None:
     """Exit code 2."""
     code, text = run("check", "raft", "--jobs", "2")
     assert code == 2
-    assert "--jobs goes with --all" in text
+    assert "--jobs requires --all" in text
 
 
 def test_a_check_of_nothing_asks_for_a_spec() -> None:

@@ -137,7 +137,7 @@ def test_the_warnings_of_what_holds_are_shown(pytester: pytest.Pytester) -> None
     """In a short report, and in full sentences."""
     text = run(pytester, DOUBTFUL).stdout.str()
     assert "quorate: lamp" in text
-    assert "warning: never taken: `breaks`. What they would do has not been checked." in text
+    assert "warning: never taken: `breaks`. Their effects have not been checked." in text
     assert "taken   added" not in text
 
 

@@ -251,7 +251,7 @@ class DiskSearch(NativeSearch):
                 return
             saved = checkpoint.read(self.disk.folder)
             if self._stop_reason is not None:
-                self._stop_reason = self._stop_reason.with_suffix(" (the last checkpoint counts)")
+                self._stop_reason = self._stop_reason.with_suffix(" (counts are from the last checkpoint)")
             tally = Tally(self.model.library, saved.counted)
         running.tally()  # discard the counts since the last level
         running.load_tally(tally)

@@ -257,7 +257,7 @@ def lock_folder(folder: Path) -> Iterator[None]:
         except BlockingIOError:
             raise CallError(
                 "disk/in-use",
-                f"another command searches in {folder}",
+                f"another search is running in {folder}",
                 instead="Wait for it to finish, or use another folder.",
             ) from None
         yield
@@ -289,7 +289,7 @@ def require_no_search(folder: Path) -> None:
     raise CallError(
         "disk/not-empty",
         f"{folder} has the states of another search, of {saved.spec}{constants and f' with {constants}'}",
-        instead=f"Resume that search with `--resume {folder}`, remove the folder, or name another one.",
+        instead=f"Resume that search with `--resume {folder}`, remove the folder, or choose another one.",
     )
 
 

@@ -155,7 +155,7 @@ class PartitionedSearch(SearchHandle):
         starts = (c_uint64 * max(1, len(recalled.starts)))(*recalled.starts)
         code = int(self.call("restore", byref(layout), starts))
         if code not in (0, -1):
-            raise InternalError(f"the runtime's restore failed ({code})")
+            raise InternalError(f"the runtime failed to restore the saved states ({code})")
         return code == 0
 
     # -- position --

@@ -139,7 +139,7 @@ def plan_pool(options: CheckOptions) -> PoolPlan:
     if capacity < size:
         raise CallError(
             "ray/keepers",
-            f"the cluster has room for {capacity} workers with {threads} processors each, and {size} are asked for",
+            f"the cluster has room for {capacity} workers with {threads} processors each, and {size} were requested",
             instead=f"Use --ray-workers {capacity}, or fewer --workers."
             if capacity
             else "Write fewer --workers.",

@@ -94,7 +94,7 @@ class PartitionWorker:
         if cache.hash_source(job.source.text) != job.source.identity:
             raise CallError(
                 "ray/another-version",
-                f"{self.where()} has another version of Quorate than the machine that runs the command",
+                f"{self.where()} has a different version of Quorate from the machine that runs the command",
                 instead="Install the same version on all machines of the cluster.",
             )
         library = Library(cache.library(job.source.text, job.source.name, require_compiler()))

@@ -54,7 +54,7 @@ def test_the_steps_are_listed(engine: str, where: str) -> None:
     """For an action and for a property."""
     state, way = notes(engine, **{where: 2})
     assert state.endswith("in the state Height(n=2).")
-    assert way == "These steps lead there:\n1. up()\n2. up()"
+    assert way == "Steps to this state:\n1. up()\n2. up()"
 
 
 def test_an_initial_state_needs_no_steps() -> None:

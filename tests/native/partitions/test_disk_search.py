@@ -203,7 +203,7 @@ def test_a_folder_that_cannot_be_written_is_refused(tmp_path: Path) -> None:
 
 def test_others_do_not_resume_what_runs(tmp_path: Path) -> None:
     folder = saved(tmp_path / "states")
-    with partition_files.lock_folder(folder), pytest.raises(CallError, match="another command searches"):
+    with partition_files.lock_folder(folder), pytest.raises(CallError, match="another search is running"):
         native(TwoPhaseCommit(rms=5), symmetry=False, disk=DiskOptions(folder, resume=True))
 
 
@@ -405,7 +405,7 @@ def test_a_search_that_could_not_write_says_whose_counts_it_has(tmp_path: Path) 
         disk=DiskOptions(tmp_path / "states", limit_bytes=50_000),
     )
     assert (found.stopped, found.states.depth) == (
-        "the disk budget of 48.8 KiB ran out (the last checkpoint counts)",
+        "the disk budget of 48.8 KiB ran out (counts are from the last checkpoint)",
         1,
     )
 

@@ -178,7 +178,7 @@ def test_a_trace_of_another_model_is_not_written(tmp_path: Path) -> None:
     file = tmp_path / "trace.json"
     code, text = run("check", "two-phase-commit-sites", "--without", "log", "--trace", str(file))
     assert code == 2
-    assert "--save-trace and --without do not go together" in text
+    assert "--save-trace and --without cannot be combined" in text
     assert not file.exists()
 
 
