@@ -334,7 +334,7 @@ def table(entries: str, common: str = "") -> None:
             "",
             "raft has different settings in [tool.quorate]: from the defaults to crashes=0",
         ),
-        ('"s.py", "raft"', "deadlock = false", "s.py has other settings"),
+        ('"s.py", "raft"', "deadlock = false", "s.py has different settings"),
         ('"s.py", "raft"', "unknown = 1", "pyproject.toml does not load"),
         ('"s.py", "raft", "missing.py"', "", "missing.py does not load"),
     ],

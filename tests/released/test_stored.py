@@ -120,7 +120,7 @@ def test_journals(name: str, spec: str, tmp_path: Path) -> None:
     with tarfile.open(HERE / f"{name}.tar.gz") as packed:
         packed.extractall(tmp_path, filter="data")
     code, said = quorate("validate", spec, *sorted(tmp_path.rglob("journal.jsonl")))
-    assert "is a behaviour of their protocol" in said
+    assert "the journals match the protocol" in said
     assert code == 0
 
 
@@ -141,7 +141,7 @@ def test_a_journal_goes_on_in_a_new_file(tmp_path: Path) -> None:
         local.stop(folder, ["n1"])
     for file, spec in (("journal.2.jsonl", "raft-snapshots"), ("journal.jsonl", "raft-store")):
         code, said = quorate("validate", spec, folder / "n1" / file)
-        assert "is a behaviour of their protocol" in said
+        assert "the journals match the protocol" in said
         assert code == 0
 
 
