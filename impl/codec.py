@@ -322,7 +322,7 @@ def unpack_plain(packed: bytes) -> Any:
     try:
         return msgpack.unpackb(packed, strict_map_key=True)
     except Exception as error:  # the input is untrusted
-        raise Malformed(f"this is not MessagePack: {type(error).__name__} {error}") from error
+        raise Malformed(f"invalid MessagePack: {type(error).__name__} {error}") from error
 
 
 def _evaluate(type_: Any) -> Any:

@@ -32,8 +32,6 @@ ADVICE = {
     412: "Read the current value, then retry if the write still applies.",
 }
 """Hint to print for each HTTP status."""
-STATE_ERROR_PREFIX = "not done"
-"""Prefix of errors caused by the store's current state and not by the request."""
 
 
 node_option = click.option("--node", help="Send the request only to this node, as a nearby client would.")
@@ -112,9 +110,10 @@ def finish(response: httpx.Response, text: str | None = None) -> None:
 
 def is_invalid_request(response: httpx.Response) -> bool:
     """True if the request is invalid regardless of the store's contents."""
-    from impl.cluster.client import error_message
+    from impl.cluster.client import error_code
+    from impl.http.error_codes import ErrorCode
 
-    too_long = response.status_code == 413 and not error_message(response).startswith(STATE_ERROR_PREFIX)
+    too_long = response.status_code == 413 and error_code(response) != ErrorCode.LIMIT_REACHED
     return too_long or response.status_code in INVALID_STATUSES
 
 

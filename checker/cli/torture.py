@@ -75,7 +75,7 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
 
     folder = unused_folder(folder)
     with listening() as watch:
-        run = torture(folder, watch.stopped, tell=partial(click.echo, err=True), **given)
+        run = torture(folder, watch.stopped, report=partial(click.echo, err=True), **given)
     for name, events in group_by_object(run.history).items():
         kept = "kv" if name == "store" else name  # the same keys, with transactions
         (folder / f"{kept}.jsonl").write_text(

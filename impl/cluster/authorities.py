@@ -33,7 +33,7 @@ def add_authority(folder: Path) -> None:
         raise CallError(
             "cluster/two-authorities",
             f"`{file}` has {len(trusted)} authorities already",
-            why="The previous rotation of the authority is unfinished.",
+            why="The previous rotation of the certificate authority is unfinished.",
             instead="Run `quorate cluster certify`, and then `quorate cluster certify --drop-old-authority`.",
         )
     now = datetime.now(UTC)
@@ -55,7 +55,7 @@ def drop_old_authority(folder: Path, nodes: Iterable[str]) -> None:
     if not old:
         raise CallError(
             "cluster/one-authority",
-            f"`{file}` has no old authority",
+            f"`{file}` has no old certificate authority to drop",
             instead="`quorate cluster certify --new-authority` makes a new one first.",
         )
     paths = {name: folder / name / "node.pem" for name in nodes}
@@ -68,7 +68,7 @@ def drop_old_authority(folder: Path, nodes: Iterable[str]) -> None:
     if outdated:
         raise CallError(
             "cluster/old-certificates",
-            f"the old authority has signed the certificate of {', '.join(outdated)}",
+            f"the old certificate authority signed the certificate of {', '.join(outdated)}",
             why="The other nodes would refuse it.",
             instead=f"Run `quorate cluster certify {' '.join(outdated)}` first.",
         )

@@ -180,7 +180,7 @@ def renew(folder: Path, name: str) -> datetime:
             "cluster/cannot-certify",
             f"cannot renew the certificate of `{name}`: {error}",
             why="The new certificate is signed with `authority.key`, and copies its host names from the old one.",
-            instead=f"Put that key into `{folder}` for as long as this command needs it, or copy the node's folder to where the key is.",
+            instead=f"Copy that key into `{folder}` while this command runs, or copy the node's folder to where the key is.",
         ) from error
     return certificate.not_valid_after_utc
 
@@ -194,7 +194,7 @@ def find_certificate_problem(authority: Path, stem: Path) -> str:
     certificate = x509.load_pem_x509_certificate(stem.with_suffix(".pem").read_bytes())
     info = CertificateInfo.read(certificate)
     if info.name != stem.parent.name:
-        return f"it is the certificate of {info.name}"
+        return f"the certificate belongs to {info.name}"
     if problem := info.validity_problem("the", info.name):
         return problem
     for issuer in x509.load_pem_x509_certificates(authority.read_bytes()):
@@ -239,8 +239,8 @@ def certify_new(
         raise CallError(
             "cluster/cannot-certify",
             f"cannot issue a certificate for `{name}`: {error}",
-            why="It is signed with `authority.key`.",
-            instead=f"Put that key into `{folder}` for as long as this command needs it.",
+            why="Node certificates are signed with `authority.key`.",
+            instead=f"Copy that key into `{folder}` while this command runs.",
         ) from error
     return certify(authority, name, hosts)
 

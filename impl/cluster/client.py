@@ -16,16 +16,21 @@ import httpx
 
 from checker.lang.errors import CallError
 from impl.cluster import files, local, settings
-from impl.cluster.places import place_of
+from impl.cluster.node_config import build_node_config
+from impl.http.error_codes import HEADER, ErrorCode
 from impl.services.assembly import NodeConfig
 
 ABSENT_S = 1.0
 """Seconds for which all nodes must refuse connections before a client concludes that the cluster is down."""
 SILENT = "does not answer"
 """The role reported for an unreachable node."""
-UNKNOWN = ("Not Found", "there is nothing at this path")
-"""Prefixes of the error that a node returns for an unknown path."""
-EARLIER = "this node runs an earlier version, which does not know the request: upgrade it"
+RELEASED_PREFIXES = {
+    404: (("Not Found", "there is nothing at this path"), ErrorCode.UNKNOWN_PATH),
+    409: (("not done yet",), ErrorCode.CATCHING_UP),
+    413: (("not done",), ErrorCode.LIMIT_REACHED),
+}
+"""Fallback for nodes of released versions, which send no error code: by status, the message prefixes that imply one."""
+EARLIER = "this node runs an earlier version, which does not support the request: upgrade it"
 
 
 class Unanswered(Exception):
@@ -59,7 +64,7 @@ class Client:
         self._votes = cluster.service in {"store", "failover"}
         self._cleanup = ExitStack()
         self._stamps = self._current_stamps()
-        self._configure(cluster, place_of(folder, cluster, next(iter(cluster.nodes))))
+        self._configure(cluster, build_node_config(folder, cluster, next(iter(cluster.nodes))))
 
     def __enter__(self) -> Self:
         return self
@@ -78,30 +83,30 @@ class Client:
         self._stamps = stamps
         with suppress(CallError, OSError):  # a file is still being copied; retry when it changes again
             cluster = settings.read(self._folder)
-            place = place_of(self._folder, cluster, next(iter(cluster.nodes)))
+            config = build_node_config(self._folder, cluster, next(iter(cluster.nodes)))
             # A different cluster has different revisions, and may have given this session id to another
             # client.
-            if self._cluster and place.cluster == self._cluster and self.node in {None, *cluster.nodes}:
-                self._configure(cluster, place)
+            if self._cluster and config.cluster == self._cluster and self.node in {None, *cluster.nodes}:
+                self._configure(cluster, config)
         return True
 
     def _current_stamps(self) -> list[tuple[int, ...]]:
         """Return the version stamps of the files that may change while a client is running."""
         return [files.stamp(self._folder / name) for name in (settings.FILE, files.AUTHORITY, files.TOKEN)]
 
-    def _configure(self, cluster: settings.Settings, place: NodeConfig) -> None:
+    def _configure(self, cluster: settings.Settings, config: NodeConfig) -> None:
         """Switch to the nodes in these settings. Existing connections stay open, since a response may still
         be streaming.
         """
         http = httpx.Client(
             verify=files.client_tls_context(self._folder) if cluster.tls else False,
-            headers={"Authorization": f"Bearer {place.token}"},
+            headers={"Authorization": f"Bearer {config.token}"},
             timeout=6,
             event_hooks={"response": [partial(_check_authorised, self._folder / files.TOKEN)]},
         )
         self._http = self._cleanup.enter_context(http)
-        self.urls, self._nodes, self._cluster = dict(place.urls), [*cluster.nodes], place.cluster
-        self._order = [*place.urls.values()] if self.node is None else [place.urls[self.node]]
+        self.urls, self._nodes, self._cluster = dict(config.urls), [*cluster.nodes], config.cluster
+        self._order = [*config.urls.values()] if self.node is None else [config.urls[self.node]]
 
     def status(self, name: str) -> dict[str, Any]:
         """Return a node's status. It includes `why` if the node's certificate is rejected."""
@@ -154,7 +159,7 @@ class Client:
                 if not response.is_success:
                     response.read()
             except httpx.TransportError as error:
-                why = "nothing listens there" if note_refusal(refused, first, error) else str(error)
+                why = "connection refused" if note_refusal(refused, first, error) else str(error)
                 maybe_done |= not isinstance(error, httpx.ConnectError | httpx.ConnectTimeout)
                 if self.reload():
                     refused.clear()
@@ -167,7 +172,7 @@ class Client:
                 if earlier:
                     why = EARLIER if why == "nothing" else why
                 elif response.status_code == 504:
-                    why = "no answer in time"
+                    why = "the request timed out"
                 else:
                     why = (
                         self._follow_redirect(response)
@@ -175,12 +180,14 @@ class Client:
                         else error_message(response)
                     )
                 if response.status_code == 307 and len(self._order) == 1:
-                    raise Unanswered(f"this node does not lead: {why}", done=None if maybe_done else False)
+                    raise Unanswered(
+                        f"this node is not the leader: {why}", done=None if maybe_done else False
+                    )
             if self._order[0] == first:
                 self._order.append(self._order.pop(0))
             time.sleep(0.02)
         had_no_effect = method == "GET" or not maybe_done  # a read has no effect
-        last = "" if self.node else "the last one that was asked: "
+        last = "" if self.node else "last error: "
         raise self._unanswered(f"{last}{why}", done=False if had_no_effect else None)
 
     def stream(self, url: str, silent_s: float) -> AbstractContextManager[httpx.Response]:
@@ -209,7 +216,7 @@ class Client:
             if 2 * len(responses) > len(self.urls):
                 break
             if time.monotonic() > deadline or self._all_down(refused):
-                raise self._unanswered("most of them have to answer", done=False)
+                raise self._unanswered("a majority of the nodes must respond", done=False)
             time.sleep(0.05)
             if self.reload():
                 refused.clear()
@@ -228,7 +235,7 @@ class Client:
         )
 
     def _follow_redirect(self, answer: httpx.Response) -> str:
-        """Make the target of a redirect the next node to try, and return a hint such as "ask n2".
+        """Make the target of a redirect the next node to try, and return a hint such as "try n2".
 
         A target that is not in `cluster.toml` may have joined later, so it is added, unless the client is
         pinned to one node.
@@ -239,7 +246,7 @@ class Client:
             self._order.append(f"{target.scheme}://{leader.decode()}")
         self._order.sort(key=lambda url: httpx.URL(url).netloc != leader)
         names = (name for name, url in self.urls.items() if httpx.URL(url).netloc == leader)
-        return f"ask {next(names, leader.decode())}"
+        return f"try {next(names, leader.decode())}"
 
     def _unanswered(self, why: str, *, done: bool | None) -> Unanswered:
         statuses = self._poll_nodes()
@@ -261,7 +268,7 @@ class Client:
         if not tls_errors:
             few = ", which is not a majority" if self._votes and 2 * reachable <= len(statuses) else ""
             remedy = (
-                " (`quorate cluster start` starts those that do not, or says why)"
+                " (`quorate cluster start` starts the stopped nodes, or reports why it cannot)"
                 if few or not reachable
                 else ""
             )
@@ -308,7 +315,18 @@ def certificate_error(error: BaseException | None) -> str | None:
 
 def is_unknown_path(answer: httpx.Response) -> bool:
     """True if the response says that the node does not know the request's path."""
-    return answer.status_code == 404 and error_message(answer).startswith(UNKNOWN)
+    return error_code(answer) == ErrorCode.UNKNOWN_PATH
+
+
+def error_code(response: httpx.Response) -> str:
+    """Return the error code of a response: an `ErrorCode`, unless the node runs a later version."""
+    if HEADER in response.headers:
+        return response.headers[HEADER]
+    if response.status_code in RELEASED_PREFIXES:
+        prefixes, code = RELEASED_PREFIXES[response.status_code]
+        if error_message(response).startswith(prefixes):
+            return code
+    return ErrorCode.OTHER
 
 
 def error_message(response: httpx.Response) -> str:

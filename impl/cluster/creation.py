@@ -48,9 +48,9 @@ def make(
         path = Path(error.filename or folder)
         raise CallError(
             "cluster/no-folder",
-            f"the cluster cannot be made in `{folder}`: {explain_file_error(error, path)}",
+            f"cannot create the cluster in `{folder}`: {explain_file_error(error, path)}",
             why=f"`{path}` cannot be written.",
-            instead="Name another folder with --cluster.",
+            instead="Choose another folder with --cluster.",
         ) from error
 
 
@@ -65,7 +65,7 @@ def check_empty(folder: Path) -> None:
             "cluster/exists",
             f"there is a cluster in `{folder}` already",
             why="A new cluster in its place would delete the stored data.",
-            instead="Name another folder; or stop that cluster (`quorate cluster stop`), and delete it.",
+            instead="Choose another folder, or stop that cluster (`quorate cluster stop`) and delete it.",
         )
     if folder.is_dir() and any(folder.iterdir()):
         raise CallError(

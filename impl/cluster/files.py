@@ -13,12 +13,12 @@ from impl.storage.integrity import REPLACE_ADVICE
 AUTHORITY = "authority.pem"
 TOKEN = "token"  # noqa: S105 - the name of the file that holds it
 
-SHARED = "Copy it from another machine of this cluster, or put it back."
-OWN = f"Put it back. There is no other copy. If it is lost, {REPLACE_ADVICE}."
-NEW_KEY = "Put it back, or run `quorate cluster certify` where `authority.key` is, which makes a new one."
+SHARED = "Restore the file, or copy it from another machine of this cluster."
+OWN = f"Restore the file; no other node has a copy. If it is lost, {REPLACE_ADVICE}."
+NEW_KEY = "Restore the file, or create a new one with `quorate cluster certify` on the machine that has `authority.key`."
 PURPOSES = {
     AUTHORITY: ("Nodes and clients need it to verify certificates.", SHARED),
-    TOKEN: ("Clients authenticate with it.", SHARED),
+    TOKEN: ("Clients authenticate with this token.", SHARED),
     "node.pem": ("It is the node's TLS certificate.", OWN),
     "node.key": ("It is the private key of the node's TLS certificate.", NEW_KEY),
 }
@@ -117,13 +117,13 @@ def check(folder: Path, cluster: Settings, name: str) -> None:
         raise CallError(
             "cluster/no-folder",
             f"`{folder / name}` is a file, and the folder of the node `{name}` is needed there",
-            instead="Move it away, and put the node's folder back.",
+            instead="Move the file away and restore the node's folder.",
         )
     if not (folder / name).is_dir():
         raise CallError(
             "cluster/no-folder",
             f"there is no folder for the node `{name}` in {folder}",
-            why="It has the node's certificate, which names the node.",
+            why="The folder holds the certificate that identifies the node.",
             instead=f"If it is lost, {REPLACE_ADVICE.replace('NODE', name)}. In a multi-machine cluster, each machine has only its own node's folder: name that node.",
         )
     read_token(folder)

@@ -89,7 +89,7 @@ class Introduction:
         names = [field.name for field in fields(cls)]
         introduction: Introduction = CODEC.value({name: data[name] for name in names if name in data}, cls)
         if any(not identity.born for identity in introduction.known.values()):
-            raise Malformed("an introduction names a node without an incarnation id")
+            raise Malformed("the peer handshake lists a node without an incarnation id")
         return introduction
 
 
@@ -158,7 +158,7 @@ class Identities:
         if introduction.lost:
             raise self._refusal(name)
         if name not in introduction.known:
-            raise Malformed(f"{name} does not say who it is")
+            raise Malformed(f"{name} did not send its own identity in the handshake")
         claimed, before = introduction.known[name], self.known.get(name)
         if before is not None and before.born != claimed.born:
             raise self._refusal(name)

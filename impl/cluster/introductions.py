@@ -50,7 +50,7 @@ class Introductions:
         if received.name != name:
             if has_same_name(name, received.name):
                 raise Namesake(name, received.name)
-            raise Malformed(f"{name} introduces itself as {received.name!r:.40}")
+            raise Malformed(f"{name} identifies itself as {received.name!r:.40}")
         async with self._lock:
             try:
                 news = self._identities.news(received)

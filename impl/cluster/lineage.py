@@ -64,7 +64,9 @@ def check_data(folder: Path, cluster: Settings) -> None:
     service, *nodes = (folder / BORN).read_text(encoding="utf-8").split("\n")
     database, now = Files(folder).database, _lineage(folder, cluster)
     if service != cluster.service:
-        raise DiskError(f"{folder} has the data of a `{service}`, and cluster.toml says `{cluster.service}`")
+        raise DiskError(
+            f"{folder} holds data of the service `{service}`, and cluster.toml says `{cluster.service}`"
+        )
     if nodes != now:
         raise DiskError(
             f"{folder} has the data of a cluster of {', '.join(nodes)}, and cluster.toml has {', '.join(now)}. "
@@ -74,7 +76,7 @@ def check_data(folder: Path, cluster: Settings) -> None:
         )
     if not database.exists() or not database.stat().st_size:
         raise DiskError(
-            f"{database} is gone, and this node has run before: its votes and acknowledged writes are lost. {DATA_LOSS_ADVICE}"
+            f"{database} is missing, but this node has run before: its votes and acknowledged writes are lost. {DATA_LOSS_ADVICE}"
         )
 
 
@@ -91,7 +93,7 @@ def check_membership(folder: Path, cluster: Settings, name: str) -> None:
             "cluster/not-joined",
             f"`{name}` has not joined this cluster",
             why=f"The initial nodes are {', '.join(initial_nodes(cluster))}, and there is no file `{NUMBER}` in {folder / name}.",
-            instead=f"`quorate cluster add {name}` makes its folder. On several machines, copy that folder to the machine of the node.",
+            instead=f"`quorate cluster add {name}` creates its folder. In a multi-machine cluster, copy that folder to the node's machine.",
         )
 
 
@@ -101,5 +103,5 @@ def removed_error(name: str) -> CallError:
         "cluster/removed",
         f"`{name}` was removed from this cluster",
         why="The other nodes ignore its messages.",
-        instead=f"Delete its folder. `quorate cluster add {name}` makes a new node with this name.",
+        instead=f"Delete its folder. `quorate cluster add {name}` creates a new node with this name.",
     )

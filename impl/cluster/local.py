@@ -67,7 +67,7 @@ def select_nodes(cluster: Settings, names: Sequence[str]) -> list[str]:
                 "cluster/no-node",
                 f"there is no node `{name}` in this cluster",
                 why="It was removed." if (removed := name in cluster.began_with) else "",
-                instead=f"`quorate cluster add {name}` makes a new node with this name."
+                instead=f"`quorate cluster add {name}` creates a new node with this name."
                 if removed
                 else suggestion(name, cluster.nodes),
             )
@@ -119,8 +119,8 @@ def _cannot_write(folder: Path, error: OSError) -> CallError:
     path = Path(error.filename or folder)
     return CallError(
         "cluster/cannot-write",
-        f"the node `{folder.name}` does not start: {explain_file_error(error, path)}",
-        why=f"`{path}` cannot be written, and a node needs a log and a disk.",
+        f"the node `{folder.name}` failed to start: {explain_file_error(error, path)}",
+        why=f"`{path}` is not writable, so the node cannot store its log and data.",
         instead="Nodes that have already started keep running: `quorate cluster status` shows them.",
     )
 
@@ -187,10 +187,10 @@ def start_error(folder: Path, name: str, more: Sequence[str], others: Sequence[s
     """Build the error for nodes that failed to start. It also lists the nodes that are running."""
     return CallError(
         "cluster/does-not-start",
-        f"the node `{name}` does not start",
+        f"the node `{name}` failed to start",
         why=f"Its log ends with: {_last_log_line(folder, name)}",
         notes=[
-            *(f"`{other}` does not start either: {_last_log_line(folder, other)}" for other in more),
+            *(f"`{other}` also failed to start: {_last_log_line(folder, other)}" for other in more),
             _format_running(others),
         ],
         instead=f"The whole log is in {folder / name / LOG}.",
@@ -199,7 +199,11 @@ def start_error(folder: Path, name: str, more: Sequence[str], others: Sequence[s
 
 def _format_running(names: Sequence[str]) -> str:
     run = ", ".join(f"`{name}`" for name in names)
-    return f"These nodes run here: {run}." if run else "No node of this cluster runs here."
+    return (
+        f"Nodes running on this machine: {run}."
+        if run
+        else "No node of this cluster is running on this machine."
+    )
 
 
 def _last_log_line(folder: Path, name: str) -> str:

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
@@ -20,16 +20,17 @@ from attrs import evolve, frozen
 
 from checker.lang.errors import CallError, counted
 from impl.cluster import certificates, files, lineage, local, settings, settings_editor
-from impl.cluster.client import Client, error_message, is_unknown_path
+from impl.cluster.client import Client, error_code, error_message, is_unknown_path
 from impl.cluster.creation import CLIENTS, PEERS
 from impl.cluster.lineage import NUMBER, REMOVED
 from impl.cluster.log_file import FILE as LOG
 from impl.cluster.ports import LOCAL, reserved
 from impl.cluster.settings import NodeSettings, Settings
+from impl.http.error_codes import ErrorCode
 from impl.labels import name_in, number_in
 from impl.network.addresses import Address
 
-Say = Callable[[str], None]
+Report = Callable[[str], None]
 """Prints progress text without appending a newline."""
 MEMBERS = "/v1/members"
 MAX_PROMOTION_LAG = 100
@@ -47,6 +48,10 @@ KEPT = "The old node's data is still in {}. Delete that folder when you no longe
 
 class ChangeRejected(Exception):
     """The membership change was rejected. The message gives the reason."""
+
+
+class StillCatchingUp(ChangeRejected):
+    """A learner is too far behind to be promoted yet."""
 
 
 @frozen
@@ -110,10 +115,11 @@ class Operator(Client):
         if is_unknown_path(response):
             leader = next((name for name, url in self.urls.items() if url == self._order[0]), "the leader")
             raise ChangeRejected(
-                f"{leader} runs an earlier version, which has fixed members. Upgrade it first"
+                f"{leader} runs an earlier version, which does not support membership changes. Upgrade it first"
             )
         if not response.is_success:
-            raise ChangeRejected(error_message(response).removeprefix("not done: "))
+            rejection = StillCatchingUp if error_code(response) == ErrorCode.CATCHING_UP else ChangeRejected
+            raise rejection(error_message(response).removeprefix("not done: "))  # the CLI adds its own prefix
         body: dict[str, Any] = response.json()
         return body
 
@@ -126,7 +132,7 @@ class Operator(Client):
                 raise
 
 
-def add(folder: Path, name: str, host: str | None, say: Say, *, tied: bool = False) -> None:
+def add(folder: Path, name: str, host: str | None, report: Report, *, tied: bool = False) -> None:
     """Add a node, on this machine unless `host` is given. With `tied`, a local node dies with the calling thread.
 
     Raises:
@@ -141,12 +147,12 @@ def add(folder: Path, name: str, host: str | None, say: Say, *, tied: bool = Fal
                 f"{name} is being replaced. `quorate cluster replace {name}` resumes the replacement"
             )
         if labels and membership.votes(labels[0]):
-            say(f"{name}: votes already. {membership.summary()}")
+            report(f"{name}: votes already. {membership.summary()}")
         else:
-            _join(operator, name, host, None, say, tied=tied)
+            _join(operator, name, host, None, report, tied=tied)
 
 
-def replace(folder: Path, name: str, say: Say, *, tied: bool = False) -> None:
+def replace(folder: Path, name: str, report: Report, *, tied: bool = False) -> None:
     """Replace a node with a new, empty one under the same name. `tied` is as in `add`.
 
     Raises:
@@ -158,10 +164,10 @@ def replace(folder: Path, name: str, say: Say, *, tied: bool = False) -> None:
         local.select_nodes(operator.cluster, [name])
         labels = membership.labels_of(name)
         has_old = len(labels) > 1 or (bool(labels) and membership.votes(labels[0]))
-        _join(operator, name, None, labels[0] if has_old else None, say, tied=tied)
+        _join(operator, name, None, labels[0] if has_old else None, report, tied=tied)
 
 
-def remove(folder: Path, name: str, say: Say) -> None:
+def remove(folder: Path, name: str, report: Report) -> None:
     """Remove a node.
 
     Raises:
@@ -184,15 +190,17 @@ def remove(folder: Path, name: str, say: Say) -> None:
             time.sleep(0.05)
         local.stop(folder, [name])
         (folder / name / REMOVED).touch(mode=0o600)
-    say(f"{name}: removed. {remaining.summary()}")
+    report(f"{name}: removed. {remaining.summary()}")
     if (folder / name).is_dir():
-        say(KEPT.format(folder / name))
+        report(KEPT.format(folder / name))
 
 
 # -- a new node -----------------------------------------------------------------------------------
 
 
-def _join(operator: Operator, name: str, host: str | None, old: str | None, say: Say, *, tied: bool) -> None:
+def _join(
+    operator: Operator, name: str, host: str | None, old: str | None, report: Report, *, tied: bool
+) -> None:
     """Join a new node as a learner, wait for it to catch up, remove `old` if given, and promote the new node."""
     folder, cluster, membership = operator.folder, operator.cluster, operator.fetch_membership()
     with _addresses(folder, cluster, membership, name, host) as addresses:
@@ -204,7 +212,7 @@ def _join(operator: Operator, name: str, host: str | None, old: str | None, say:
             "replaces": old,
         }
         label = str(operator.request("POST", MEMBERS, json=request)["member"])
-        say(f"{name}: ")
+        report(f"{name}: ")
         old_folder = None
         if lineage.own_label(folder, name) != label:
             local.stop(folder, [name])
@@ -212,23 +220,25 @@ def _join(operator: Operator, name: str, host: str | None, old: str | None, say:
             (folder / name).mkdir(mode=0o700)
             certificates.save(*certificate, folder / name / "node")
             (folder / name / NUMBER).write_text(str(number_in(label)), encoding="utf-8")
-            say("certificate and folder made; ")
+            report("certificate and folder created; ")
         nodes = {**cluster.nodes, name: addresses}
         settings_editor.update(folder, evolve(cluster, nodes=nodes, began_with=membership.began_with))
-    say("joins without a vote ... ")
+    report("joining as a non-voter ... ")
     if addresses.peers.host == LOCAL:
         local.start(folder, operator.cluster, [name], tied=tied)
     else:
         shared = f"{settings.FILE}, {files.AUTHORITY}, {files.TOKEN}"
-        say(f"\ncopy {shared} and the folder {name} to {addresses.peers.host}, and start {name} there ... ")
-    _catch_up(operator, name, label, say)
+        report(
+            f"\ncopy {shared} and the folder {name} to {addresses.peers.host}, and start {name} there ... "
+        )
+    _catch_up(operator, name, label, report)
     if old is not None:
         operator.dismiss(old)
-        say("takes the place of the old node ... ")
-    _promote(operator, label, say)
-    say(f"votes. {operator.fetch_membership().summary()}")
+        report("replacing the old node ... ")
+    _promote(operator, label, report)
+    report(f"votes. {operator.fetch_membership().summary()}")
     if old_folder is not None:
-        say(KEPT.format(old_folder))
+        report(KEPT.format(old_folder))
 
 
 @contextmanager
@@ -268,7 +278,7 @@ def _rename_old_folder(folder: Path, name: str) -> Path | None:
     return (folder / name).rename(folder / f"{name}.old-{number}")
 
 
-def _catch_up(operator: Operator, name: str, label: str, say: Say) -> None:
+def _catch_up(operator: Operator, name: str, label: str, report: Report) -> None:
     """Wait until a learner has nearly caught up, reporting its progress.
 
     Raises:
@@ -284,26 +294,23 @@ def _catch_up(operator: Operator, name: str, label: str, say: Say) -> None:
             raise CallError(
                 "cluster/new-node-ended",
                 f"the node `{name}` exited before it had caught up",
-                why=f"It was stopped or killed, or it has failed: {operator.folder / name / LOG} says which.",
+                why=f"The node was stopped, was killed or crashed: {operator.folder / name / LOG} says which.",
                 instead="It is a non-voting member, so the cluster does not depend on it. Run the same command to restart it.",
             )
         if time.monotonic() - reported_at > PROGRESS_S:
             reported_at = time.monotonic()
-            say(f"{membership.progress(label)} ... ")
+            report(f"{membership.progress(label)} ... ")
         time.sleep(POLL_S)
 
 
-def _promote(operator: Operator, label: str, say: Say) -> None:
+def _promote(operator: Operator, label: str, report: Report) -> None:
     """Promote a learner to a voter as soon as it has all committed entries."""
     reported_at = time.monotonic()
     while True:
-        try:
+        with suppress(StillCatchingUp):
             operator.request("PUT", f"{MEMBERS}/{label}")
             return
-        except ChangeRejected as error:
-            if not str(error).startswith("not done yet"):
-                raise
         if time.monotonic() - reported_at > PROGRESS_S:
             reported_at = time.monotonic()
-            say("lacks the last entries ... ")
+            report("waiting for the last log entries ... ")
         time.sleep(POLL_S)

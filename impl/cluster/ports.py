@@ -117,8 +117,8 @@ def _free(count: int, held: Collection[str]) -> list[int]:
         raise CallError(
             "cluster/no-ports",
             f"there are no {count} free ports between {port_range().start} and {port_range().stop - 1}",
-            why="Each node of this machine listens on two.",
-            instead="Delete clusters that are not needed any more; or name the ports in cluster.toml.",
+            why="Each node on this machine needs two ports.",
+            instead="Delete clusters that you no longer need, or set the ports in cluster.toml.",
         )
     return ports
 
@@ -168,7 +168,7 @@ def explain_bind_errors(name: str, setting: str, address: Address) -> Iterator[N
             ),
             errno.EADDRNOTAVAIL: (f"{address.host} is not an address of this machine", "Use a local address"),
             errno.EACCES: (f"port {port} is privileged", "Use a port above 1023"),
-        }.get(error.errno or 0, (error.strerror or str(error), "Name an address of this machine"))
+        }.get(error.errno or 0, (error.strerror or str(error), "Use an address of this machine"))
         raise CallError(
             "cluster/cannot-listen",
             f"`{name}` cannot listen at {address}: {why}.",

@@ -25,7 +25,7 @@ from impl.cluster.files import LISTENS, PID, REFUSED
 from impl.cluster.introductions import create_guard
 from impl.cluster.log_file import LogFile
 from impl.cluster.maintenance import HealthLogger, Maintenance
-from impl.cluster.places import place_of
+from impl.cluster.node_config import build_node_config
 from impl.cluster.ports import explain_bind_errors
 from impl.cluster.renewal import Renewal
 from impl.cluster.settings import Settings
@@ -98,7 +98,7 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     own, authority, stem = cluster.nodes[name], folder / files.AUTHORITY, folder / name / "node"
     label = lineage.own_label(folder, name)
     secure = certificates.load_security(authority, stem) if cluster.tls else Security(None, None)
-    parts = assemble(cluster.service, evolve(place_of(folder, cluster, label), log=log))
+    parts = assemble(cluster.service, evolve(build_node_config(folder, cluster, label), log=log))
 
     owner = Owner(label, certificates.identity(authority))
     disk = SQLiteDisk(folder / name, owner)
@@ -158,7 +158,7 @@ async def open_links(
         await links.open(own)
     if parts.roster:
         links.roster = parts.roster
-        parts.roster.tell(lambda members: links.set_peers(resolve_addresses(members, peers, routes)))
+        parts.roster.subscribe(lambda members: links.set_peers(resolve_addresses(members, peers, routes)))
     figures = host.metrics
     figures.traffic, figures.memories, figures.progress = links.traffic, links.identity_status, links.progress
     figures.connected, figures.missing = links.connected, links.missing

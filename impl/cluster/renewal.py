@@ -48,7 +48,7 @@ class Renewal:
     @property
     def expiry(self) -> datetime | None:
         """The expiry date of the certificate in use."""
-        return self._secure.mine.ends if self._secure.mine else None
+        return self._secure.own.ends if self._secure.own else None
 
     def _stamps(self) -> Stamps:
         """Return the version stamps of the watched files."""
@@ -74,7 +74,7 @@ class Renewal:
         withdrawn, self._seen, self._trusts = self._trusts - trusts, now, trusts
         self._log_filter.reset("")
         self._secure.update(secure)
-        assert secure.mine is not None
-        self._log("takes over certificates", until=f"{secure.mine.ends:%Y-%m-%d}", authorities=len(trusts))
+        assert secure.own is not None
+        self._log("takes over certificates", until=f"{secure.own.ends:%Y-%m-%d}", authorities=len(trusts))
         if withdrawn:  # open connections may depend on a CA that is no longer trusted
             await self._connect_again()

@@ -28,7 +28,7 @@ from impl.cluster.toml_locations import locate_setting
 from impl.network.addresses import Address
 
 FILE = "cluster.toml"
-DOCS_HINT = "docs/running.md shows what it may hold."
+DOCS_HINT = "docs/running.md lists the valid settings."
 
 
 @frozen
@@ -84,7 +84,7 @@ def read(folder: Path) -> Settings:
             "cluster/none",
             f"there is no cluster in `{folder}`",
             why=f"It has no file {FILE}.",
-            instead="Make one with `quorate cluster init`, or say where it is with --cluster.",
+            instead="Create a cluster with `quorate cluster init`, or pass its folder with --cluster.",
         )
     text = read_text(path, "cluster/unreadable", DOCS_HINT)
     try:
@@ -133,7 +133,7 @@ def check_nodes(nodes: dict[str, NodeSettings]) -> None:
         ValueError: if not.
     """
     if not nodes:
-        raise ValueError("There are no nodes: each has a table [nodes.NAME].")
+        raise ValueError("No nodes are defined: add a [nodes.NAME] table for each node.")
     for name in nodes:
         check_name(name)
     addresses = Counter(str(address) for node in nodes.values() for address in (node.peers, node.clients))
@@ -217,7 +217,7 @@ def _parse_timing(given: Any, _: Any) -> Timing:
             raise ValueError(f"[{low}, {high}] is not a valid range of seconds: write the shorter one first")
     if timing.patience[0] < 2 * timing.heartbeat[1]:
         raise ValueError(
-            f"a patience of {timing.patience[0]} s is less than two heartbeats, so followers would keep timing out"
+            f"an election timeout (`patience`) of {timing.patience[0]} s is less than two heartbeats, so followers would keep timing out"
         )
     return timing
 

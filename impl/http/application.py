@@ -22,6 +22,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from impl.calls import Refused
 from impl.host import Host
+from impl.http.error_codes import ErrorCode
 from impl.http.health import LEADS, LIVE, READY, Health
 from impl.http.openapi import build_document
 from impl.monitoring.metrics import STARTS, Vitals, exposition
@@ -85,6 +86,7 @@ def application(
         middleware=[Middleware(TokenAuth, token=token)],
         exception_handlers={Refused: handle_refusal, HTTPException: handle_http_error},
     )
+    app.router.default = reject_unknown_path
     app.state.vitals = health.current
     return app
 
@@ -159,10 +161,14 @@ def value_response(value: bytes, headers: Mapping[str, str] | None = None) -> Re
 async def handle_http_error(request: Request, error: Exception) -> Response:
     """Render an `HTTPException` as a JSON error."""
     assert isinstance(error, HTTPException)
-    detail = error.detail
-    if detail == "Not Found":  # Starlette's message for an unknown path
-        detail = f"there is nothing at this path; {OPENAPI} lists all paths"
-    return JSONResponse({"error": detail}, error.status_code, error.headers)
+    headers = {**ErrorCode.OTHER.headers, **(error.headers or {})}
+    return JSONResponse({"error": error.detail}, error.status_code, headers)
+
+
+async def reject_unknown_path(scope: Scope, receive: Receive, send: Send) -> None:
+    """Respond with 404 to a request that matches no route."""
+    message = f"there is nothing at this path; {OPENAPI} lists all paths"
+    await JSONResponse({"error": message}, 404, ErrorCode.UNKNOWN_PATH.headers)(scope, receive, send)
 
 
 async def handle_refusal(request: Request, error: Exception) -> Response:
@@ -171,10 +177,12 @@ async def handle_refusal(request: Request, error: Exception) -> Response:
     """
     assert isinstance(error, Refused)
     if error.done is None:
-        return JSONResponse({"error": "it is not known yet whether the operation was done"}, 504)
+        return JSONResponse(
+            {"error": "the outcome is unknown: the operation may or may not take effect"}, 504
+        )
     if error.instead is None:
         return JSONResponse(
-            {"error": "not done: send the request again, to another node if this lasts"},
+            {"error": "not done: retry the request, on another node if the error persists"},
             503,
             {"Retry-After": "1"},
         )

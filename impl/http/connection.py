@@ -222,7 +222,7 @@ class Connection(asyncio.Protocol):
         if len(self._url) > MAX_IN_URL:
             self._refuse("414 URI Too Long", TOO_LONG)
             return
-        message = f"a request has at most {MAX_LINES} headers, and {MAX_HEAD} bytes besides its body"
+        message = f"a request may have at most {MAX_LINES} headers, and {MAX_HEAD} bytes besides its body"
         self._refuse("431 Request Header Fields Too Large", message)
 
     def _refuse(self, status: str, why: str) -> None:

@@ -12,7 +12,7 @@ from checker.lang.errors import CallError
 MAX_IN_URL = 64_000
 """Maximum length of a path in bytes. The server reads at most 64 KiB before the body, including the headers."""
 TOO_LONG = (
-    f"a name has at most {MAX_IN_URL:,} bytes in a URL, where an ASCII letter or digit takes one byte "
+    f"a name may have at most {MAX_IN_URL:,} bytes in a URL, where an ASCII letter or digit takes one byte "
     "and any other byte takes three"
 )
 
@@ -30,7 +30,7 @@ def quote_name(name: str) -> str:
             "store/name",
             f"{name!r} is not valid Unicode",
             why="Names must be UTF-8 strings.",
-            instead="Only values may be any bytes.",
+            instead="Only values may contain arbitrary bytes.",
         ) from error
     if len(quoted) > MAX_IN_URL - 100:  # for the rest of the path
         raise name_too_long(name)

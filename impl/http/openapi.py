@@ -23,29 +23,29 @@ Data = dict[str, Any]
 
 COMMON: Mapping[int, Any] = {
     307: {
-        "description": "another node leads: send the request there, with the token",
+        "description": "another node is the leader: send the request there, with the token",
         "headers": {"Location": {"schema": {"type": "string", "format": "uri"}}},
     },
     400: {"description": "the request is malformed", "content": {"text/plain": {}}},
     401: {
-        "description": "the clients' token is missing",
+        "description": "the client token is missing",
         "headers": {"WWW-Authenticate": {"schema": {"const": "Bearer"}}},
         "fields": {"error": "string"},
     },
-    408: "the body has not arrived in time",
-    410: "the session has forgotten this request, which may have been done",
+    408: "timed out waiting for the request body",
+    410: "the session no longer has the result of this request, which may have taken effect",
     411: "the header Content-Length is missing",
-    413: "the body is too long, or there is no room for it",
+    413: "the body is too large, or a storage limit has been reached",
     414: "the name in the path is too long",
     415: "the content type is not supported",
     422: "the request is not valid: `error` says why",
     431: {"description": "the headers are too large", "content": {"text/plain": {}}},
     503: {
-        "description": "nothing was done: send the request again, perhaps to another node",
+        "description": "the request had no effect: retry it, possibly on another node",
         "headers": {"Retry-After": {"schema": {"type": "integer"}}},
         "fields": {"error": "string"},
     },
-    504: "it is not known yet whether the operation was done",
+    504: "the outcome is unknown: the operation may or may not take effect",
 }
 """The default description of each status."""
 ALWAYS = (400, 401, 414, 431)
@@ -81,7 +81,7 @@ TYPE_ALIASES: Mapping[str, Data] = {
     "number as text": {
         "type": "string",
         "pattern": "^-?[0-9]+$",
-        "description": "the same number, for languages that round those beyond 2^53",
+        "description": "the number as a string, for languages that round integers above 2^53",
     },
     "number or text": {"type": ["integer", "string"], "pattern": "^-?[0-9]{1,19}$"},
 }

@@ -37,7 +37,7 @@ def path_name(request: Request, *parameters: str) -> str:
     name: str = request.path_params["name"]
     query_parameters(request, *parameters)
     if not name:
-        raise HTTPException(422, "a name has at least one character")
+        raise HTTPException(422, "a name must not be empty")
     if len(request.scope["raw_path"]) > MAX_IN_URL:
         raise HTTPException(414, TOO_LONG)
     if (
@@ -87,7 +87,7 @@ def reject_conditions(request: Request) -> None:
     """
     if "If-Revision" in request.headers:
         raise HTTPException(422, "not done: entries of this service have no revisions")
-    reject_http_conditions(request, "this service has no conditions")
+    reject_http_conditions(request, "this service does not support conditional writes")
 
 
 def reject_http_conditions(request: Request, instead: str) -> None:
@@ -121,7 +121,7 @@ def parse_json_int(value: Any, name: str) -> int:
     if type(value) is int:
         return value
     if not isinstance(value, str) or not re.fullmatch("-?[0-9]{1,19}", value):
-        raise HTTPException(422, f"`{name}` has to be a whole number, or a text with one")
+        raise HTTPException(422, f"`{name}` must be an integer, or a string that contains one")
     return int(value)
 
 
@@ -135,9 +135,9 @@ async def read_body(request: Request, most: int = MAX_BODY) -> bytes:
     if "Content-Length" not in request.headers:
         raise HTTPException(411, "the Content-Length header is required")
     if int(request.headers["Content-Length"]) > most:
-        raise HTTPException(413, f"a body has at most {most} bytes")
+        raise HTTPException(413, f"the request body may have at most {most} bytes")
     if request.headers.get("Content-Encoding", "identity") != "identity":
-        raise HTTPException(415, "send the body as it is, without a Content-Encoding")
+        raise HTTPException(415, "send the body uncompressed, without a Content-Encoding")
     try:
         async with asyncio.timeout(BODY_S):
             return await request.body()
@@ -153,7 +153,7 @@ async def read_json_object(request: Request) -> dict[str, Any]:
     """
     body = await _json(request)
     if not isinstance(body, dict):
-        raise HTTPException(422, "the body has to be an object")
+        raise HTTPException(422, "the body must be an object")
     return body
 
 
@@ -161,7 +161,7 @@ async def _json(request: Request) -> Any:
     """Parse a request body as JSON."""
     content_type = request.headers.get("Content-Type", JSON).partition(";")[0].strip().lower()
     if content_type != JSON:
-        raise HTTPException(415, f"the body has to be JSON, with the header Content-Type: {JSON}")
+        raise HTTPException(415, f"the body must be JSON, with the header Content-Type: {JSON}")
     try:
         body = json.loads(await read_body(request))
         json.dumps(
@@ -181,7 +181,7 @@ async def read_fields(request: Request, **kinds: type) -> tuple[Any, ...]:
     """
     body = await _json(request)
     if not isinstance(body, dict) or {*body} != {*kinds}:
-        raise HTTPException(422, f"the body has to be an object with {', '.join(kinds)}, and nothing else")
+        raise HTTPException(422, f"the body must be an object with {', '.join(kinds)}, and nothing else")
     for name, kind in kinds.items():
         if kind is not object and type(body[name]) is not kind:
             raise HTTPException(422, f"`{name}` has to be of type {kind.__name__}")

@@ -64,7 +64,7 @@ def _answers() -> Latency:
 
 
 def _writes() -> Latency:
-    return Latency("disk", "Time to write a batch of steps to disk.")
+    return Latency("disk", "Time to write a batch of state changes to disk.")
 
 
 @define
@@ -123,7 +123,9 @@ class CounterCollector(Collector):
         yield CounterMetricFamily(
             "quorate_connections_dropped", "Peer connections dropped because of bad input.", traffic.dropped
         )
-        yield CounterMetricFamily("quorate_turns", "Batches of steps processed.", self._figures.turns)
+        yield CounterMetricFamily(
+            "quorate_turns", "Batches of protocol steps processed.", self._figures.turns
+        )
         refused = CounterMetricFamily(
             "quorate_requests_refused", "Requests that were answered with an error.", labels=["code"]
         )
@@ -153,16 +155,22 @@ class HealthCollector(Collector):
         build = GaugeMetricFamily("quorate_build_info", "The version of Quorate.", labels=["version"])
         build.add_metric([version("quorate")], 1)
         yield build
-        yield GaugeMetricFamily("quorate_ready", "Whether the node answers clients.", not vitals.trouble)
-        yield GaugeMetricFamily("quorate_peers", "The other nodes of the cluster.", connected + missing)
-        yield GaugeMetricFamily("quorate_peers_connected", "Other nodes with a connection.", connected)
+        yield GaugeMetricFamily(
+            "quorate_ready", "1 if the node is ready to serve clients, else 0.", not vitals.trouble
+        )
+        yield GaugeMetricFamily("quorate_peers", "Number of other nodes in the cluster.", connected + missing)
+        yield GaugeMetricFamily(
+            "quorate_peers_connected", "Number of peers that this node is connected to.", connected
+        )
         if vitals.leads is not None:
-            yield GaugeMetricFamily("quorate_is_leader", "Whether the node leads.", vitals.leads)
+            yield GaugeMetricFamily("quorate_is_leader", "1 if the node is the leader, else 0.", vitals.leads)
             yield GaugeMetricFamily(
-                "quorate_has_leader", "Whether the node leads or hears a leader.", vitals.has_leader
+                "quorate_has_leader",
+                "1 if the node is the leader or in contact with one, else 0.",
+                vitals.has_leader,
             )
             yield CounterMetricFamily(
-                "quorate_leader_changes", "How often a leader was elected.", vitals.leader_changes
+                "quorate_leader_changes", "Number of leader changes seen by this node.", vitals.leader_changes
             )
         if vitals.limit:
             yield GaugeMetricFamily("quorate_size_bytes", "Bytes stored by the service.", vitals.size)

@@ -207,9 +207,9 @@ class FrameReader:
 
     async def _piece(self, length: int) -> None:
         if not length:
-            raise Malformed("an empty piece of a message")
+            raise Malformed("received an empty message chunk")
         if len(self._pieces) + length > MAX_FRAME:
-            raise Malformed(f"a message of more than {MAX_FRAME} bytes")
+            raise Malformed(f"received a message of more than {MAX_FRAME} bytes")
         piece = await self._read(length, CHUNK_BYTES)
         self._pieces += piece
         self._checksum = zlib.crc32(piece, self._checksum)
@@ -227,7 +227,7 @@ class FrameReader:
 
     async def _read(self, length: int, limit: int) -> bytes:
         if length > limit:
-            raise Malformed(f"a frame of {length} bytes; {limit} is the limit")
+            raise Malformed(f"received a frame of {length} bytes; {limit} is the limit")
         parts = []
         while length > CHUNK_BYTES:
             parts.append(await self._reader.readexactly(CHUNK_BYTES))

@@ -46,9 +46,9 @@ class Greeting:
             raise Malformed("a greeting expected")
         version, label, *rest = fields
         if version != VERSION:
-            raise Malformed(f"it speaks version {version!r:.20} of the schema, not {VERSION}")
+            raise Malformed(f"the peer uses version {version!r:.20} of the schema, not {VERSION}")
         if not isinstance(label, str):
-            raise Malformed(f"there is no other node {label!r:.40} in this cluster")
+            raise Malformed(f"there is no peer named {label!r:.40} in this cluster")
         port = ADDRESS.fullmatch(str(rest[0])) if rest else None
         has_address = (
             JOINED_LABEL.fullmatch(label) is not None and port is not None and int(port[1]) < 1 << 16

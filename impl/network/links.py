@@ -52,7 +52,7 @@ LASTS_S = 1.0
 A successful handshake is not enough: in TLS 1.3, the client finishes it before the server checks the client's
 certificate.
 """
-REMOVED_REASON = "it says that this node was removed from the cluster"
+REMOVED_REASON = "the peer reports that this node was removed from the cluster"
 
 
 class Links:
@@ -322,7 +322,7 @@ class Links:
         name = greeted.label
         known = name != self.me and (name in self._peers or self._is_former(name))
         if not known and (name == self.me or greeted.address is None or self.roster is None):
-            raise Malformed(f"there is no other node {name!r:.40} in this cluster")
+            raise Malformed(f"there is no peer named {name!r:.40} in this cluster")
         self._check_certificate(name, writer)
         if not known and self.roster is not None and greeted.address is not None:
             self.roster.meet(name, greeted.address)
@@ -339,7 +339,7 @@ class Links:
     def _check_certificate(self, name: str, writer: asyncio.StreamWriter) -> None:
         """Check the name in the certificate of the other end, if the cluster uses TLS."""
         if self._security.server and owner(writer.get_extra_info("peercert")) != name_in(name):
-            raise Malformed(f"its certificate is not that of {name}")
+            raise Malformed(f"the peer's certificate does not belong to {name}")
 
 
 async def close_gracefully(writer: asyncio.StreamWriter) -> None:

@@ -81,7 +81,7 @@ class Listener:
             self._drop(host, port, str(error))
         except (OSError, asyncio.IncompleteReadError) as error:
             if deadline.expired():
-                self._drop(host, port, "it sent no greeting")
+                self._drop(host, port, "the peer sent no handshake in time")
             else:
                 self._log("connection ended", level="debug", peer=f"{host}:{port}", why=str(error))
         finally:

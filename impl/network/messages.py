@@ -104,7 +104,7 @@ class Inbox:
             async with asyncio.timeout(BUSY_S):
                 await self._hearer.wait_for_room()
         except TimeoutError as error:
-            raise TimeoutError("there is no room for what it sends") from error
+            raise TimeoutError("timed out waiting for buffer space for the peer's messages") from error
 
 
 class Outbox:

@@ -14,7 +14,11 @@ class Namesake(Malformed):
 
     def __init__(self, wanted: str, found: str) -> None:
         is_later = number_in(found) > number_in(wanted)
-        super().__init__(f"{found} has replaced it" if is_later else f"the old node {found} still runs there")
+        super().__init__(
+            f"{found} has replaced it"
+            if is_later
+            else f"the old node {found} is still running at that address"
+        )
 
 
 class Guard(Protocol):
@@ -66,7 +70,7 @@ TRUSTING = Trusting()
 class Roster(Protocol):
     """Tracks the cluster's membership as it changes."""
 
-    def tell(self, told: Callable[[Mapping[str, str | None]], None], /) -> None:
+    def subscribe(self, callback: Callable[[Mapping[str, str | None]], None], /) -> None:
         """Register a callback that receives the members now and after every change.
 
         The callback gets each node's peer address by name, or None if the address is in `cluster.toml`.

@@ -95,6 +95,6 @@ class Reconnection:
         address, certificate = self._address(), None
         if isinstance(error, ssl.SSLCertVerificationError) and self._security.curious:
             certificate = await fetch_certificate(address.host, address.port, self._security.curious)
-        why = explain_connect_error(error, self._name, certificate, self._security.mine)
+        why = explain_connect_error(error, self._name, certificate, self._security.own)
         level = "info" if isinstance(error, Namesake) else "warning"
         self._log("not connected", level=level, to=self._name, at=str(address), why=why)

@@ -26,8 +26,10 @@ RENEW = (
 )
 
 
-CLOSED_AT_ONCE = "it ends the connection at once. Its log says why"
-UNEXPECTED_REPLY = "something else answers there, perhaps its client port. See `peers` in cluster.toml"
+CLOSED_AT_ONCE = "the peer closed the connection immediately. See its log for the reason"
+UNEXPECTED_REPLY = (
+    "the address is not a peer port; it may be the node's client port. See `peers` in cluster.toml"
+)
 
 
 class Refused(Exception):
@@ -89,25 +91,29 @@ async def fetch_certificate(host: str, port: int, context: ssl.SSLContext) -> Ce
 
 
 def explain_connect_error(
-    error: Exception, node: str, shown: CertificateInfo | None, mine: CertificateInfo | None
+    error: Exception, node: str, shown: CertificateInfo | None, own: CertificateInfo | None
 ) -> str:
-    """Explain why connecting to a peer failed. `shown` is the peer's certificate and `mine` is this node's."""
+    """Explain why connecting to a peer failed. `shown` is the peer's certificate and `own` is this node's."""
     match error:
         case socket.gaierror():
-            return "its host name does not resolve. Check `peers` in cluster.toml, and DNS"
+            return "the peer's host name does not resolve. Check `peers` in cluster.toml, and DNS"
         case ConnectionRefusedError():
-            return "nothing listens there: the node is down, or its `peers` address in cluster.toml is wrong"
+            return "connection refused: the node is down, or its `peers` address in cluster.toml is wrong"
         case ConnectionError():
             return CLOSED_AT_ONCE
         case TimeoutError():
-            return "its machine does not answer: it is down, or cannot be reached from here"
+            return "the peer's machine is down or unreachable"
         case ssl.SSLCertVerificationError():
             return _explain_verify_error(error, node, shown)
         case ssl.SSLError():
-            return f"something else answers there, without TLS ({error.reason}). See `peers` in cluster.toml"
+            return (
+                f"the server at that address does not use TLS ({error.reason}). See `peers` in cluster.toml"
+            )
         case Refused():
-            doubt = mine.validity_problem("it ends the connection: this node's", mine.name) if mine else ""
-            return doubt or str(error)
+            problem = (
+                own.validity_problem("the peer closed the connection: this node's", own.name) if own else ""
+            )
+            return problem or str(error)
     return str(error) or type(error).__name__
 
 
@@ -119,7 +125,7 @@ def _explain_verify_error(
             shown and shown.validity_problem("its", node)
         ) or f"{error.verify_message}. {RENEW.format(node)}"
     if error.verify_code == OTHER_NAME:
-        return f"another node is there: {shown.name if shown else 'its certificate has another name'}. See `peers` in cluster.toml"
+        return f"a different node is at that address: {shown.name if shown else 'its certificate has another name'}. See `peers` in cluster.toml"
     signed = f" by `{shown.issuer}`" if shown else ""
     return (
         f"its certificate was signed{signed}, which is not the authority of this cluster ({error.verify_message}). It belongs to "
@@ -129,11 +135,11 @@ def _explain_verify_error(
 
 def explain_handshake_error(error: ssl.SSLError) -> str:
     """Explain why an incoming connection failed the TLS handshake."""
-    why = "no TLS with a certificate of this cluster"
+    why = "TLS handshake failed: no valid certificate of this cluster"
     if isinstance(error, ssl.SSLCertVerificationError):
         if error.verify_code in {EXPIRED, NOT_YET}:
             return f"{why}: {error.verify_message}. {RENEW.format('NODE')}"
-        return f"{why}: {error.verify_message}. It comes from another cluster, or has the files of one"
+        return f"{why}: {error.verify_message}. The peer belongs to another cluster, or uses another cluster's certificates"
     return f"{why}: {error.reason or error}"
 
 
@@ -149,23 +155,23 @@ class Security:
     curious: ssl.SSLContext | None = (
         None  # accepts any certificate, to find out why another context refuses it
     )
-    mine: CertificateInfo | None = None
+    own: CertificateInfo | None = None
 
     def update(self, other: Security) -> None:
         """Adopt the contexts of `other` for all future connections."""
-        self.server, self.client, self.curious, self.mine = (
+        self.server, self.client, self.curious, self.own = (
             other.server,
             other.client,
             other.curious,
-            other.mine,
+            other.own,
         )
 
     def accepts(self, error: Exception) -> bool:
         """True if a connection error may be temporary. False for a certificate error, which only the operator
         can fix.
         """
-        mine = isinstance(error, Refused) and self.mine is not None and self.mine.validity_problem("", "")
-        return not mine and not isinstance(error, ssl.SSLCertVerificationError)
+        own = isinstance(error, Refused) and self.own is not None and self.own.validity_problem("", "")
+        return not own and not isinstance(error, ssl.SSLCertVerificationError)
 
 
 def owner(certificate: Any) -> str | None:

@@ -35,7 +35,7 @@ def check_service(service: str, nodes: int) -> None:
     if service == "failover" and nodes == 1:
         raise CallError(
             "cluster/alone",
-            "one node alone cannot run `failover`",
+            "`failover` needs at least two nodes",
             why="A primary needs another node that can take over.",
             instead="Use at least two nodes, or `--service store`, which can run on one.",
         )

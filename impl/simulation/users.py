@@ -107,7 +107,7 @@ class User(ABC):
 
     # -- for all users --
 
-    def ask(self) -> None:
+    def send_request(self) -> None:
         """Begin the next operation."""
         if self.left:
             self._note(self.called(self.cluster.scheduler.now))
@@ -137,7 +137,7 @@ class User(ABC):
         """Record the operation's completion and schedule the next one."""
         self._note(self.answered(self.cluster.scheduler.now, answer))
         del self.left[0]
-        self.cluster.scheduler.after(self._delay(), self.ask)
+        self.cluster.scheduler.after(self._delay(), self.send_request)
 
     def _note(self, event: Event | None) -> None:
         if event is not None:
@@ -147,5 +147,5 @@ class User(ABC):
 def start_all(users: Sequence[User]) -> Callable[[], bool]:
     """Start the clients. Returns a function that is true once all have finished."""
     for user in users:
-        user.ask()
+        user.send_request()
     return lambda: all(user.idle for user in users)

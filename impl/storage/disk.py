@@ -297,7 +297,7 @@ class SQLiteDisk:
     def _format_error(self, error: Exception) -> str:
         """Return a message for an error that says what is wrong and what to do."""
         if isinstance(error, BlockingIOError):
-            return f"another process uses {self.path}: a directory belongs to one node"
+            return f"another process uses {self.path}: each node needs its own directory"
         if "locked" in str(error):
             return f"another process uses {self.path}, perhaps `sqlite3` or a backup. Stop it and restart the node"
         if type(error) is sqlite3.DatabaseError:

@@ -153,10 +153,10 @@ def find_integrity_problem(files: Files, owner: Owner) -> str:
     legacy_extent = wal.WalExtent.read(files.needs_log)
     if not has_content(files.database):
         if expected_writes or legacy_extent or has_content(files.log):
-            return f"{files.database} is gone, and with it this node's votes and acknowledged writes. {DATA_LOSS_ADVICE}"
+            return f"{files.database} is missing, so this node has lost its votes and acknowledged writes. {DATA_LOSS_ADVICE}"
         return ""
     if legacy_extent and not wal.has_valid_header(files.log):
-        return _format_lost_writes(f"{files.log} is gone, or its beginning is damaged")
+        return _format_lost_writes(f"{files.log} is missing, or its header is damaged")
     if wal.has_valid_header(files.log) and wal.has_lost_writes(files.log, legacy_extent or wal.WalExtent()):
         # Only the count of writes can tell whether the database is complete without the log.
         hint = f"  Before that, move {files.log.name} away, and start again: {files.database.name} may be complete without it."

@@ -228,7 +228,7 @@ class Journal:
     def _stop_reason(self, size: int) -> str:
         """Return the reason why the journal may not grow to `size` bytes, or an empty string if it may."""
         if 0 < self._max_bytes < size:
-            return f"it would have more than {self._max_bytes} bytes. See `logs` in cluster.toml"
+            return f"the journal would exceed {self._max_bytes} bytes. See `logs` in cluster.toml"
         if size >= self._next_space_check:
             self._next_space_check = size + SPACE_CHECK_BYTES
             disk = shutil.disk_usage(Path(self._file.name).parent)

@@ -24,7 +24,7 @@ from impl.services.registry import SERVICES
 from impl.storage.journal import EARLIER, FORMAT, VERSION, VERSIONS, JournalCodec, end_of_last_line
 
 PLAIN = Codec({})
-NAME_IT = "Name the journal.jsonl of a node."
+NAME_IT = "Pass the path of a node's journal.jsonl."
 
 
 @frozen
@@ -48,7 +48,7 @@ def read_heading(path: Path) -> Heading:
     first = next(_lines(path), None)
     if first is None:
         raise _unreadable_error(
-            path, 1, "it is empty: the node has never run with `journal = true`", "Leave it out."
+            path, 1, "the journal is empty: the node has never run with `journal = true`", "Leave it out."
         )
     if first.get("format") != FORMAT or first.get("version") not in VERSIONS:
         raise _unreadable_error(path, 1, f"it is not a journal of version {EARLIER} to {VERSION}", NAME_IT)
@@ -99,9 +99,7 @@ def _turn(path: Path, position: int, step: Stepped, number: int, before: int) ->
     """
     if step.turn in (number, before):
         return step.turn
-    why = (
-        f"line {number} is of turn {step.turn}, and a turn has the number of its first line: it was changed."
-    )
+    why = f"line {number} claims to be in turn {step.turn}, but a turn is numbered after its first line: the line was changed."
     raise _altered_error(path, position, why)
 
 
@@ -124,7 +122,9 @@ def _lines(path: Path) -> Iterator[dict[str, Any]]:
         try:
             parsed = json.loads(line, object_hook=_decode_bytes)
         except (ValueError, TypeError, RecursionError) as error:
-            raise _unreadable_error(path, position, f"it is not JSON as nodes write it: {error}") from error
+            raise _unreadable_error(
+                path, position, f"invalid journal line: malformed JSON: {error}"
+            ) from error
         if not isinstance(parsed, dict):
             raise _unreadable_error(path, position, "invalid journal line: it is not a JSON object")
         yield parsed
@@ -157,7 +157,9 @@ def _number(path: Path, position: int, line: Mapping[str, Any]) -> int:
     try:
         return require_type(int, line["line"])
     except (KeyError, TypeError) as error:
-        raise _unreadable_error(path, position, "invalid journal line: it has no number") from error
+        raise _unreadable_error(
+            path, position, "invalid journal line: the sequence number is missing"
+        ) from error
 
 
 def _parse_entry(
@@ -187,7 +189,7 @@ def _altered_error(path: Path, position: int, why: str) -> CallError:
         "journal/altered",
         f"`{path}` was modified after the node wrote it",
         why=why,
-        instead="Take the journal from the node's folder again.",
+        instead="Copy the journal from the node's folder again.",
         at=Location(str(path), position),
     )
 

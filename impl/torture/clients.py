@@ -55,11 +55,11 @@ class Clients:
 
     def _work(self, process: int, rng: Random) -> None:
         try:
-            self._ask(process, rng)
+            self._send_request(process, rng)
         except Exception as error:
             self._failed.append(error)
 
-    def _ask(self, process: int, rng: Random) -> None:
+    def _send_request(self, process: int, rng: Random) -> None:
         serial = 0
         with StoreClient(self._folder, patience_s=5) as store:
             while not self._stop.is_set():

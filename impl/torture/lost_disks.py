@@ -34,7 +34,9 @@ class LostDisks:
                 reported.
         """
         if not self._wait(lambda rows: not any(kind in row for row in rows for kind in PROBLEM_PREFIXES)):
-            raise NoRecovery(f"for {DETECTION_TIMEOUT_S:.0f} s a node has been unguarded or refused")
+            raise NoRecovery(
+                f"a node is still reported as `unguarded` or `refused` after {DETECTION_TIMEOUT_S:.0f} s"
+            )
         cluster = settings.read(self._folder)
         node_folder, backup = self._folder / name, self._folder / f"{name}.kept"
         local.kill(self._folder, name)

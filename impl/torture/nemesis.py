@@ -49,7 +49,7 @@ class Nemesis:
         if not self._left:
             self._left = [self.kills, self.pauses, self.cuts_off, self.slows, self.fills_the_disk_of]
             if self._members:
-                self._left += [self.replaces, self.adds_one_and_removes]
+                self._left += [self.replaces, self.adds_and_removes]
             self._left += [self.wipes] * len(self._left) if self._wipe else []
             self._rng.shuffle(self._left)
         fault, victim = self._left.pop(), self._rng.choice([*self._cluster.nodes])
@@ -70,13 +70,13 @@ class Nemesis:
             file.unlink()
         self._change(partial(membership.replace, self._folder, name, tied=True))
 
-    def adds_one_and_removes(self, name: str) -> None:
+    def adds_and_removes(self, name: str) -> None:
         """Add a node, then remove the node `name`.
 
         The new node takes a free name that already has proxies. With brand-new names, the nodes would
         eventually all connect directly, and no link could be cut.
         """
-        new = min({sender for sender, _ in self._proxies.ways} - self._cluster.nodes.keys())
+        new = min({sender for sender, _ in self._proxies.links} - self._cluster.nodes.keys())
         self._change(partial(membership.add, self._folder, new, None, tied=True))
         self._change(partial(membership.remove, self._folder, name))
 
@@ -90,7 +90,7 @@ class Nemesis:
 
         for _ in range(TRIES):
             try:
-                command(say=listen)
+                command(report=listen)
                 return
             except (membership.ChangeRejected, Unanswered) as error:
                 why = error
@@ -119,7 +119,7 @@ class Nemesis:
     def cuts_off(self, name: str) -> None:
         """Partition a node: drop its incoming traffic, its outgoing traffic, or both."""
         directions = self._rng.choice([(0,), (1,), (0, 1)])
-        for link in self._proxies.ways:
+        for link in self._proxies.links:
             if any(link[direction] == name for direction in directions):
                 self._proxies.cut(link)
         self._wait()
@@ -127,7 +127,7 @@ class Nemesis:
 
     def slows(self, name: str) -> None:
         """Add up to half a second of latency to a node's links."""
-        for link, state in self._proxies.ways.items():
+        for link, state in self._proxies.links.items():
             if name in link:
                 state.delay_s = self._rng.uniform(0.01, 0.5)
         self._wait()

@@ -34,36 +34,36 @@ class ProxyLink:
 
 
 class Proxies:
-    """The proxies of a cluster: `ways[sender, receiver]`."""
+    """The proxies of a cluster: `links[sender, receiver]`."""
 
-    def __init__(self, ways: Mapping[tuple[str, str], ProxyLink]) -> None:
-        self.ways = ways
+    def __init__(self, links: Mapping[tuple[str, str], ProxyLink]) -> None:
+        self.links = links
         self._loop = asyncio.new_event_loop()
-        self._open: dict[tuple[str, str], set[asyncio.StreamWriter]] = {which: set() for which in ways}
+        self._open: dict[tuple[str, str], set[asyncio.StreamWriter]] = {which: set() for which in links}
         self._thread = threading.Thread(target=self._loop.run_forever, name="proxies", daemon=True)
 
     def start(self) -> None:
         """Start the thread and listen on all proxy ports."""
         self._thread.start()
-        for pair in self.ways:
+        for pair in self.links:
             self._run(self._listen(pair))
 
     def stop(self) -> None:
         """End all connections, and the thread."""
-        for pair in self.ways:
+        for pair in self.links:
             self._run(self._break(pair))
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
 
     def cut(self, pair: tuple[str, str]) -> None:
         """Cut the traffic, until `heal`."""
-        self.ways[pair].cut = True
+        self.links[pair].cut = True
         self._run(self._break(pair))
 
     def heal(self) -> None:
         """Restore all links and remove all delays."""
-        for way in self.ways.values():
-            way.cut, way.delay_s = False, 0
+        for link in self.links.values():
+            link.cut, link.delay_s = False, 0
 
     def _run(self, coroutine: Any) -> None:
         asyncio.run_coroutine_threadsafe(coroutine, self._loop).result(10)
@@ -73,12 +73,12 @@ class Proxies:
             writer.transport.abort()
 
     async def _listen(self, pair: tuple[str, str]) -> None:
-        way = self.ways[pair]
+        link = self.links[pair]
 
         async def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             self._open[pair].add(writer)
             try:
-                if not way.cut:
+                if not link.cut:
                     await self._connect(pair, reader, writer)
             except (OSError, asyncio.CancelledError):
                 pass  # the receiver is down, or the proxies are closed
@@ -86,20 +86,20 @@ class Proxies:
                 self._open[pair].discard(writer)
                 writer.transport.abort()
 
-        await asyncio.start_server(accept, way.listens.host, way.listens.port)
+        await asyncio.start_server(accept, link.listens.host, link.listens.port)
 
     async def _connect(
         self, pair: tuple[str, str], reader: asyncio.StreamReader, writer: asyncio.StreamWriter
     ) -> None:
-        way = self.ways[pair]
-        target = way.leads() if callable(way.leads) else way.leads
+        link = self.links[pair]
+        target = link.leads() if callable(link.leads) else link.leads
         if target is None:
             return
         target_reader, target_writer = await asyncio.open_connection(target.host, target.port)
         self._open[pair].add(target_writer)
         try:
-            forth = asyncio.create_task(_forward(way, reader, target_writer))
-            back = asyncio.create_task(_forward(way, target_reader, writer))
+            forth = asyncio.create_task(_forward(link, reader, target_writer))
+            back = asyncio.create_task(_forward(link, target_reader, writer))
             await asyncio.wait([forth, back], return_when=asyncio.FIRST_COMPLETED)
             forth.cancel()
             back.cancel()
@@ -108,10 +108,10 @@ class Proxies:
             target_writer.transport.abort()
 
 
-async def _forward(way: ProxyLink, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+async def _forward(link: ProxyLink, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
     """Forward bytes in order, applying the link's delay."""
     while data := await reader.read(CHUNK):
-        if way.delay_s:
-            await asyncio.sleep(way.delay_s)
+        if link.delay_s:
+            await asyncio.sleep(link.delay_s)
         writer.write(data)
         await writer.drain()

@@ -19,7 +19,9 @@ class NoRecovery(Exception):
 def check_all_running(folder: Path) -> None:
     """Raise `NoRecovery` if any node is not running."""
     if ended := [name for name in settings.read(folder).nodes if local.running(folder, name) is None]:
-        raise NoRecovery(f"no process runs {', '.join(ended)}; log.jsonl in the folder of a node may say why")
+        raise NoRecovery(
+            f"no process is running for {', '.join(ended)}; see log.jsonl in the node's folder for the reason"
+        )
 
 
 def wait_for_progress(answers: Callable[[], int], clients: int) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import resource
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
 from random import Random
@@ -21,7 +21,7 @@ from impl.services.store.histories import WATCH, Event
 from impl.storage.journal import FILE
 from impl.torture.clients import Clients, draw_with_transactions
 from impl.torture.nemesis import Nemesis
-from impl.torture.proxies import Proxies, ProxyLink, Target
+from impl.torture.proxies import Proxies, ProxyLink
 from impl.torture.recovery import NoRecovery, check_all_running, wait_for_progress
 from impl.torture.watcher import Watcher
 
@@ -53,12 +53,12 @@ def torture(
     seed: int,
     members: bool = False,
     wipe: bool = False,
-    tell: Callable[[str], None] = lambda text: None,
+    report: Callable[[str], None] = lambda text: None,
 ) -> TortureResult:
     """Run a torture test: create a cluster in a new folder, and inject faults while clients send requests.
 
     The test lasts `seconds`, or until `stopped` returns True. With `members`, nodes are also replaced, added
-    and removed. With `wipe`, nodes also lose their disks. `tell` gets a line of progress each minute.
+    and removed. With `wipe`, nodes also lose their disks. `report` gets a line of progress each minute.
 
     Raises:
         CallError: on any system but Linux.
@@ -74,11 +74,11 @@ def torture(
     make(folder, names, "store")
     cluster = settings.read(folder)
     everyone = [*names, f"n{nodes + 1}"] if members else names
-    ways = ways_among(folder, everyone)
-    routes = {a: {b: ways[a, b].listens for b in everyone if a != b} for a in everyone}
+    links = create_links(folder, everyone)
+    routes = {a: {b: links[a, b].listens for b in everyone if a != b} for a in everyone}
     cluster = evolve(cluster, journal=True, routes=routes)
     settings.write(folder, cluster)
-    proxies, work = Proxies(ways), Clients(folder, clients, seed, draw_with_transactions)
+    proxies, work = Proxies(links), Clients(folder, clients, seed, draw_with_transactions)
     watcher = Watcher(folder, work.note)
     nemesis = Nemesis(folder, proxies, Random(seed), members=members, wipe=wipe)
     failure: str | None = None
@@ -88,7 +88,7 @@ def torture(
         work.start()
         watcher.start()
         try:
-            _inject_faults(seconds, nemesis, folder, work.history, stopped, tell)
+            _inject_faults(seconds, nemesis, folder, work.history, stopped, report)
             wait_for_progress(partial(count_completed, work.history), clients)
             time.sleep(CALM_S)
         except (CallError, Unanswered, ChangeRejected, NoRecovery) as error:  # the history is still checked
@@ -109,14 +109,14 @@ def _inject_faults(
     folder: Path,
     history: Sequence[Event],
     stopped: Callable[[], bool],
-    tell: Callable[[str], None],
+    report: Callable[[str], None],
 ) -> None:
     """Inject faults one after another. Raises `NoRecovery` if a node is down after a fault has healed."""
     began = reported_at = time.monotonic()
     while (now := time.monotonic()) < began + seconds and not stopped():
         if now >= reported_at + PROGRESS_S:
             reported_at, done = now, f"{len(nemesis.done):,} faults, {count_completed(history):,} operations"
-            tell(f"{now - began:.0f} of {seconds:.0f} s: {done}")
+            report(f"{now - began:.0f} of {seconds:.0f} s: {done}")
         nemesis.strike()
         check_all_running(folder)
 
@@ -126,25 +126,16 @@ def count_completed(history: Sequence[Event]) -> int:
     return sum(event["type"] == "ok" and event["f"] != WATCH for event in history)
 
 
-def ways_between(cluster: settings.Settings) -> dict[tuple[str, str], ProxyLink]:
-    """Create a proxy link for each ordered pair of nodes."""
-    return _ways({name: node.peers for name, node in cluster.nodes.items()})
-
-
-def ways_among(folder: Path, names: Sequence[str]) -> dict[tuple[str, str], ProxyLink]:
+def create_links(folder: Path, names: Sequence[str]) -> dict[tuple[str, str], ProxyLink]:
     """Create proxy links for nodes that may join or leave. Each link looks up its target for every connection."""
 
     def address(name: str) -> Address | None:
         node = settings.read(folder).nodes.get(name)
         return None if node is None else node.peers
 
-    return _ways({name: partial(address, name) for name in names})
-
-
-def _ways(places: Mapping[str, Target]) -> dict[tuple[str, str], ProxyLink]:
-    pairs = [(a, b) for a in places for b in places if a != b]
+    pairs = [(a, b) for a in names for b in names if a != b]
     ports = free_ports(len(pairs))
     return {
-        pair: ProxyLink(Address(LOCAL, port), places[pair[1]])
+        pair: ProxyLink(Address(LOCAL, port), partial(address, pair[1]))
         for pair, port in zip(pairs, ports, strict=True)
     }

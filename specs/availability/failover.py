@@ -114,7 +114,7 @@ class Failover(FailoverLemmas, Model[State]):
     writes: Size[Write] = 2
     failures: Annotated[int, Between(0, 9), Relaxed(3, "every replica fails")] = 2
     lease: Annotated[int, Between(1, 3)] = 2
-    patience: Annotated[int, Between(1, 3), Relaxed(1, "the service gives up before a lease has ended")] = 2
+    patience: Annotated[int, Between(1, 3), Relaxed(1, "a primary is replaced before its lease ends")] = 2
 
     @initial
     def begins(self, first: Replica) -> State:
@@ -387,7 +387,7 @@ class Failover(FailoverLemmas, Model[State]):
         m: Any = arguments.get("m")
         match action:
             case "primary_takes_over":
-                return r, ("begins as the primary of epoch ", arguments["epoch"])
+                return r, ("starts as the primary of epoch ", arguments["epoch"])
             case "client_writes":
                 return r, ("adds ", arguments["w"])
             case "primary_acknowledges":

@@ -97,7 +97,7 @@ class FailureDetector(Model[State]):
     delay: Annotated[int, Between(1, 5)] = 1
     timeout: Annotated[int, Between(1, 9)] = 2
     longest: Annotated[int, Between(1, 9)] = 4
-    synchronous: Annotated[bool, Relaxed(False, "delays are bounded only from some time on")] = False
+    synchronous: Annotated[bool, Relaxed(False, "message delays are only eventually bounded")] = False
 
     @initial
     def begins(self) -> State:
@@ -273,14 +273,14 @@ class FailureDetector(Model[State]):
             return p, " has crashed"
         if after.watch[p, q].suspected:
             return p, " still suspects ", q
-        return "waits ", after.watch[p, q].left, " ticks for the next"
+        return "waits ", after.watch[p, q].left, " ticks for the next heartbeat"
 
 
 @frozen
 class PerfectFailureDetector(FailureDetector):
     """A perfect failure detector: delays are bounded from the start, and the timeout exceeds the bound."""
 
-    timeout: Annotated[int, Between(1, 9), Relaxed(2, "the timeout leaves out how long heartbeats take")] = 3
+    timeout: Annotated[int, Between(1, 9), Relaxed(2, "the timeout ignores the delay of heartbeats")] = 3
     synchronous: bool = True
 
     @always

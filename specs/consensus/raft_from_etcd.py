@@ -48,11 +48,11 @@ class EtcdNode(LoggedNode[Node, Member]):
 
     model, sort = Raft, Node
     differences = (
-        "a configuration counts when it is applied, not when it is in the log",
-        "a server's own vote and entries count when they are written",
+        "a configuration takes effect when it is applied, not when it is appended",
+        "a server's own vote and entries count only once they are on disk",
         "a leader may propose a change of membership before it has committed an entry of its own term",
-        "a server that knows the leader of a term gives no vote in the term",
-        "a server does not look at entries that follow something older than its commit index",
+        "a server that knows the leader of a term grants no vote in that term",
+        "a server ignores an append whose previous index is below its commit index",
     )
     rules: EtcdServer
     starting: dict[str, Any] | None = None  # the state read so far during a start
@@ -133,7 +133,7 @@ class EtcdNode(LoggedNode[Node, Member]):
                 self.moves(self.rules.follower(self.state))
             event = {**event, "role": "StateFollower"}
         if "msg" in event and not name.endswith(EVENTS.get(event["msg"]["type"], "?")):
-            raise NotExplained(f"`{event['msg']['type']}` is no message of `{name}`")
+            raise NotExplained(f"`{event['msg']['type']}` is not a message of `{name}`")
         if name == "BecomeFollower":
             return self.become_follower(event)
         if name.startswith("Send"):
@@ -171,7 +171,7 @@ class EtcdNode(LoggedNode[Node, Member]):
             case "BecomeCandidate" | "Commit":
                 pass
             case _:
-                raise NotExplained(f"`{name}` is no event that this mapping knows")
+                raise NotExplained(f"`{name}` is not an event that this mapping supports")
         return None
 
     def start(self, event: Event) -> None:
@@ -185,7 +185,9 @@ class EtcdNode(LoggedNode[Node, Member]):
                 )
             if lengths and event["log"] not in lengths:
                 raise NotExplained(
-                    "it starts with another log than it had written", {"log": lengths[0]}, event
+                    "the node restarts with a log that differs from the one it persisted",
+                    {"log": lengths[0]},
+                    event,
                 )
             empty = {"term": 0, "vote": "0", "commit": state["commit"]}
             self.starting = {"state": empty, "role": "StateFollower", "log": event["log"], "conf": [[], []]}
@@ -194,7 +196,7 @@ class EtcdNode(LoggedNode[Node, Member]):
             self.starting = {**known, "newconf": event["prop"]["cc"].get("newconf", ())}
             return self.compare({name: known[name] for name in ("state", "role", "log", "conf")}, event)
         if event["name"] != "BecomeFollower":
-            raise NotExplained(f"a start goes on with `BecomeFollower`, and not with `{event['name']}`")
+            raise NotExplained(f"expected `BecomeFollower` after a start, got `{event['name']}`")
         self.starting, self.proposed, self.entering, self.first = None, (), None, None
         if not self.has_run:
             self.boots()
@@ -203,7 +205,11 @@ class EtcdNode(LoggedNode[Node, Member]):
             written = [(each, {**self.shown(each)["state"], "log": len(each.log)}) for each in self.found()]
             fitting = [each for each, had in written if {**had, "commit": state["commit"]} == told]
             if not fitting or not known["state"]["commit"] <= state["commit"] <= fitting[0].commit_index:
-                raise NotExplained("it starts with something else than it had written", written[0][1], told)
+                raise NotExplained(
+                    "the node restarts with a state that differs from the one it persisted",
+                    written[0][1],
+                    told,
+                )
             self.restarts(fitting[0])
             self.restarted = True
             server = evolve(self.state, commit_index=state["commit"])  # may be older than the persisted one
@@ -245,7 +251,7 @@ class EtcdNode(LoggedNode[Node, Member]):
     def ready(self) -> None:
         """Handle `Ready`: persist and send, and check that all nodes apply the same entries."""
         if self.first is not None:
-            self.agree("first servers", self.state.log, "the list of the first servers")
+            self.agree("first servers", self.state.log, "the initial configuration")
             self.first = None
         for index in range(self.applied, self.state.commit_index):
             self.agree(("entry", index), self.state.log[index], f"the committed entry {index + 1}")
@@ -276,7 +282,7 @@ class EtcdNode(LoggedNode[Node, Member]):
             message = self.must(self.rules.entries_for, server, to, said["index"], said["entries"])
             if self.me in server.applied.voters:
                 own = server.match_index[self.me]
-                self.compare({"match": own, "next": own + 1}, event["prop"], "what the leader has written")
+                self.compare({"match": own, "next": own + 1}, event["prop"], "the leader's persisted log")
         elif kind == "MsgHeartbeat":
             message = self.must(self.rules.heartbeat_for, server, to)
         elif kind == "MsgSnap":
@@ -284,7 +290,7 @@ class EtcdNode(LoggedNode[Node, Member]):
         else:
             message = self.says(to)
             if message is None:
-                raise NotExplained("the rules send no such message here")
+                raise NotExplained("the spec sends no such message in this state")
             if kind == "MsgVoteResp" and to != self.me and self.entering is not None:
                 server = self.rules.entered(self.entering, server.current_term)  # before the vote is noted
         self.compare(self.shown(server), event)

@@ -183,7 +183,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
             case Timer.HEARTBEAT:
                 return server, (*self.append_to_all(me, server), SetTimer(Timer.HEARTBEAT))
             case _:
-                raise NotImplementedError("whoever adds a timer handles it")
+                raise NotImplementedError("a subclass that adds a timer must handle it")
 
     def request(self, me: Node, server: S, command: Command) -> Next[S, M, T] | None:
         """A leader appends a client's command to its log; any other server refuses it."""
@@ -211,7 +211,7 @@ class RaftServer(NodeProtocol[Node, S, Message | M, Timer | T, Command], Generic
             case AppendReply():
                 return self.on_append_reply(me, server, sender, message)
             case _:
-                raise NotImplementedError("whoever adds a message handles it")
+                raise NotImplementedError("a subclass that adds a message type must handle it")
 
     # elections
 

@@ -105,7 +105,7 @@ class Store(Model[S], Generic[S]):
     replicas: Size[Replica] = 2
     keys: Size[Key] = 2
     operations: Annotated[int, Between(1, 4)] = 2
-    partitions: Annotated[bool, Relaxed(True, "a replica is cut off for ever")] = False
+    partitions: Annotated[bool, Relaxed(True, "a replica is cut off forever")] = False
 
     # -- recording the history --
 

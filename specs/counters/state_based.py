@@ -97,7 +97,7 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
 
     replicas: Size[Replica] = 2
     updates: Annotated[int, Between(1, 9)] = 2
-    disks_lost: Annotated[int, Between(0, 9), Relaxed(1, "a replica loses its disk, and goes on")] = 0
+    disks_lost: Annotated[int, Between(0, 9), Relaxed(1, "a replica loses its disk and rejoins")] = 0
 
     def zero(self) -> P:
         """The payload before any update."""

@@ -138,7 +138,7 @@ class CheckAndRecover(Model[State]):
     commands: Size[Command] = 2
     max_commands: Annotated[int, Between(1, 4)] = 3
     max_crashes: Annotated[int, Between(0, 3), Relaxed(2, "the machine crashes")] = 2
-    cheats: Annotated[bool, Relaxed(True, "the disk forgets what it has said to have forced")] = False
+    cheats: Annotated[bool, Relaxed(True, "the disk loses writes that it reported as flushed")] = False
 
     @initial
     def begins(self) -> State:
@@ -455,7 +455,7 @@ class CheckAndRecover(Model[State]):
             case "machine_forces_draft":
                 return Part.DISK, "forces the draft", Part.MEMORY
             case "machine_installs_checkpoint":
-                return Part.DISK, ("the draft is the checkpoint now: ", after.checkpoint)
+                return Part.DISK, ("installs the draft as the checkpoint: ", after.checkpoint)
             case "machine_truncates_log":
                 return Part.DISK, ("truncates the log: ", after.log)
             case "machine_recovers":

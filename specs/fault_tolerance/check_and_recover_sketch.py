@@ -146,7 +146,7 @@ class CheckAndRecoverSketch(Model[State]):
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
         """Describe the machine's step for a request, and how often the operation was done."""
         if action == "machine_crashes":
-            return next(iter(after.stage)), "the machine crashes, recovers, and begins anew"
+            return next(iter(after.stage)), "the machine crashes, recovers, and starts over"
         r = arguments["r"]
         match action:
             case "machine_checks":

@@ -85,7 +85,7 @@ class MajorityVote(Model[State]):
     runs: Annotated[Size[Run], Provided("2 * faults < runs")] = 3
     results: Size[Result] = 3
     faults: Annotated[int, Between(0, 9), Relaxed(2, "two of three runs go wrong")] = 1
-    common_cause: Annotated[bool, Relaxed(True, "what makes one run go wrong reaches all")] = False
+    common_cause: Annotated[bool, Relaxed(True, "one fault corrupts all runs at once")] = False
 
     @initial
     def begins(self, right: Result) -> State:
@@ -203,7 +203,7 @@ class MajorityVote(Model[State]):
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
         """Describe each result produced or accepted, and whether it is right."""
         if action == "run_goes_wrong":
-            others = ", and all others with it" if self.common_cause else ""
+            others = ", and so do all other runs" if self.common_cause else ""
             return arguments["run"], "goes wrong" + others
         result = arguments["result"]
         judged = (result, ", which is ", "right" if result == after.right else "wrong")

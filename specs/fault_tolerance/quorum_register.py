@@ -118,7 +118,7 @@ class QuorumRegister(Model[State]):
     replicas: Size[Replica] = 3
     readers: Size[Reader] = 2
     read_quorum: Annotated[
-        int, Between(1, 9), Relaxed(1, "a read asks one replica"), Provided("read_quorum <= replicas")
+        int, Between(1, 9), Relaxed(1, "a read queries one replica"), Provided("read_quorum <= replicas")
     ] = 2
     write_quorum: Annotated[
         int,

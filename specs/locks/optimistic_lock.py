@@ -387,7 +387,7 @@ class OptimisticLock(ConcurrencyControl[State]):
                 return t, ("installs ", arguments["x"], f", version {after.version[arguments['x']]}")
             case "transaction_validates":
                 return t, "finds that nothing has changed"
-        return t, "commits" if action == "transaction_commits" else "finds a change, and begins again"
+        return t, "commits" if action == "transaction_commits" else "finds a conflict, and starts over"
 
     def lane_state(self, lane: Transaction, s: State) -> tuple[object, ...]:
         """What a transaction has read, with versions, and what it will write."""

@@ -129,7 +129,7 @@ class OptimisticLockSketch(ConcurrencyControl[State]):
         t = arguments["t"]
         match action:
             case "transaction_tries_lock":
-                found = "gets it" if after.holder == t else "does not get it, and goes on"
+                found = "gets it" if after.holder == t else "fails, and continues anyway"
                 return t, f"tries the lock: {found}"
             case "transaction_reads":
                 return t, ("reads ", arguments["x"], f": {after.local[t].number}")

@@ -306,7 +306,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
             case "transaction_requests":
                 return t, ("wants to ", arguments["operation"], f", timestamp {after.local[t].timestamp}")
             case "scheduler_executes":
-                return t, ("may, and has done ", after.local[t].done)
+                return t, ("has now executed: ", after.local[t].done)
             case "scheduler_rejects":
                 return t, f"is too late, and begins again with timestamp {after.local[t].timestamp}"
         return t, "commits"

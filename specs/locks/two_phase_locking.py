@@ -361,10 +361,10 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
             case "transaction_requests":
                 return t, ("wants to ", arguments["operation"], f", age {after.local[t].age}")
             case "scheduler_grants":
-                return t, ("may, and does: it has locked ", after.local[t].locks)
+                return t, ("gets the lock, and now holds ", after.local[t].locks)
             case "transaction_releases":
                 return t, ("unlocks ", arguments["lock"])
-        return t, "commits" if action == "transaction_commits" else "is the victim, and begins again"
+        return t, "commits" if action == "transaction_commits" else "is the deadlock victim, and restarts"
 
     def lane_state(self, lane: Transaction, s: State) -> tuple[object, ...]:
         """The phase of a transaction, and the locks that it holds."""

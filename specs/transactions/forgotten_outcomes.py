@@ -296,7 +296,7 @@ class ForgottenOutcomes(Model[State]):
             case "site_forgets":
                 return n, "forgets"
             case "site_presumes_abort":
-                return n, "is asked, and says ABORT"
+                return n, "answers a query with ABORT"
             case _:
                 return n, "will not forget"
 

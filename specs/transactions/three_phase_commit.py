@@ -99,7 +99,7 @@ class ThreePhaseCommit(Model[State]):
     """Sites of which all but one may fail: all commit or all abort, and no site blocks."""
 
     sites: Size[Site] = 3
-    partitions: Annotated[bool, Relaxed(True, "some take others for failed that are not")] = False
+    partitions: Annotated[bool, Relaxed(True, "live sites are wrongly suspected of failure")] = False
 
     @initial
     def begins(self, first: Site) -> State:

@@ -83,7 +83,7 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
 
     crashes: Annotated[int, Between(0, 9)] = 3
     max_in_flight: Annotated[int, Between(1, 64)] = 8
-    suspicions: Annotated[bool, Relaxed(True, "some are taken for failed that are not")] = False
+    suspicions: Annotated[bool, Relaxed(True, "live sites are wrongly suspected of failure")] = False
 
     # -- a reliable network and accurate timeouts --
 

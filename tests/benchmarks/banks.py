@@ -22,7 +22,7 @@ from checker.lang import Receive, Request, Send
 from impl.cluster import certificates, local, settings
 from impl.cluster.creation import make
 from impl.cluster.files import AUTHORITY, PID
-from impl.cluster.places import place_of
+from impl.cluster.node_config import build_node_config
 from impl.node import Input
 from impl.services.registry import assemble
 from impl.storage.archive import Archive
@@ -52,7 +52,7 @@ class Bank:
     """A bank with its disk, and without a network."""
 
     def __init__(self, folder: Path, name: str) -> None:
-        parts = assemble("two-phase-bank", place_of(folder, settings.read(folder), name))
+        parts = assemble("two-phase-bank", build_node_config(folder, settings.read(folder), name))
         self.me, self.node, self.service = parts.node.me, parts.node, parts.service
         self.archive = Archive(parts.node.protocol, self.me, parts.codec)
         self.disk = SQLiteDisk(folder / name, Owner(name, certificates.identity(folder / AUTHORITY)))

@@ -30,7 +30,7 @@ def test_ctrl_c_names_no_line_of_quorate(monkeypatch: pytest.MonkeyPatch) -> Non
     )
 
 
-@pytest.mark.parametrize("begun", ["", "n4: joins without a vote ... "])
+@pytest.mark.parametrize("begun", ["", "n4: joining as a non-voter ... "])
 def test_a_change_without_a_majority_names_both_ways_out(
     begun: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -58,7 +58,7 @@ def test_a_stopped_cluster_is_told_in_words(tmp_path: Path) -> None:
     with StoreClient(tmp_path / "cluster", 1) as store, pytest.raises(Unanswered) as found:
         store.get("a")
     assert str(found.value).startswith("0 of 3 nodes run")
-    assert str(found.value).endswith("nothing listens there")
+    assert str(found.value).endswith("connection refused")
 
 
 @pytest.mark.parametrize(

@@ -12,8 +12,9 @@ import pytest
 from attrs import evolve
 
 from impl.cluster import settings
-from impl.cluster.client import Client, Unanswered
+from impl.cluster.client import Client, Unanswered, error_code
 from impl.cluster.creation import make
+from impl.http.error_codes import ErrorCode
 
 NODES = ("n1", "n2", "n3")
 
@@ -69,7 +70,7 @@ def test_one_of_three_nodes_is_no_majority(client: Made) -> None:
 
 def test_a_node_with_a_fault_does_not_count(client: Made) -> None:
     asks, _ = client(lambda name: httpx.Response(200 if name == "n1" else 503, json={"role": "follower"}))
-    with pytest.raises(Unanswered, match="most of them have to answer"):
+    with pytest.raises(Unanswered, match="a majority of the nodes must respond"):
         asks.majority("/v1/kv")
 
 
@@ -143,3 +144,24 @@ def test_a_client_waits_for_a_node_that_it_cannot_reach(
 
     asks, asked = client(answer, patience_s=10**9)
     assert asks.persist("GET", "/v1/kv/a").is_success
+
+
+@pytest.mark.parametrize(
+    ("status", "message", "sent", "expected"),
+    [
+        (413, "any wording", ErrorCode.LIMIT_REACHED, ErrorCode.LIMIT_REACHED),
+        (413, "not done: the store is full", ErrorCode.OTHER, ErrorCode.OTHER),
+        (413, "not done: the store is full", None, ErrorCode.LIMIT_REACHED),
+        (413, "a body has at most 4096 bytes", None, ErrorCode.OTHER),
+        (409, "not done yet: it lacks 200 committed entries", None, ErrorCode.CATCHING_UP),
+        (409, "not done: n1 is the last voter", None, ErrorCode.OTHER),
+        (404, "Not Found", None, ErrorCode.UNKNOWN_PATH),
+        (404, "key not found", None, ErrorCode.OTHER),
+    ],
+)
+def test_the_message_is_read_only_if_a_node_sends_no_error_code(
+    status: int, message: str, sent: ErrorCode | None, expected: ErrorCode
+) -> None:
+    """Nodes of released versions send no code."""
+    response = httpx.Response(status, json={"error": message}, headers=sent.headers if sent else {})
+    assert error_code(response) == expected

@@ -147,7 +147,7 @@ def test_a_node_whose_port_is_taken_says_so(cluster: Path, tmp_path: Path) -> No
     taken = settings.read(cluster).nodes["n1"]
     settings.write(folder, evolve(settings.read(folder), nodes={"n1": taken}))
     code, text = run("cluster", "start", "n1", cluster=folder)
-    assert (code, "does not start" in text, "in use" in text) == (2, True, True)
+    assert (code, "failed to start" in text, "in use" in text) == (2, True, True)
 
 
 def test_whoever_stops_a_copy_stops_nobody_else(cluster: Path, tmp_path: Path) -> None:
@@ -319,7 +319,9 @@ def test_whoever_does_not_lead_says_who_does(cluster: Path) -> None:
     name = leader(cluster)
     other = next(node for node in NODES if node != name)
     code, text = run("kv", "get", "a", "--node", other, cluster=cluster)
-    assert (code, text.splitlines()[0].endswith(f"this node does not lead: ask {name}")) == (3, True), text
+    assert (code, text.splitlines()[0].endswith(f"this node is not the leader: try {name}")) == (3, True), (
+        text
+    )
 
 
 @pytest.mark.slow
@@ -332,14 +334,14 @@ def test_a_node_without_its_memory_does_not_run(tmp_path: Path) -> None:
     local.stop(folder, NODES)
     settings.write(folder, evolve(cluster, service="failover"))
     refused = run("cluster", "start", "n1", cluster=folder)[1]
-    assert "has the data of a `store`" in " ".join(refused.split())
+    assert "holds data of the service `store`" in " ".join(refused.split())
     settings.write(folder, evolve(cluster, nodes=dict(reversed(cluster.nodes.items()))))
     refused = run("cluster", "start", "n1", cluster=folder)[1]
     assert "of n1, n2, n3, and cluster.toml has n3, n2, n1." in " ".join(refused.split())
     settings.write(folder, cluster)
     (folder / "n1" / "node.db").unlink()
     code, text = run("cluster", "start", "n1", cluster=folder)
-    assert (code, "is gone" in " ".join(text.split())) == (2, True), text
+    assert (code, "is missing" in " ".join(text.split())) == (2, True), text
 
 
 @pytest.mark.slow
@@ -350,7 +352,7 @@ def test_stop_stops_nodes_that_have_just_begun_to_start(cluster: Path, tmp_path:
     mine, taken = settings.read(folder), settings.read(cluster).nodes["n1"]
     settings.write(folder, evolve(mine, nodes={**mine.nodes, "n1": taken}))
     code, text = run("cluster", "start", cluster=folder)
-    assert (code, "`n1` does not start" in text, "in use" in text) == (2, True, True), text
+    assert (code, "`n1` failed to start" in text, "in use" in text) == (2, True, True), text
     assert "run here: `n2`, `n3`" in text
     assert run("cluster", "stop", cluster=folder)[0] == 0
     assert [local.running(folder, name) for name in NODES] == [None] * 3

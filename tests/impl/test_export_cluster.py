@@ -83,7 +83,7 @@ def test_a_new_cluster_goes_on_where_the_old_one_was(folders: Path) -> None:
     assert (code, told) == (0, f"wrote {file}: 1 key, 1 counter, 1 lock, 1 session, up to revision {token}\n")
     local.stop(old, NODES)
     code, told = run("cluster", "export", "--cluster", str(old), file, "--from-folder", str(old), "--force")
-    assert (code, "no write that was acknowledged is missing" in told) == (0, True)
+    assert (code, "no acknowledged write is missing" in told) == (0, True)
 
     assert run("cluster", "init", "--cluster", str(new), "--from", file)[0] == 0
     for lost in (new / "n3").glob("node.db*"):

@@ -137,7 +137,11 @@ BAD = {
     "only begun": (FIRST[:50], "export/damaged", "first line"),
     "changed": (EXPORTED.replace(b"text", b"tent"), "export/damaged", "do not match the checksum"),
     "without a line": (EXPORTED.replace(SECOND, b""), "export/damaged", "do not match the checksum"),
-    "another format": (signed(WHOLE.replace(b"export/1", b"export/2")), "export/newer", "Its format is 2"),
+    "another format": (
+        signed(WHOLE.replace(b"export/1", b"export/2")),
+        "export/newer",
+        "The file has format version 2",
+    ),
     "another table": (signed(WHOLE.replace(b'{"counter"', b'{"tree"')), "export/newer", "tree"),
     "another field": (signed(WHOLE.replace(b'"until_ms"', b'"until"')), "export/newer", "line 8"),
     "another answer": (signed(WHOLE.replace(b'"Written"', b'"Woven"')), "export/newer", "Woven"),

@@ -50,7 +50,7 @@ class Store:
     def __init__(self, *released: str) -> None:
         self.service = SimpleNamespace(released=released, applied=SimpleNamespace(state=machine.State()))
 
-    async def ask(self, operation: op.Operation, session: int, serial: int) -> None:
+    async def execute(self, operation: op.Operation, session: int, serial: int) -> None:
         """An entry in the log, after which all earlier writes are applied."""
         assert self.service.released
         self.service.applied = SimpleNamespace(state=LARGE)

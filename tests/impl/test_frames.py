@@ -129,7 +129,7 @@ def test_pieces_come_to_an_end(monkeypatch: pytest.MonkeyPatch) -> None:
     """A message in pieces is no longer than one in a single frame."""
     monkeypatch.setattr(frames, "MAX_FRAME", 3 * CHUNK_BYTES)
     asyncio.run(read([piece(bytes(CHUNK_BYTES))] * 3))
-    with pytest.raises(Malformed, match="a message of more than"):
+    with pytest.raises(Malformed, match="received a message of more than"):
         asyncio.run(read([piece(bytes(CHUNK_BYTES))] * 4))
 
 

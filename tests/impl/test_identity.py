@@ -155,7 +155,7 @@ def test_what_makes_no_sense_is_no_introduction(cluster: tuple[Machine, Machine,
     told = two.identities.introduction(NODES)
     for wrong, why in (
         (evolve(told, cluster="theirs"), "another cluster"),
-        (evolve(told, known={}), "does not say who it is"),
+        (evolve(told, known={}), "did not send its own identity in the handshake"),
     ):
         with pytest.raises(Malformed, match=why):
             one.identities.news(wrong)

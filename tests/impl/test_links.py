@@ -270,19 +270,19 @@ HELLO = CODEC.pack((VERSION, "n1"), tuple[int, str])
 HOSTILE = {
     "a greeting that is too long": (
         (MAX_GREETING + 1).to_bytes(4, "big"),
-        f"a frame of {MAX_GREETING + 1} bytes",
+        f"received a frame of {MAX_GREETING + 1} bytes",
     ),
     "a frame that is too long": (
         framed(HELLO) + (MAX_FRAME + 1).to_bytes(4, "big"),
-        f"a frame of {MAX_FRAME + 1} bytes",
+        f"received a frame of {MAX_FRAME + 1} bytes",
     ),
     "no greeting": (framed(b"\x01"), "a greeting expected"),
-    "HTTP": (b"GET / HTTP/1.1\r\n\r\n", "a frame of 1195725856 bytes"),
+    "HTTP": (b"GET / HTTP/1.1\r\n\r\n", "received a frame of 1195725856 bytes"),
     "another version": (framed(CODEC.pack((99, "n1"), tuple[int, str])), "version 99"),
     "an unknown name": (framed(CODEC.pack((VERSION, "n9"), tuple[int, str])), "no other node 'n9'"),
     "my own name": (framed(CODEC.pack((VERSION, "n2"), tuple[int, str])), "no other node 'n2'"),
     "an unknown message": (framed(HELLO, b"\x92\xa0\x81\xa1X\x80"), "there is no 'X'"),
-    "a malformed message": (framed(HELLO, b"\x92\xa0"), "not MessagePack"),
+    "a malformed message": (framed(HELLO, b"\x92\xa0"), "invalid MessagePack"),
 }
 
 
@@ -346,14 +346,16 @@ def test_without_a_certificate_of_the_cluster_nobody_is_heard(secured: dict[str,
             for context in (secured["stranger"].client, nothing):
                 assert await refused(address, context)
             await until(lambda: len(two.warnings()) == 2)
-            assert all("no TLS with a certificate of this cluster" in why for why in two.warnings())
+            assert all(
+                "TLS handshake failed: no valid certificate of this cluster" in why for why in two.warnings()
+            )
             two.lines.clear()
             _, writer = await asyncio.open_connection(
                 address.host, address.port, ssl=secured["n2"].client, server_hostname="n2"
             )
             writer.write(framed(HELLO))
             await until(two.warnings)
-            assert two.warnings() == ["its certificate is not that of n1"]
+            assert two.warnings() == ["the peer's certificate does not belong to n1"]
             assert two.heard == []
             writer.close()
 
@@ -408,7 +410,7 @@ def test_a_node_without_room_keeps_no_connection_for_long(
         async with pair(secured) as (one, two, _):
             two.free.clear()
             one.links.send("n2", "", VOTE)  # it was waited for already
-            await until(lambda: any("no room" in line.get("why", "") for line in two.lines))
+            await until(lambda: any("buffer space" in line.get("why", "") for line in two.lines))
             two.heard.clear()
             two.free.set()
 

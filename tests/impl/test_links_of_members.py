@@ -32,7 +32,7 @@ def test_a_node_that_joins_is_heard_and_one_that_leaves_is_told() -> None:
         await first.links.open(places[0])
         await later.links.open(places[1])
         try:
-            roster.tell(
+            roster.subscribe(
                 lambda there: first.links.set_peers(
                     {name: places[1] for name, place in there.items() if place}
                 )
@@ -85,9 +85,9 @@ def test_a_former_node_of_an_earlier_version_holds_nothing_up(monkeypatch: pytes
     ("me", "wanted", "there", "level", "why"),
     [
         ("n1", "n2", "n2.4", "info", "n2.4 has replaced it"),
-        ("n1", "n2.4", "n2", "info", "the old node n2 still runs there"),
+        ("n1", "n2.4", "n2", "info", "the old node n2 is still running at that address"),
         ("n2.4", "n2", "n2.4", "info", "n2.4 has replaced it"),
-        ("n1", "n2", "n3", "warning", "n2 introduces itself as 'n3'"),
+        ("n1", "n2", "n3", "warning", "n2 identifies itself as 'n3'"),
     ],
 )
 def test_a_namesake_at_the_address_of_a_node_is_no_reason_to_warn(

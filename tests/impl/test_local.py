@@ -32,7 +32,7 @@ def test_a_lost_disk_keeps_no_other_node_from_starting(tmp_path: Path, started: 
     with pytest.raises(CallError, match="quorate cluster replace n2") as found:
         local.start(folder, settings.read(folder), NODES)
     assert started == ["n1", "n3"]
-    assert "These nodes run here: `n1`, `n3`." in found.value.problem.notes
+    assert "Nodes running on this machine: `n1`, `n3`." in found.value.problem.notes
 
 
 def test_an_empty_folder_in_place_of_a_lost_one(tmp_path: Path, started: list[str]) -> None:

@@ -60,7 +60,7 @@ def test_what_keeps_a_node_from_starting_is_no_fault_of_ours(
     assert run("cluster", "init", cluster=folder)[0] == 0
     monkeypatch.setattr(local, "write_atomically", fails(number))
     code, text = run("cluster", "start", "n2", cluster=folder)
-    assert (code, "`n2` does not start" in text, says in text) == (2, True, True), text
+    assert (code, "`n2` failed to start" in text, says in text) == (2, True, True), text
 
 
 @pytest.mark.slow

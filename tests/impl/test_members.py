@@ -129,7 +129,7 @@ def test_nothing_else_is_a_command(command: Any) -> None:
 def test_a_node_that_leaves_is_known_until_that_is_committed() -> None:
     """Its vote may be needed until then, and afterwards it is heard no more."""
     roster, told = Roster(NAMES, dict.fromkeys(NAMES.values(), "https://h:0")), list[Any]()
-    roster.tell(told.append)
+    roster.subscribe(told.append)
     roster.follow(MORE, is_settled=True)
     fewer = members([ONE, TWO], [FOUR], 4, [NEW])
     roster.follow(fewer, is_settled=False)
@@ -150,7 +150,7 @@ def test_a_node_that_leaves_is_known_until_that_is_committed() -> None:
 def test_a_later_node_is_heard_before_the_log_knows_it() -> None:
     """It may be the leader: all others that a new node has heard of may have left."""
     roster, told = Roster(NAMES, {}), list[Any]()
-    roster.tell(told.append)
+    roster.subscribe(told.append)
     roster.meet("n5.5", "h:5")
     assert (told[-1]["n5.5"], roster.names[Node(5)]) == ("h:5", "n5.5")
     roster.follow(MORE, is_settled=True)

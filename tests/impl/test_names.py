@@ -39,7 +39,7 @@ class Memory:
 
     state = machine.State()
 
-    async def ask(self, operation: op.Operation, session: int, serial: int) -> op.Answer:
+    async def execute(self, operation: op.Operation, session: int, serial: int) -> op.Answer:
         """Do it at once."""
         request = decode_command(encode_command(operation, 0, 0, session, serial))
         self.state, answer = machine.apply(self.state, request)
@@ -55,7 +55,7 @@ def store(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StoreClient]:
     address = clusters.read(folder).nodes["n1"].clients
     token = (folder / "token").read_text().strip()
     nobody: Any = None
-    app = application("", "", http.Store(Memory().ask).routes, nobody, dict, token)
+    app = application("", "", http.Store(Memory().execute).routes, nobody, dict, token)
     with asyncio.Runner() as runner:
         server = runner.run(listening(address, app))
         over = Event()

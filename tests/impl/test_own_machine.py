@@ -50,7 +50,7 @@ def test_a_node_remembers_whose_data_it_has(tmp_path: Path, monkeypatch: pytest.
     assert (folder / "n1" / BORN).read_text() == "causal-store\nn1"
     lineage.check_data(folder / "n1", settings.read(folder))
     write_atomically(folder / "n1" / BORN, "store\nn1")
-    with pytest.raises(DiskError, match=r"has the data of a `store`, and .* says `causal-store`"):
+    with pytest.raises(DiskError, match=r"holds data of the service `store`, and .* says `causal-store`"):
         lineage.check_data(folder / "n1", settings.read(folder))
     write_atomically(folder / "n1" / BORN, "causal-store\nn1\nn2")
     with pytest.raises(DiskError, match=r"has the data of a cluster of n1, n2, and .* has n1\."):

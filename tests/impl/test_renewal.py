@@ -85,7 +85,7 @@ def test_a_new_certificate_is_taken_over_once_it_is_whole(tmp_path: Path) -> Non
             await one.look()
             shutil.copy(other / "node.key", mine / "node.key")
             await one.look()
-            assert one.events("new certificates cannot be used") == ["it is the certificate of n2"]
+            assert one.events("new certificates cannot be used") == ["the certificate belongs to n2"]
             assert (one.secure.server, one.served) == (first, 0)
             shutil.copytree(other, mine, dirs_exist_ok=True)
             certificates.save(
@@ -106,7 +106,7 @@ def test_an_authority_is_replaced_while_nodes_talk(tmp_path: Path) -> None:
     async def replace() -> None:
         async with talking(folder) as (one, two):
             identity = certificates.identity(folder / AUTHORITY)
-            with pytest.raises(CallError, match="no old authority"):
+            with pytest.raises(CallError, match="no old certificate authority"):
                 authorities.drop_old_authority(folder, NODES)
             authorities.add_authority(folder)
             with pytest.raises(CallError, match="2 authorities already"):

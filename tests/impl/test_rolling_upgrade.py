@@ -169,5 +169,5 @@ def test_members_do_not_change_while_a_node_runs_the_released_version(tmp_path: 
                     cluster.stop(other)
                     cluster.start(other, released=other == "n3")
             with pytest.raises(ChangeRejected, match="n3 runs an earlier version"):
-                add(cluster.folder, "n4", None, say=lambda text: None)
+                add(cluster.folder, "n4", None, report=lambda text: None)
         assert [*settings.read(cluster.folder).nodes] == [*NODES]

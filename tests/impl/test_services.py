@@ -91,7 +91,7 @@ def test_a_register_has_another_primary_when_one_is_gone(tmp_path: Path) -> None
             backup = next(name for name in NODES if name != primary)
             with (
                 StoreClient(folder, node=backup) as nearby,
-                pytest.raises(Unanswered, match=f"ask {primary}"),
+                pytest.raises(Unanswered, match=f"try {primary}"),
             ):
                 nearby.get("a")
             local.kill(folder, primary)

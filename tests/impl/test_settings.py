@@ -72,7 +72,7 @@ STORE = 'service = "store"\n'
     [
         (NODE, "required field missing @ cluster.service"),
         (STORE, "required field missing @ cluster.nodes"),
-        (f"{STORE}[nodes]", "There are no nodes"),
+        (f"{STORE}[nodes]", "No nodes are defined"),
         (f'{STORE}[nodes.a]\npeers = "x:1"', "required field missing @ cluster.nodes['a'].clients"),
         (f'{STORE}[nodes]\na = "x:1"', "a table is needed @ cluster.nodes['a']"),
         (STORE + NODE + NODE, "Cannot declare ('nodes', 'a') twice (at line 7"),
@@ -106,7 +106,7 @@ def test_nodes_of_one_machine_have_ports_of_their_own(tmp_path: Path) -> None:
         ("--node a=10.0.0.1:7100", "without a port"),
         ("--node token=x", "No node can be called `token`"),
         ("--node a", "is not a valid host"),
-        ("--nodes 1 --service failover", "one node alone cannot run `failover`"),
+        ("--nodes 1 --service failover", "`failover` needs at least two nodes"),
     ],
 )
 def test_nodes_that_cannot_be_are_refused(arguments: str, why: str, tmp_path: Path) -> None:

@@ -14,7 +14,7 @@ from impl.cluster.creation import make
 from impl.cluster.status import collect_status
 from impl.services.store.client import StoreClient
 from impl.torture.proxies import Proxies
-from impl.torture.run import ways_between
+from impl.torture.run import create_links
 
 NODES = ("n1", "n2", "n3")
 VALUES = 20
@@ -40,10 +40,10 @@ def test_a_snapshot_that_takes_long_deposes_no_leader(tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
     make(folder, NODES, "store")
     cluster = settings.read(folder)
-    ways = ways_between(cluster)
-    cluster = evolve(cluster, routes={a: {b: ways[a, b].listens for b in NODES if a != b} for a in NODES})
+    links = create_links(folder, NODES)
+    cluster = evolve(cluster, routes={a: {b: links[a, b].listens for b in NODES if a != b} for a in NODES})
     settings.write(folder, cluster)
-    proxies = Proxies(ways)
+    proxies = Proxies(links)
     proxies.start()
     try:
         local.start(folder, cluster, NODES)
@@ -61,8 +61,8 @@ def test_a_snapshot_that_takes_long_deposes_no_leader(tmp_path: Path) -> None:
                 local.start(folder, cluster, [first])
                 until(lambda: _leader(folder))
         term = status(folder, other)["term"]
-        for pair, way in ways.items():
-            way.delay_s = 0.02 if pair[1] == "n3" else 0
+        for pair, link in links.items():
+            link.delay_s = 0.02 if pair[1] == "n3" else 0
         local.start(folder, cluster, ["n3"])
         until(lambda: status(folder, "n3").get("committed", 0) >= VALUES)
         assert (_leader(folder), status(folder, other)["term"]) == (other, term)

@@ -84,7 +84,7 @@ def test_it_says_what_may_be_missing(left: Path) -> None:
     )
     two = read_best([left / "n3", left / "n2"])
     assert two.is_majority()
-    assert two.caveats() == ["2 of 3 nodes are there, a majority: no write that was acknowledged is missing"]
+    assert two.caveats() == ["2 of 3 nodes are there, a majority: no acknowledged write is missing"]
     assert not read_best([left / "n2", left / "n2"]).is_majority()
 
 

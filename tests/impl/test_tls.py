@@ -60,15 +60,15 @@ CASES: dict[str, tuple[Callable[[Path], Security | None], str, str | None]] = {
     "signed elsewhere": (
         lambda folder: secured(folder, "theirs", "n2", LONG),
         "signed by `theirs`, which is not the authority of this cluster",
-        "ends the connection at once. Its log says why",
+        "closed the connection immediately. See its log",
     ),
     "another node": (
         lambda folder: secured(folder, "ours", "n3", LONG),
-        "another node is there: n3",
-        "ends the connection at once. Its log says why",
+        "a different node is at that address: n3",
+        "closed the connection immediately. See its log",
     ),
-    "without TLS": (lambda folder: Security(None, None), "ends the connection|without TLS", None),
-    "not running": (lambda folder: None, "nothing listens there", None),
+    "without TLS": (lambda folder: Security(None, None), "closed the connection|does not use TLS", None),
+    "not running": (lambda folder: None, "connection refused: the node is down", None),
 }
 
 

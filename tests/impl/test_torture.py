@@ -78,8 +78,8 @@ def test_a_node_that_has_joined_suffers_like_the_first_ones(
     proxied: set[tuple[str, str]] = set()
 
     def strike(self: Nemesis) -> None:
-        self.adds_one_and_removes("n1")
-        self.adds_one_and_removes("n2")
+        self.adds_and_removes("n1")
+        self.adds_and_removes("n2")
         self.wipes("n4")
         proxied.update(way for way, connections in self._proxies._open.items() if connections)
         self.wipes("n1")
@@ -98,7 +98,7 @@ def ends(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def stays_cut_off(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) -> None:
-    for way in nemesis._proxies.ways:
+    for way in nemesis._proxies.links:
         nemesis._proxies.cut(way)
     monkeypatch.setattr(recovery, "RECOVERS_S", 1.0)
 
@@ -122,7 +122,7 @@ def fails_on_an_empty_disk(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) ->
 @pytest.mark.parametrize(
     ("fault", "why"),
     [
-        (ends, "no process runs n2"),
+        (ends, "no process is running for n2"),
         (stays_cut_off, "clients got no answer for 1 s"),
         (refuses_a_change, "no majority"),
         (fails_on_an_empty_disk, "n2 is gone"),

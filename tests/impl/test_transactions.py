@@ -198,7 +198,7 @@ def test_nodes_that_cannot_read_a_transaction_never_get_one() -> None:
     service: Any = SimpleNamespace(released={"n2": None, "n1": None})
 
     async def ask() -> None:
-        await StoreNode(host, service, Roster({}, {})).ask(op.Transact((), (A,)), 0, 0)
+        await StoreNode(host, service, Roster({}, {})).execute(op.Transact((), (A,)), 0, 0)
 
     with pytest.raises(HTTPException, match="upgrade n1, n2 first"):
         asyncio.run(ask())

@@ -57,7 +57,7 @@ def test_a_file_that_is_missing_is_named(file: str, command: str, tmp_path: Path
     make(folder, ["n1"], "store")
     (folder / file).unlink()
     code, text = run(*command.split(), cluster=folder)
-    assert (code, f"{file}` is missing" in text, "ut it back" in text) == (2, True, True), text
+    assert (code, f"{file}` is missing" in text, "Restore the file" in text) == (2, True, True), text
     (folder / file).mkdir()
     code, text = run(*command.split(), cluster=folder)
     assert (code, f"{file}` cannot be read" in text) == (2, True), text

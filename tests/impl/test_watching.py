@@ -151,7 +151,10 @@ PUT = {"process": 0, "type": "ok", "f": "put", "key": "a", "value": "1", "versio
         ([PUT, watch_event("w", 0, 0, 3, [Change(3, "a", b"1")])], None),
         ([PUT, watch_event("w", 0, 0, 2, []), watch_event("w", 0, 2, 3, [Change(3, "a", b"1")])], None),
         ([PUT, watch_event("w", 0, 3, 9, [])], None),
-        ([PUT, watch_event("w", 0, 2, 9, [])], "was not told that a changed with revision 3"),
+        (
+            [PUT, watch_event("w", 0, 2, 9, [])],
+            "missed the watch event saying that a changed with revision 3",
+        ),
         ([PUT, watch_event("w", 0, 0, 3, [Change(3, "a", b"2")])], "which is wrong"),
         ([watch_event("w", 0, 0, 3, []), watch_event("w", 0, 2, 4, [])], "again"),
         ([watch_event("w", 0, 0, 3, [Change(2, "a", b""), Change(1, "a", b"")])], "another order"),

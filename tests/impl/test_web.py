@@ -117,6 +117,7 @@ def test_there_are_as_many_registers_as_heartbeats_can_carry() -> None:
     )
     refused = asked("failover", "PUT", "/v1/kv/another", host, content=b"1")
     assert (refused.status_code, "100 registers already" in refused.json()["error"]) == (413, True)
+    assert refused.headers["Quorate-Error"] == "limit-reached"
     with pytest.raises(Reached):
         asked("failover", "PUT", "/v1/kv/99", host, content=b"1")
     del host.node.states["0"]
@@ -138,3 +139,10 @@ def schemas(data: Any) -> list[Any]:
     return [
         schema for name, each in data.items() for schema in ([each] if name == "schema" else schemas(each))
     ]
+
+
+def test_an_unknown_path_has_an_error_code() -> None:
+    """The message keeps the prefix that released clients read."""
+    answer = asked("store", "GET", "/v1/nothing")
+    assert (answer.status_code, answer.headers["Quorate-Error"]) == (404, "unknown-path")
+    assert answer.json()["error"].startswith("there is nothing at this path")

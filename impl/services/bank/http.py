@@ -28,7 +28,7 @@ from specs.transactions.transaction_commit import Outcome
 MAX_CLOCK_SKEW_S = 24 * 3600
 """Maximum seconds that a client's clock may be ahead. Numbers from the future would displace current ones."""
 FORGOTTEN = (
-    "this number is older than those that the banks remember, so the outcome is unknown: check the "
+    "this transfer number is older than those that the banks remember, so the outcome is unknown: check the "
     "balances. If the number is new, the client's clock is behind: correct it and use a new number"
 )
 
@@ -69,7 +69,7 @@ class Bank:
                 "a transfer needs a hexadecimal number, accounts at existing banks (such as ann@n1) and a positive amount",
             )
         if conflict := self._service.find_conflict(name):
-            raise HTTPException(422, f"another transfer has this number: {conflict}")
+            raise HTTPException(422, f"this transfer number is already in use: {conflict}")
         outcome = self._service.outcomes.get(name)
         if outcome is None:
             self._check_date(name)

@@ -21,6 +21,7 @@ from impl.calls import Refused, submit_and_wait
 from impl.codec import BYTES, TEXT, Codec, Conversion, Names
 from impl.host import Host
 from impl.http.application import ExactRoute, Resource, application, value_response
+from impl.http.error_codes import ErrorCode
 from impl.http.listing import parse_page_query, select_keys, with_last_key
 from impl.http.requests import path_name, read_body, reject_conditions
 from impl.monitoring.metrics import STARTS, Vitals
@@ -164,9 +165,14 @@ def check_capacity(local: Any, value: bytes | None) -> None:
         raise HTTPException(
             413,
             "not done: another replica is missing too many writes, and must catch up before more are accepted",
+            ErrorCode.LIMIT_REACHED.headers,
         )
     if value is not None and local.copies.size >= MAX_SIZE:
-        raise HTTPException(413, f"not done: keys and values are limited to {MAX_SIZE} bytes in total")
+        raise HTTPException(
+            413,
+            f"not done: keys and values are limited to {MAX_SIZE} bytes in total",
+            ErrorCode.LIMIT_REACHED.headers,
+        )
 
 
 def keys_of(local: Any) -> Iterable[tuple[str, None]]:

@@ -23,6 +23,7 @@ from impl.calls import submit_and_wait
 from impl.codec import Codec, Conversion, require_type
 from impl.host import Host
 from impl.http.application import ExactRoute, Resource, application, value_response
+from impl.http.error_codes import ErrorCode
 from impl.http.listing import parse_page_query, select_keys, with_last_key
 from impl.http.requests import path_name, read_body, reject_conditions
 from impl.node import Batch, Input, Node
@@ -207,6 +208,7 @@ class Registers:
                 413,
                 f"not done: there are {MAX_REGISTERS} registers already, each with its own heartbeats; "
                 "deleted registers still count",
+                ErrorCode.LIMIT_REACHED.headers,
             )
         copy: failover.Copy = await submit_and_wait(self._host, name, command, lambda: self._instead(name))
         return copy

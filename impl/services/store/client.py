@@ -156,7 +156,7 @@ class StoreClient(Client):
         try:
             response = self.persist("POST", "/v1/sessions")
         except Unanswered as error:
-            raise Unanswered("no session could be opened", done=False, runs=error.runs) from error
+            raise Unanswered("could not open a session", done=False, runs=error.runs) from error
         return int(response.json()["session"]) if response.is_success else 0
 
 

@@ -28,8 +28,8 @@ def fetch(client: Client, out: IO[bytes], progress: Progress = lambda part: None
             if is_unknown_path(response):
                 raise CallError(
                     "export/earlier-version",
-                    "the nodes of this cluster cannot export yet",
-                    why="They run an earlier version of Quorate.",
+                    "the nodes of this cluster do not support export",
+                    why="The nodes run an earlier version of Quorate.",
                     instead="Stop them, and read their folders with --from-folder; or upgrade them first.",
                 )
             if not response.is_success:

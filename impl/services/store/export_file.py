@@ -93,7 +93,7 @@ def check_new(file: Path, *, force: bool) -> None:
         CallError: if the file cannot be written, or exists and `force` is false.
     """
     if file.is_dir():
-        raise _cannot_write(file, "it is a folder", "Name a file in it.")
+        raise _cannot_write(file, "it is a folder", "Give the path of a file inside that folder.")
     if not file.parent.is_dir():
         raise _cannot_write(
             file, f"there is no folder `{file.parent}`", "Create that folder, or choose another."
@@ -181,7 +181,7 @@ def read(name: str, progress: Progress = lambda part: None) -> Export:
         raise CallError(
             "export/unreadable",
             f"the export `{name}` cannot be read: {error.strerror or error}",
-            instead="Name a file that `quorate cluster export` has written.",
+            instead="Pass a file written by `quorate cluster export`.",
         ) from error
 
 
@@ -213,17 +213,18 @@ def _read_header(name: str, file: IO[bytes]) -> dict[str, Any]:
         more = file.read(MAX_HEADER_BYTES)
         if b"quorate.export/" in (first + more).replace(b"\0", b""):
             raise _damaged_error(
-                name, "It was changed after it was written, by an editor or a text-mode transfer."
+                name, "The file was modified after the export, by an editor or a text-mode transfer."
             )
         raise CallError(
             "export/unreadable",
             f"`{name}` is not a store export",
             why=f"It is {_describe_file(first, more)}.",
-            instead="Name a file that `quorate cluster export` has written.",
+            instead="Pass a file written by `quorate cluster export`.",
         )
     if f"quorate.export/{int(match[1])}" != SCHEMA:
         raise _newer_version_error(
-            name, f"Its format is {int(match[1])}, and this version reads {SCHEMA.rpartition('/')[2]}."
+            name,
+            f"The file has format version {int(match[1])}, and this version reads {SCHEMA.rpartition('/')[2]}.",
         )
     try:
         head: dict[str, Any] = json.loads(first)
@@ -277,7 +278,9 @@ def _read_state(name: str, head: dict[str, Any], file: IO[bytes], progress: Prog
     try:
         return parse_state(head, islice(file, count), lambda number: progress(number / count))
     except Malformed as error:
-        raise _newer_version_error(name, f"This version does not understand all of it: {error}.") from error
+        raise _newer_version_error(
+            name, f"The file contains data that this version does not support: {error}."
+        ) from error
 
 
 def _damaged_error(name: str, why: str) -> CallError:

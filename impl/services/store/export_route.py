@@ -55,7 +55,7 @@ class ExportRoute:
         """
         if self._store.service.released:
             # Earlier versions cannot confirm leadership, so the read goes through the log.
-            await self._store.ask(op.Get(""), 0, 0)
+            await self._store.execute(op.Get(""), 0, 0)
             applied: State = self._store.service.applied.state
             return applied
         pending = Pending(self._store.leader)

@@ -258,21 +258,21 @@ def find_watch_violation(history: list[Event]) -> str | None:
         for revision, key, value in event["value"]:
             other = received.setdefault((revision, key), value)
             if other != value or written.get((revision, key), value) != value:
-                return f"{event['process']} was told that {key} is {value} since revision {revision}, which is wrong"
+                return f"{event['process']} received a watch event saying that {key} is {value} since revision {revision}, which is wrong"
     all_changes = sorted({**written, **received})
     upto: Counter[str] = Counter()
     for event in watches:
         name, after = event["process"], event["after"]
         if after < upto[name]:
-            return f"{name} was told the changes after revision {after} again"
+            return f"{name} received the changes after revision {after} again"
         upto[name] = event["upto"]
         delivered = [(revision, key) for revision, key, _ in event["value"]]
         revisions = [revision for revision, _ in delivered]
         if len({*delivered}) < len(delivered) or revisions != sorted(revisions):
-            return f"{name} was told changes twice, or in another order than that of their revisions"
+            return f"{name} received watch events twice or out of revision order"
         expected = all_changes[
             bisect_right(all_changes, (after, MAX_KEY)) : bisect_right(all_changes, (event["upto"], MAX_KEY))
         ]
         if missing := [change for change in expected if change not in {*delivered}]:
-            return f"{name} was not told that {missing[0][1]} changed with revision {missing[0][0]}"
+            return f"{name} missed the watch event saying that {missing[0][1]} changed with revision {missing[0][0]}"
     return None

@@ -21,6 +21,7 @@ from starlette.responses import JSONResponse, Response
 
 from checker.lang.introspection import own_annotations
 from impl.http.application import ExactRoute, Resource, value_response
+from impl.http.error_codes import ErrorCode
 from impl.http.listing import parse_page_query, with_last_key
 from impl.http.requests import (
     parse_bounded_int,
@@ -45,7 +46,7 @@ Execute = Callable[[op.Operation, int, int], Awaitable[op.Answer]]
 ERRORS: dict[type[Any], tuple[int, str]] = {
     op.Missing: (404, "key not found"),
     op.Conflict: (412, "not done: the entry has changed"),
-    op.Held: (409, "another owner has the lock"),
+    op.Held: (409, "the lock is held by another owner"),
     op.TooLarge: (422, "not done: the counter would overflow"),
     op.Full: (
         413,
@@ -214,7 +215,7 @@ class Store:
           200:
             description: acquired, with a fencing token; the lease runs from the time of the request
             fields: {token: integer, lease_ms: integer}
-          409: {description: another owner has the lock, fields: {error: string, owner: string, left_ms: integer}}
+          409: {description: the lock is held by another owner, fields: {error: string, owner: string, left_ms: integer}}
           307:
           503:
           504:
@@ -308,7 +309,8 @@ def to_response(result: op.Answer) -> Response:
     if type(result) not in ERRORS:
         return JSONResponse(content)
     status, error = ERRORS[type(result)]
-    return JSONResponse({"error": error, **content}, status)
+    code = ErrorCode.LIMIT_REACHED if status == 413 else ErrorCode.OTHER
+    return JSONResponse({"error": error, **content}, status, code.headers)
 
 
 def _parse_session(request: Request) -> tuple[int, int]:

@@ -20,7 +20,7 @@ from specs.consensus.raft_server import Node as NodeId
 from specs.consensus.raft_server import Role
 from specs.consensus.raft_store import StoreState
 
-CATCHING_UP = "it is a new node and is still catching up"
+CATCHING_UP = "this node is new and still catching up"
 
 
 class Leadership:

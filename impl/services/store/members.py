@@ -92,7 +92,7 @@ def _from_data(data: Any) -> Any:
     if type(data) is bytes:
         return data
     if not isinstance(data, Mapping) or {*data} != {"voters", "learners", "given", "joined"}:
-        raise TypeError(f"a request or a configuration expected, not {type(data).__name__}")
+        raise TypeError(f"expected a request or a configuration, got {type(data).__name__}")
     voters, learners = (
         [Node(require_type(int, number)) for number in data[role]] for role in ("voters", "learners")
     )

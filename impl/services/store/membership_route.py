@@ -21,6 +21,7 @@ from checker.lang.values import number_of
 from impl.calls import Refused, submit_and_wait
 from impl.cluster.settings import check_host, check_name, parse_address
 from impl.http.application import ExactRoute, Resource
+from impl.http.error_codes import ErrorCode
 from impl.http.requests import path_name, query_parameters, read_fields
 from impl.services.store.members import Joined, Members, members
 from impl.services.store.server import StoreNode, transfer_leadership
@@ -108,7 +109,7 @@ class Membership:
                 return JSONResponse({"member": existing[-1].label})
             if others := [node for node in current.all if self._roster.name(node) == name]:
                 if [self._roster.names[node] for node in others] != [replaces]:
-                    raise HTTPException(409, f"not done: there is a node {name}")
+                    raise HTTPException(409, f"not done: a node named {name} already exists")
             elif replaces is not None:
                 raise HTTPException(409, f"not done: there is no node {replaces} to replace")
             new = Joined(Node(current.given + 1), name, peers, clients)
@@ -138,7 +139,8 @@ class Membership:
                 return JSONResponse({"votes": True})
             lag = server.commit_index - self._match_index(server, node)
             if lag > MAX_LAG:
-                raise HTTPException(409, f"not done yet: it lacks {counted(lag, 'committed entry')}")
+                message = f"not done yet: the new node is behind by {counted(lag, 'committed entry')}"
+                raise HTTPException(409, message, ErrorCode.CATCHING_UP.headers)
             await self._change(
                 lambda current: members(
                     current.voters | {node}, current.learners - {node}, current.given, current.joined
@@ -265,7 +267,7 @@ class Membership:
             left = counted(len(voters) - len(silent), "node")
             raise HTTPException(
                 409,
-                f"not done: without {names} there would be {left} of {len(voters)}, which is not a majority",
+                f"not done: without {names} only {left} of {len(voters)} voters would be available, which is not a majority",
             )
 
     async def _find_unresponsive(

@@ -34,19 +34,19 @@ REQUESTS = Codec({}, {machine.State: STATES})
 
 def with_store_log(
     server: type[SnapshotServer],
-    usual: type[HintingServer[Any, Any, Any]] = StoreServer,
+    default: type[HintingServer[Any, Any, Any]] = StoreServer,
     *,
     journal: int = VERSION,
 ) -> type[SnapshotServer]:
     """Return a subclass of the Raft server `server` whose snapshots hold the store's state.
 
-    The subclass inherits from `usual` too, but `server` takes precedence. `journal` is a journal version, and
+    The subclass inherits from `default` too, but `server` takes precedence. `journal` is a journal version, and
     selects the protocol that nodes of that version ran.
     """
 
     # Other server classes do not track responsive peers or learners.
-    lagging = mixins_for(journal) if issubclass(usual, StoreServer) else ()
-    base = server if issubclass(server, usual) else frozen(type(server.__name__, (server, usual), {}))
+    lagging = mixins_for(journal) if issubclass(default, StoreServer) else ()
+    base = server if issubclass(server, default) else frozen(type(server.__name__, (server, default), {}))
     if issubclass(base, MembershipServer):
         base = frozen(type(server.__name__, (*lagging, RunningMembership, base), {}))
 
@@ -162,7 +162,7 @@ def build_codec(names: Names, content: Conversion[Applied] = FULL_STATE) -> Code
     def snapshot_from_data(data: Any) -> Applied:
         last, length = plain.value(data["last"], Entry | None), plain.value(data["length"], int)
         if length < 0 or (last is None) is not (length == 0):
-            raise ValueError("a snapshot has a last entry unless it is empty")
+            raise ValueError("a snapshot must have a last entry if and only if it is not empty")
         members = COMMANDS.from_data(data["members"]) if "members" in data else None
         return evolve(content.from_data(data["state"]), length=length, last=last, configuration=members)
 

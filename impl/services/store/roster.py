@@ -43,7 +43,7 @@ class Roster:
         """The names of the initial nodes."""
         return [*self._initial.values()]
 
-    def tell(self, callback: RosterCallback) -> None:
+    def subscribe(self, callback: RosterCallback) -> None:
         """Register a callback, and call it with the known nodes now and after every change."""
         self._callback = callback
         callback(self._addresses)

@@ -66,7 +66,7 @@ class StoreNode:
         self._clock = SystemRandom().getrandbits(62)  # a new clock ID at each start
         service.on_applied = LeaseTimer(host, lambda: service.applied.state, self._clock).reschedule
 
-    async def ask(self, operation: op.Operation, session: int, serial: int) -> op.Answer:
+    async def execute(self, operation: op.Operation, session: int, serial: int) -> op.Answer:
         """Execute an operation. Reads bypass the log if all nodes support that.
 
         Raises:

@@ -43,7 +43,7 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
         store = StoreNode(host, service, roster)
         service.connected = lambda: host.metrics.connected()
         routes = [
-            *http.Store(store.ask, service.changes).routes,
+            *http.Store(store.execute, service.changes).routes,
             *Watch(store).routes,
             *ExportRoute(store, {"cluster": config.cluster}).routes,
             *Membership(store).routes,

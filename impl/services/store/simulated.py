@@ -100,11 +100,11 @@ class Client(StoreUser):
         ]
         return rng.choice(operations)
 
-    def ask(self) -> None:
+    def send_request(self) -> None:
         """Send the next request. A conditional operation expects the value that the client last saw."""
         if self.left:
             self.left[0] = self._fill_expected(self.left[0])
-        super().ask()
+        super().send_request()
 
     def _fill_expected(self, operation: op.Operation) -> op.Operation:
         match operation:

@@ -142,7 +142,7 @@ class CompactedLog:
             if 0 <= offset < len(entries):
                 return entries[offset]
             if offset >= len(entries):
-                raise IndexError(f"{key} of a log of {len(self)} entries")
+                raise IndexError(f"index {key} is out of range for a log of {len(self)} entries")
             if key in (-1, covered - 1) and self.snapshot.last is not None:
                 return self.snapshot.last
         elif key.step is None and key.start is None and key.stop is not None and key.stop >= covered:
@@ -153,7 +153,7 @@ class CompactedLog:
             return tuple(
                 entries[key.start - covered : None if key.stop is None else max(0, key.stop - covered)]
             )
-        raise IndexError(f"{key} of a log whose first {covered} entries are in its snapshot")
+        raise IndexError(f"cannot read {key}: the first {covered} log entries were compacted into a snapshot")
 
     __iter__ = None  # otherwise Python would iterate over the indices
 

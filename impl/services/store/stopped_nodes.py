@@ -83,7 +83,7 @@ def find_node_folders(folder: Path) -> list[Path]:
         "export/no-node",
         f"there is no node in `{folder}`" if folder.is_dir() else f"there is no folder `{folder}`",
         why="The folder of a node has its data in `node.db`.",
-        instead=f"Name the folder of a node, as in `cluster/n1`, or that of a cluster, which has a `{FILE}`.",
+        instead=f"Pass a node folder such as `cluster/n1`, or a cluster folder, which contains `{FILE}`.",
     )
 
 
@@ -113,7 +113,7 @@ class Survivors:
         count = len(self.whole & voters)
         summary = f"{count} of {len(voters)} nodes {'is' if count == 1 else 'are'} there"
         if self.is_majority():
-            return [*self.unreadable, f"{summary}, a majority: no write that was acknowledged is missing"]
+            return [*self.unreadable, f"{summary}, a majority: no acknowledged write is missing"]
         last, committed = self.state.revision, log_of(self.best.server).snapshot.state.revision
         lines = [f"{summary}, which is not a majority: writes after revision {last} may be missing"]
         if committed < last:
@@ -222,7 +222,7 @@ def _read(folder: Path, files: Files) -> StoppedNode:
     except ValueError as error:  # an earlier version did not write the name
         raise _unreadable_error(
             folder,
-            f"the files do not name their node: rename the folder to one of {', '.join(nodes)}",
+            f"the files do not record which node they belong to: rename the folder to one of {', '.join(nodes)}",
         ) from error
     records = _read_records(folder, files)
     states = Archive(node.node.protocol, node.node.me, node.codec).states(records)
@@ -245,7 +245,7 @@ def _read_origin(folder: Path) -> tuple[str, tuple[str, ...]]:
     """Return the service and the initial nodes of the cluster."""
     file = folder / BORN
     if not file.exists():
-        raise _unreadable_error(folder, f"`{file.name}` is missing, which names the nodes of the cluster")
+        raise _unreadable_error(folder, f"`{file.name}` is missing, so the nodes of the cluster are unknown")
     service, *nodes = file.read_text(encoding="utf-8").split("\n")
     return service, tuple(name for name in nodes if " " not in name)  # later versions may add other lines
 

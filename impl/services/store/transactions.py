@@ -44,7 +44,9 @@ def parse_transaction(body: Fields) -> op.Transact:
         )
     steps = sum(len(part) for part in body.values() if isinstance(part, list))
     if steps > MAX_STEPS:
-        raise HTTPException(413, f"a transaction has at most {MAX_STEPS} steps, and this one has {steps}")
+        raise HTTPException(
+            413, f"a transaction may have at most {MAX_STEPS} steps, and this one has {steps}"
+        )
     puts, deletes = _parse_list(body, "put", _parse_put), _parse_list(body, "delete", _parse_deletion)
     operation = op.Transact(
         _parse_list(body, "if", _parse_condition), (*puts, *deletes), _parse_list(body, "get", _parse_key)
@@ -54,7 +56,7 @@ def parse_transaction(body: Fields) -> op.Transact:
     keys = Counter(write.key for write in operation.writes)
     if duplicates := [key for key, count in keys.items() if count > 1]:
         raise invalid_request(
-            f"a transaction writes a key once, and this one writes {duplicates[0]!r} {keys[duplicates[0]]} times"
+            f"a transaction may write each key only once, but this one writes {duplicates[0]!r} {keys[duplicates[0]]} times"
         )
     return operation
 

@@ -66,7 +66,7 @@ class Watch:
         keys, after = _parse_query(query_parameters(request, "key", "prefix", "after"))
         changes, watchers = self._store.service.changes, self._store.service.watchers
         if after is None or after > changes.revision:
-            current = await self._store.ask(op.List(), 0, 0)  # a follower redirects the client
+            current = await self._store.execute(op.List(), 0, 0)  # a follower redirects the client
             assert isinstance(current, op.Everything)
             if after is not None and after > current.revision:
                 raise HTTPException(

@@ -10,7 +10,7 @@ from impl.cluster.settings import Settings
 from impl.services.assembly import NodeConfig
 
 
-def place_of(folder: Path, cluster: Settings, label: str) -> NodeConfig:
+def build_node_config(folder: Path, cluster: Settings, label: str) -> NodeConfig:
     """Return a node's view of its cluster: the members, their URLs, the timing and the token."""
     scheme = "https" if cluster.tls else "http"
     return NodeConfig(
