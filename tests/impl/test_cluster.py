@@ -353,7 +353,7 @@ def test_stop_stops_nodes_that_have_just_begun_to_start(cluster: Path, tmp_path:
     settings.write(folder, evolve(mine, nodes={**mine.nodes, "n1": taken}))
     code, text = run("cluster", "start", cluster=folder)
     assert (code, "`n1` failed to start" in text, "in use" in text) == (2, True, True), text
-    assert "run here: `n2`, `n3`" in text
+    assert "on this machine: `n2`, `n3`" in text
     assert run("cluster", "stop", cluster=folder)[0] == 0
     assert [local.running(folder, name) for name in NODES] == [None] * 3
 

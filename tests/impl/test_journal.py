@@ -247,7 +247,7 @@ def test_a_turn_has_the_number_of_its_first_line(turn: int, tmp_path: Path) -> N
         explain([journal], None)
     problem = raised.value.problem
     assert (problem.code, problem.at and problem.at.line) == ("journal/altered", 4)
-    assert f"line 4 is of turn {turn}" in problem.why
+    assert f"line 4 claims to be in turn {turn}" in problem.why
 
 
 @pytest.mark.slow

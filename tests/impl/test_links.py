@@ -279,8 +279,8 @@ HOSTILE = {
     "no greeting": (framed(b"\x01"), "a greeting expected"),
     "HTTP": (b"GET / HTTP/1.1\r\n\r\n", "received a frame of 1195725856 bytes"),
     "another version": (framed(CODEC.pack((99, "n1"), tuple[int, str])), "version 99"),
-    "an unknown name": (framed(CODEC.pack((VERSION, "n9"), tuple[int, str])), "no other node 'n9'"),
-    "my own name": (framed(CODEC.pack((VERSION, "n2"), tuple[int, str])), "no other node 'n2'"),
+    "an unknown name": (framed(CODEC.pack((VERSION, "n9"), tuple[int, str])), "no peer named 'n9'"),
+    "my own name": (framed(CODEC.pack((VERSION, "n2"), tuple[int, str])), "no peer named 'n2'"),
     "an unknown message": (framed(HELLO, b"\x92\xa0\x81\xa1X\x80"), "there is no 'X'"),
     "a malformed message": (framed(HELLO, b"\x92\xa0"), "invalid MessagePack"),
 }
@@ -373,7 +373,7 @@ def test_nothing_is_said_to_a_node_with_the_certificate_of_another(secured: dict
         await false.links.open(peers["n2"])
         await one.links.open(peers["n1"])
         try:
-            await until(lambda: any("is not that of n2" in line.get("why", "") for line in one.lines))
+            await until(lambda: any("does not belong to n2" in line.get("why", "") for line in one.lines))
             assert not one.links.connected()
         finally:
             await one.links.close()

@@ -77,7 +77,7 @@ def test_nodes_come_and_go_while_clients_write(tmp_path: Path) -> None:
             local.kill(folder, "n2")
             (folder / "n2" / "node.db").unlink()
             told = run(folder, "replace n2")
-            assert "n2: certificate and folder made" in told
+            assert "n2: certificate and folder created" in told
             assert "/n2.old-1. Delete that folder" in told
             answers()
             assert "votes. 4 nodes, 3 are a majority" in run(folder, "add n4")
@@ -114,7 +114,7 @@ def test_what_cannot_be_done_is_refused_with_the_reason(tmp_path: Path) -> None:
         assert "no node `n9`" in run(folder, "remove n9", code=2)
         assert "no node `n9`" in run(folder, "replace n9", code=2)
         local.kill(folder, "n3")
-        assert "without n3 there would be 1 node of 2, which is not a majority" in run(
+        assert "without n3 only 1 node of 2 would be available, which is not a majority" in run(
             folder, "remove n2", code=1
         )
         assert "which is not a majority" in run(folder, "replace n2", code=1)

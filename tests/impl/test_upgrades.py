@@ -62,7 +62,7 @@ def test_a_log_that_an_earlier_version_needs_is_still_needed(harm: str, tmp_path
             seen = sqlite3.connect(folder / "node.db")
             seen.execute("select count(*) from record").fetchone()
             seen.close()
-    with pytest.raises(DiskError, match=r"node.db-wal is (gone|damaged)"):
+    with pytest.raises(DiskError, match=r"node.db-wal is (missing|damaged)"):
         SQLiteDisk(folder)
 
 

@@ -157,8 +157,11 @@ PUT = {"process": 0, "type": "ok", "f": "put", "key": "a", "value": "1", "versio
         ),
         ([PUT, watch_event("w", 0, 0, 3, [Change(3, "a", b"2")])], "which is wrong"),
         ([watch_event("w", 0, 0, 3, []), watch_event("w", 0, 2, 4, [])], "again"),
-        ([watch_event("w", 0, 0, 3, [Change(2, "a", b""), Change(1, "a", b"")])], "another order"),
-        ([watch_event("w", 0, 0, 3, [Change(2, "a", b"")]), watch_event("v", 0, 0, 3, [])], "v was not told"),
+        ([watch_event("w", 0, 0, 3, [Change(2, "a", b""), Change(1, "a", b"")])], "out of revision order"),
+        (
+            [watch_event("w", 0, 0, 3, [Change(2, "a", b"")]), watch_event("v", 0, 0, 3, [])],
+            "v missed the watch event",
+        ),
     ],
 )
 def test_what_watchers_may_be_told(history: list[Any], why: str | None) -> None:

@@ -267,7 +267,7 @@ class Membership:
             left = counted(len(voters) - len(silent), "node")
             raise HTTPException(
                 409,
-                f"not done: without {names} only {left} of {len(voters)} voters would be available, which is not a majority",
+                f"not done: without {names} only {left} of {len(voters)} would be available, which is not a majority",
             )
 
     async def _find_unresponsive(
