@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from copy import copy
 from math import inf
 from pathlib import Path
@@ -14,7 +14,7 @@ import psutil
 from attrs import evolve, frozen
 
 from checker.diagnostics import Diagnostic, StopReason
-from checker.explore.system import OutOfBudget
+from checker.explore.system import OutOfBudget as OutOfBudget
 
 GIB = 1 << 30
 
@@ -58,8 +58,8 @@ class Progress:
 
 INTERRUPTED = Diagnostic(StopReason.INTERRUPTED, "interrupted")
 
-END_OF_TRIAL = Diagnostic(StopReason.PHASE_TIME_LIMIT, "the trial is over")
-"""The stop reason of a trial search, whose only purpose is to find out whether a model is small."""
+OUT_OF_CPU_TIME = Diagnostic(StopReason.PHASE_TIME_LIMIT, "the CPU time for this phase ran out")
+"""The stop reason of a trial search, or of a block under `Meter.at_most`."""
 
 ProgressSink = Callable[[Progress], None]
 
@@ -81,13 +81,20 @@ class Meter:
     """Monitors time, memory and interrupts during a search.
 
     Memory is measured for this process. By default a search stops at 80 % of the memory that was available at
-    its start, so that it can return a result instead of being killed.
+    its start, so that it can return a result instead of being killed. Time is measured from `began`, a
+    `time.monotonic` reading, or else from the creation of the meter.
     """
 
     CHECK_EVERY_S = 0.1
+    CHECK_EVERY_TICKS = 1 << 10
 
     def __init__(
-        self, budget: Budget, sink: ProgressSink | None = None, stopped: Callable[[], bool] | None = None
+        self,
+        budget: Budget,
+        sink: ProgressSink | None = None,
+        stopped: Callable[[], bool] | None = None,
+        *,
+        began: float | None = None,
     ) -> None:
         self.budget = budget
         self.level_done: float | None = None
@@ -96,12 +103,14 @@ class Meter:
         self._sink = sink
         self._stopped = stopped
         self._process = psutil.Process()
-        self._began = time.monotonic()
+        self._began = time.monotonic() if began is None else began
         self._next = self._began + self.CHECK_EVERY_S
         self._last = (0, 0, 0, 0)
         self._patient_until = 0.0
         self._kept_s = 0.0
-        self._trial_until_s = inf
+        self._cpu_deadline = inf
+        self._steps = 0
+        self._last_step = inf
         self.limit_bytes = memory_limit(budget.memory_gib)
 
     def stopped(self) -> bool:
@@ -121,7 +130,7 @@ class Meter:
         """
         trial = copy(self)
         trial.budget = evolve(self.budget, max_states=max_states, whole_levels=False)
-        trial._trial_until_s = time.process_time() + processor_s
+        trial._cpu_deadline = time.process_time() + processor_s
         return trial
 
     def memory_left(self) -> int:
@@ -162,14 +171,57 @@ class Meter:
             watchdog.rest_s = before
 
     @contextmanager
-    def reserving_half(self) -> Iterator[None]:
-        """Limit the `with` block to half of the remaining time, reserving the rest for the next phase."""
-        timeout = self.budget.timeout_s
-        self._kept_s = 0.0 if timeout is None else max(0.0, timeout - self.seconds) / 2
+    def share(self, parts: float) -> Iterator[None]:
+        """Limit the `with` block to `1 / parts` of the remaining time, reserving the rest for later phases."""
+        before, timeout = self._kept_s, self.budget.timeout_s
+        if timeout is not None:
+            self._kept_s += max(0.0, timeout - before - self.seconds) * (1 - 1 / parts)
         try:
             yield
         finally:
-            self._kept_s = 0.0
+            self._kept_s = before
+
+    def reserving_half(self) -> AbstractContextManager[None]:
+        """Limit the `with` block to half of the remaining time."""
+        return self.share(2)
+
+    @contextmanager
+    def at_most(self, seconds: float) -> Iterator[None]:
+        """Limit the `with` block to `seconds` of CPU time, so that a busy machine gets the same result as an idle one."""
+        before = self._cpu_deadline
+        self._cpu_deadline = min(before, time.process_time() + seconds)
+        try:
+            yield
+        finally:
+            self._cpu_deadline = before
+
+    @contextmanager
+    def steps(self, limit: int) -> Iterator[None]:
+        """Limit the `with` block to `limit` calls of `tick`."""
+        before, self._last_step = self._last_step, self._steps + limit
+        try:
+            yield
+        finally:
+            self._last_step = before
+
+    def tick(self) -> None:
+        """Count a step that is too short to read the clock for. Raises OutOfBudget if a limit was reached."""
+        self._steps += 1
+        if self._steps > self._last_step:
+            raise OutOfBudget("the step limit for this phase was reached")
+        if self._steps % self.CHECK_EVERY_TICKS == 0:
+            self.check_limits()
+
+    def check_limits(self) -> None:
+        """Check the budget now. Raises OutOfBudget if a limit was reached or the user asked to stop."""
+        reason = self.look(*self._last)
+        if reason is not None:
+            raise OutOfBudget(reason)
+
+    @property
+    def over(self) -> bool:
+        """True if the time is up or the user asked to stop."""
+        return self._stop_reason(memory=0) is not None
 
     def due(self) -> bool:
         """True if the next budget check is due. Cheap enough to call for every state."""
@@ -191,15 +243,18 @@ class Meter:
             progress = Progress(states, generated, depth, queue, self.seconds, memory)
             progress = evolve(progress, level_done=self.level_done, generated_before=self.generated_before)
             self._sink(evolve(progress, detail=self.detail()))
+        return self._stop_reason(memory)
+
+    def _stop_reason(self, memory: int) -> Diagnostic | None:
         if self.stopped():
             return INTERRUPTED
         timeout = self.budget.timeout_s
         if timeout is not None and self.seconds >= timeout - self._kept_s:
-            return out_of_time(timeout) if self.seconds >= timeout else out_of_half(timeout)
+            return out_of_time(timeout) if self.seconds >= timeout else out_of_share(timeout)
         if memory >= self.limit_bytes:
             return out_of_memory(self.limit_bytes)
-        if time.process_time() >= self._trial_until_s:
-            return END_OF_TRIAL
+        if time.process_time() >= self._cpu_deadline:
+            return OUT_OF_CPU_TIME
         return None
 
 
@@ -223,10 +278,10 @@ def out_of_time(seconds: float) -> Diagnostic:
     return Diagnostic(StopReason.TIME_LIMIT, f"the time budget of {seconds:g} s ran out")
 
 
-def out_of_half(seconds: float) -> Diagnostic:
-    """Return the stop reason for a phase that may use half of the remaining time."""
+def out_of_share(seconds: float) -> Diagnostic:
+    """Return the stop reason for a phase that may use only a share of the remaining time."""
     return Diagnostic(
-        StopReason.TIME_LIMIT, f"half of what was left of the time budget of {seconds:g} s ran out"
+        StopReason.TIME_LIMIT, f"this phase's share of the time budget of {seconds:g} s ran out"
     )
 
 

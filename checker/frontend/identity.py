@@ -3,6 +3,9 @@
 A formula may repeat a predicate, each time as a separate function object. Engines should evaluate it only
 once, so equivalent functions get equal keys. Different functions must never get equal keys: 1 and True are
 distinct here, however deeply they are nested.
+
+`same_code` answers a different question: it compares two versions of a program, whose code and classes are distinct
+objects, by their syntax and the globals that they read.
 """
 
 from __future__ import annotations
@@ -14,6 +17,7 @@ from typing import Any
 
 import attrs
 
+from checker.frontend.references import MISSING, content
 from checker.lang.temporal import Pattern
 from checker.lang.values import Bag, Map
 
@@ -53,10 +57,8 @@ def _of_function(function: FunctionType, within: tuple[int, ...]) -> Any:
 
 
 def _of_cell(cell: CellType, within: tuple[int, ...]) -> Any:
-    try:
-        return _of(cell.cell_contents, within)
-    except ValueError:
-        return "empty", id(cell)
+    value = content(cell)
+    return ("empty", id(cell)) if value is MISSING else _of(value, within)
 
 
 def _parts(value: Any) -> list[Any] | None:

@@ -4,6 +4,8 @@ Two functions are the same if their syntax is, apart from docstrings and signatu
 closure variable and default that they use has the same value. Values are compared as they are at run time, so it does
 not matter whether they were written in the source, computed, or loaded from a file.
 
+`identity` answers a stricter question, within one version: it gives a hashable key to closures of the same code object.
+
 Invariant: "same" is never a guess. Whatever cannot be inspected counts as different.
 """
 

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
-from checker.history.budget import Meter, RanOut
+from checker.explore.budget import Meter, OutOfBudget
 from checker.history.lost_values import explain_set_anomaly
 from checker.history.objects import Order, SearchProblem, SequentialObject
 from checker.history.objects.registers import READS, is_rejected, values_read, values_written
@@ -73,7 +73,7 @@ def explain_with_object(
     try:
         with meter.at_most(EXPLAINING_S):
             explanation = spec.explain(problem, order(problem), meter)
-    except RanOut:
+    except OutOfBudget:
         explanation = None
     if explanation is None:
         return (), list(completed)

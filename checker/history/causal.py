@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any
 
-from checker.history.budget import Meter, RanOut
+from checker.explore.budget import Meter, OutOfBudget
 from checker.history.judgement import Violation
 from checker.history.operations import Operation, freed
 from checker.history.patterns import READS_AND_WRITES, find_bad_pattern
@@ -20,7 +20,7 @@ def is_read_write_only(operations: Sequence[Operation]) -> bool:
 def find_causal_violation(
     operations: Sequence[Operation], initial: Mapping[Hashable, Any], meter: Meter
 ) -> Violation | None:
-    """Return a violation of causal consistency, or None. Raise RanOut if the budget is exhausted first."""
+    """Return a violation of causal consistency, or None. Raise OutOfBudget if the budget is exhausted first."""
     completed = [op for op in operations if op.known]
     pending = [op for op in operations if not op.known]
     pattern = find_bad_pattern(completed, pending, initial, meter)
@@ -40,7 +40,7 @@ def find_causal_violation(
     rest = [freed(op) for op in completed if (op.process, op.called) not in in_core]
     try:
         core_pattern = find_bad_pattern(core.operations, [*pending, *rest], initial, meter) or pattern
-    except RanOut:
+    except OutOfBudget:
         core_pattern = pattern
     extra = {(op.process, op.called) for op in core_pattern.operations} - in_core
     helpers = tuple(op for op in operations if (op.process, op.called) in extra)

@@ -25,7 +25,7 @@ from checker.history.operations import Operation
 from checker.history.wording import describe_operation, format_value
 
 if TYPE_CHECKING:
-    from checker.history.budget import Meter
+    from checker.explore.budget import Meter
     from checker.history.objects import Order, SearchProblem
 
 Edge = tuple[int, int]

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 from attrs import evolve
 
-from checker.history.budget import Meter, RanOut
+from checker.explore.budget import Meter, OutOfBudget
 from checker.history.judgement import Violation
 from checker.history.objects import SequentialObject
 from checker.history.operations import Operation, freed
@@ -58,7 +58,7 @@ def with_failure(
             for candidate in candidates:
                 if try_refute(impossible, violation.operations, [*pending, candidate], meter) is False:
                     return _blame(violation, suspects[id(candidate)])
-    except RanOut:
+    except OutOfBudget:
         pass
     return violation
 

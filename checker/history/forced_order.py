@@ -16,7 +16,7 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.history.budget import Meter
+from checker.explore.budget import Meter
 from checker.history.objects import SearchProblem
 
 Clock = tuple[int, ...]

@@ -13,8 +13,9 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from checker.explore.budget import Meter, OutOfBudget
 from checker.history.anomalies import CELLS, explain_with_object
-from checker.history.budget import Budget, Meter, RanOut
+from checker.history.budget import Budget
 from checker.history.causal import find_causal_violation, is_read_write_only
 from checker.history.failures import with_failure
 from checker.history.forced_order import derive_clocks
@@ -82,10 +83,11 @@ def check_history(
         failed = [op for op in history if op.outcome is Outcome.FAIL]
         keys = group_by_key(not_failed, coupled=name in COUPLED)
         case = _Case(model, name, not_failed, initial, overdraft, keys, failed)
-        meter = Meter(budget or Budget())
+        meter = (budget or Budget()).start_meter()
+        start = meter.seconds  # the budget may include reading the history
         try:
             outcome = case.check(meter)
-        except RanOut as reason:
+        except OutOfBudget as reason:
             outcome = str(reason)
         if isinstance(outcome, Violation):
             outcome = case.with_failure(outcome, meter)
@@ -97,7 +99,7 @@ def check_history(
         _verdict(outcome),
         history,
         len(case.keys),
-        meter.seconds,
+        meter.seconds - start,
         outcome if isinstance(outcome, Violation) else None,
         outcome if isinstance(outcome, str) else None,
         (*notes, *extra_notes),
@@ -278,7 +280,7 @@ class _Case:
             quick = self.name in ("set", "unique-ids")
             return self._shrink(anomaly, product, meter) if quick and not anomaly.minimal else anomaly
         if self.model == "sequential" and self.name in CELLS:
-            with suppress(RanOut), meter.share(2):
+            with suppress(OutOfBudget), meter.share(2):
                 if (
                     causal := find_causal_violation(self.operations, self._initial_values(), meter)
                 ) is not None:

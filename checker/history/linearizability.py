@@ -14,8 +14,8 @@ from math import inf
 
 from attrs import frozen
 
+from checker.explore.budget import Meter, OutOfBudget
 from checker.history.anomalies import explain_anomaly, explain_with_object
-from checker.history.budget import Meter, RanOut
 from checker.history.judgement import Prefix, Violation
 from checker.history.objects import UNDECIDED, Contradiction, SequentialObject, Undecided
 from checker.history.operations import Operation, freed
@@ -54,7 +54,7 @@ def linearize(keys: Mapping[Hashable, Sequence[Operation]], make: Make, meter: M
             try:
                 with meter.share(1 if last else len(unknown) + 1):
                     possible = find_linearization(make(operations), completed, pending, meter) is not None
-            except RanOut as reason:
+            except OutOfBudget as reason:
                 unknown[key] = str(reason)
                 continue
             del unknown[key]
@@ -136,7 +136,7 @@ def _core(spec: SequentialObject, cut: _Cut, meter: Meter) -> tuple[Core, float]
     def impossible(some: Sequence[Operation], others: Sequence[Operation]) -> bool:
         return find_linearization(spec, some, others, meter) is None
 
-    with suppress(RanOut):
+    with suppress(OutOfBudget):
         if isinstance(contradiction := spec.linearize(cut.completed, cut.pending, meter), Contradiction):
             in_core = {id(op) for op in contradiction.operations}
             others = [each for each in chain(cut.completed, cut.pending) if id(each) not in in_core]
@@ -146,7 +146,7 @@ def _core(spec: SequentialObject, cut: _Cut, meter: Meter) -> tuple[Core, float]
         spec, rank_suspects(spec, cut.last, cut.completed), cut.pending, RealTime, meter
     )
     few, rest = suspicious[:FIRST_SUSPECTS], [spec.freed(each) for each in suspicious[FIRST_SUSPECTS:]]
-    with suppress(RanOut):
+    with suppress(OutOfBudget):
         if not rest or (try_refute(impossible, few, [*cut.pending, *rest], meter)):
             return shrink(few, [*cut.pending, *rest], impossible, meter, spec.freed), -inf
         if (last := find_window(spec, cut.completed, cut.pending, meter)) is not None:
@@ -196,7 +196,7 @@ def _first_cut(refuted: Sequence[Sequence[Operation]], make: Make, meter: Meter)
                 or find_linearization(spec, completed, _unfinished(operations, completed), meter) is not None
             ):
                 continue
-        except RanOut:
+        except OutOfBudget:
             continue
         first = _cut(operations, make, meter)
     return first
@@ -223,7 +223,7 @@ def _cut(operations: Sequence[Operation], make: Make, meter: Meter) -> _Cut:
             elif order is not UNDECIDED:
                 possible, before = len(completed), order
             completed = returns[: (possible + impossible) // 2]
-    except RanOut:
+    except OutOfBudget:
         before = None
     completed = returns[:impossible]
     return _Cut(operations, completed, _unfinished(operations, completed), before)

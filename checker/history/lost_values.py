@@ -11,7 +11,7 @@ from collections import Counter as Tally
 from collections.abc import Hashable, Sequence
 from math import inf
 
-from checker.history.budget import Meter, RanOut
+from checker.explore.budget import Meter, OutOfBudget
 from checker.history.objects.sets import Set, as_returned
 from checker.history.operations import Operation, same
 from checker.history.wording import describe_operation, format_invocation, format_value, format_values
@@ -40,7 +40,7 @@ def classify_values(spec: Set, operations: Sequence[Operation], meter: Meter) ->
                 at += 1
             lost = now - spec.members(read)
             stale |= lost
-    except RanOut:
+    except OutOfBudget:
         return ()
     observed = frozenset().union(*map(spec.members, reads))
     unread = [value for value, since in known[at:] if value not in observed]

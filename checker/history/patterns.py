@@ -22,7 +22,7 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.history.budget import Meter
+from checker.explore.budget import Meter
 from checker.history.objects.registers import is_rejected, values_read, values_written
 from checker.history.operations import Operation, same
 from checker.history.wording import describe_operation, format_operation, format_value
@@ -48,7 +48,7 @@ def find_bad_pattern(
     initial: Mapping[Hashable, Any],
     meter: Meter,
 ) -> BadPattern | None:
-    """Return a bad pattern, or None. Raise RanOut if there are too many assignments of writers to try.
+    """Return a bad pattern, or None. Raise OutOfBudget if there are too many assignments of writers to try.
 
     `initial` holds the initial value of each key.
     """

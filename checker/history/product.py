@@ -15,7 +15,7 @@ from checker.history.objects import NO, UNDECIDED, Apply, Deferral, SequentialOb
 from checker.history.operations import Operation, same
 
 if TYPE_CHECKING:
-    from checker.history.budget import Meter
+    from checker.explore.budget import Meter
     from checker.history.objects import Order, SearchProblem
 
 

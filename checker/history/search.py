@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Sequence
 
-from checker.history.budget import Meter
+from checker.explore.budget import Meter
 from checker.history.objects import (
     NO,
     UNDECIDED,
@@ -57,7 +57,7 @@ Move = tuple[tuple[int, ...], Done, State]
 
 
 def search(problem: SearchProblem, order: Order, meter: Meter) -> tuple[Operation, ...] | None:
-    """Return a valid order of all completed and some pending operations, or None. Raise RanOut at a limit."""
+    """Return a valid order of all completed and some pending operations, or None. Raise OutOfBudget at a limit."""
     moves = _Moves(problem, order, meter)
     arranged = problem.object.arrange(problem, order, meter)
     if arranged is not UNDECIDED:

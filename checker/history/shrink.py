@@ -12,13 +12,13 @@ from collections.abc import Callable, Sequence
 
 from attrs import frozen
 
-from checker.history.budget import Meter, RanOut
+from checker.explore.budget import Meter, OutOfBudget
 from checker.history.objects import SequentialObject
 from checker.history.operations import Operation, freed
 from checker.history.search import build_problem
 
 Impossible = Callable[[Sequence[Operation], Sequence[Operation]], bool]
-"""A predicate that is true if the completed and pending operations have no valid order. It may raise RanOut."""
+"""A predicate that is true if the completed and pending operations have no valid order. It may raise OutOfBudget."""
 
 MAX_STEPS = 50_000
 """Maximum number of search steps for one shrinking attempt."""
@@ -99,7 +99,7 @@ def try_refute(
     try:
         with meter.steps(MAX_STEPS):
             return impossible(completed, pending)
-    except RanOut:
+    except OutOfBudget:
         return None
 
 

@@ -13,7 +13,7 @@ from copy import copy
 
 from attrs import frozen
 
-from checker.history.budget import Meter
+from checker.explore.budget import Meter
 from checker.history.objects import SequentialObject, State
 from checker.history.operations import Operation
 from checker.history.orders import RealTime
@@ -38,7 +38,7 @@ class Window:
 def find_window(
     spec: SequentialObject, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter
 ) -> Window | None:
-    """Return the shortest invalid suffix among those tried, or None. Raise RanOut if time runs out."""
+    """Return the shortest invalid suffix among those tried, or None. Raise OutOfBudget if time runs out."""
     if spec.possible_states(()) is None:
         return None
     calls = sorted((op.called for op in completed), reverse=True)

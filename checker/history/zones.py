@@ -20,7 +20,7 @@ from operator import attrgetter
 
 from attrs import define, field
 
-from checker.history.budget import Meter
+from checker.explore.budget import Meter
 from checker.history.objects import UNDECIDED, Contradiction, Undecided
 from checker.history.operations import Operation
 

@@ -9,8 +9,9 @@ from random import Random
 import pytest
 from attrs import evolve
 
+from checker.explore.budget import Meter
 from checker.history import Operation, Outcome, judge, read_history
-from checker.history.budget import Budget, Meter
+from checker.history.budget import Budget
 from checker.history.objects import UNDECIDED, Contradiction
 from checker.history.objects.sets import Set
 from tests.history import brute
@@ -60,7 +61,7 @@ def test_what_sorting_shows_is_an_order_or_a_contradiction_whatever_the_others_d
         operations = growing(seed, once=once)
         bound = [each for each in operations if each.known]
         free = [each for each in operations if each.outcome is Outcome.UNKNOWN]
-        found = Set().linearize(bound, free, Meter(Budget()))
+        found = Set().linearize(bound, free, Budget().start_meter())
         assert found is not UNDECIDED
         if isinstance(found, Contradiction):
             met["contradiction"] += 1

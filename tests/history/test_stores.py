@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 from attrs import evolve
 
+from checker.explore.budget import Meter
 from checker.history import Operation, Outcome, Verdict, judge
-from checker.history.budget import Meter
 from checker.history.wording import format_operation
 from checker.lang.errors import CallError
 from tests.history.brute import before, chosen

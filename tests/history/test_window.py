@@ -8,7 +8,6 @@ import pytest
 from attrs import evolve
 
 from checker.history import Budget, Operation, judge
-from checker.history.budget import Meter
 from checker.history.objects import SequentialObject
 from checker.history.objects.bank import Bank
 from checker.history.objects.locks import Lock
@@ -38,7 +37,7 @@ def test_what_is_impossible_from_any_state_is_impossible(
         bound = [op for op in operations if op.known]
         free = [op for op in operations if op.outcome.value == "info"]
         for moment in (3, 6):
-            part = window_from(thing, bound, free, moment, Meter(Budget()))
+            part = window_from(thing, bound, free, moment, Budget().start_meter())
             if part.completed and part.impossible(part.completed, part.pending):
                 met += 1
                 assert not brute.holds(name, "linearizable", operations)

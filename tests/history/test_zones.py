@@ -8,8 +8,8 @@ from random import Random
 import pytest
 from attrs import evolve
 
+from checker.explore.budget import Meter
 from checker.history import Budget, Operation, Outcome, Verdict, judge
-from checker.history.budget import Meter
 from checker.history.linearizability import NOT_FOUND
 from checker.history.objects import UNDECIDED, Contradiction
 from checker.history.objects.registers import Cell, Register
@@ -41,7 +41,7 @@ def linearized(operations: list[Operation]) -> tuple[Operation, ...] | Contradic
     """What sorting finds."""
     bound = [each for each in operations if each.known]
     free = [each for each in operations if each.outcome is Outcome.UNKNOWN]
-    found = Register().linearize(bound, free, Meter(Budget()))
+    found = Register().linearize(bound, free, Budget().start_meter())
     assert found is not UNDECIDED
     return found
 

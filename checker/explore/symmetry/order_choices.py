@@ -160,23 +160,18 @@ class _OrderAnalysis(FieldTypes):
             case ast.Call(func=ast.Name(id=name), args=arguments) if name in KEEPS_ORDER:
                 return all(self.is_ordered(child) for child in arguments if not isinstance(child, ast.Lambda))
             case ast.Call(func=ast.Attribute(value=owner, attr=name), args=[]) if name in VIEWS:
-                types = self.types(owner)
-                return bool(types) and not any(map(_is_ordered_by_name, types))
+                return all(kind is not None and not _is_ordered_by_name(kind) for kind in self.types(owner))
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
                 return self.is_ordered(left) and self.is_ordered(right)
             case _:
                 types = self._collections(node)
-                return bool(types) and all(
-                    isinstance(kind, SeqType | TupleType) or not _is_ordered_by_name(kind) for kind in types
-                )
+                return bool(types) and all(kind is not None and _has_stable_order(kind) for kind in types)
 
     def are_members(self, node: ast.expr) -> bool:
         """True if an expression is known to yield members of a sort."""
         match node:
             case ast.GeneratorExp(elt=ast.Name(id=name)) | ast.ListComp(elt=ast.Name(id=name)):
-                return any(
-                    is_loop and self.are_members(value) for value, is_loop in self.assigned.get(name, ())
-                )
+                return self.any_assigned(name, self.are_members, is_loop=True)
             case ast.Call(func=ast.Attribute(attr="every")):
                 return True
             case ast.Call(func=ast.Attribute(value=owner, attr="items" | "keys" | "pairs"), args=[]):
@@ -218,7 +213,7 @@ class _OrderAnalysis(FieldTypes):
                 return self.is_unordered(left) or self.is_unordered(right)
             case ast.Name(id=name) if self.any_assigned(name, self.is_unordered):
                 return True
-        return bool(self._collections(node)) and not self.is_ordered(node)
+        return any(kind is not None and not _has_stable_order(kind) for kind in self._collections(node))
 
     def is_arranged(self, node: ast.expr) -> bool:
         """True if an expression is a sequence whose order may be arbitrary, such as `tuple(nodes)` for a set."""
@@ -236,6 +231,11 @@ class _OrderAnalysis(FieldTypes):
     def _collections(self, node: ast.expr) -> Types:
         """Return the types that an expression may have, excluding records and sorts."""
         return tuple(kind for kind in self.types(node) if not isinstance(kind, RecordType | SortType))
+
+
+def _has_stable_order(collection: FiniteType) -> bool:
+    """True if renaming identities cannot change the order of a collection's items."""
+    return isinstance(collection, SeqType | TupleType) or not _is_ordered_by_name(collection)
 
 
 def _is_ordered_by_name(collection: FiniteType) -> bool:

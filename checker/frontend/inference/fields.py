@@ -5,10 +5,13 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterable, Mapping
 
+from checker.frontend.inference.assignments import Assignment, find_assignments
 from checker.lang.types import BagType, FiniteType, MapType, RecordType, SeqType, SetType, TupleType
 
-Types = tuple[FiniteType, ...]
-"""The types that a value may have; empty if they are unknown."""
+Types = tuple[FiniteType | None, ...]
+"""The types that a value may have. None among them means that it may also have an unknown type."""
+
+_UNKNOWN: Types = (None,)
 
 _SEQUENCE: Types = (SeqType(TupleType(()), None),)
 """A sequence whose items are unknown."""
@@ -26,37 +29,21 @@ class FieldTypes:
 
     def __init__(self, fields: Mapping[str, Types], function: ast.AST) -> None:
         self._fields = fields
-        self.assigned: dict[str, list[tuple[ast.expr, bool]]] = {}
-        """Maps each local to (expression, is_loop) pairs: the values assigned to it, and the collections it
-        loops over.
-        """
-        self._parameters: dict[str, ast.expr | None] = {}
+        self._assignments: dict[str, list[Assignment]] = {}
+        self._parameters: dict[str, Types] = {}
         self._in_progress: set[str] = set()
+        self._testing: set[tuple[str, bool]] = set()
         for node in ast.walk(function):
-            self._bind(node)
-
-    def _bind(self, node: ast.AST) -> None:
-        match node:
-            case ast.arg():
-                self._parameters[node.arg] = node.annotation
-            case (
-                ast.comprehension(target=ast.Name(id=name), iter=value)
-                | ast.For(target=ast.Name(id=name), iter=value)
-            ):
-                self.assigned.setdefault(name, []).append((value, True))
-            case (
-                ast.Assign(targets=[ast.Name(id=name)], value=value)
-                | ast.NamedExpr(target=ast.Name(id=name), value=value)
-            ):
-                self.assigned.setdefault(name, []).append((value, False))
-            case ast.Name(id=name, ctx=ast.Store()):
-                self.assigned.setdefault(name, [])
+            if isinstance(node, ast.arg):
+                self._parameters[node.arg] = (*self._parameters.get(node.arg, ()), *_parameter_types(node))
+            for assignment in find_assignments(node):
+                self._assignments.setdefault(assignment.name, []).append(assignment)
 
     def types(self, node: ast.expr) -> Types:
         """Return the types that an expression may have."""
         match node:
             case ast.Attribute(attr=name):
-                return self._fields.get(name, ())
+                return self._fields.get(name, _UNKNOWN)
             case ast.Subscript(value=owner, slice=ast.Slice()):
                 return self.types(owner)
             case ast.Subscript(value=owner):
@@ -64,46 +51,59 @@ class FieldTypes:
             case ast.Name(id=name):
                 return self._local_types(name)
             case _:
-                return ()
+                return _UNKNOWN
 
     def item_types(self, node: ast.expr) -> Types:
         """Return the types that iterating over an expression may yield."""
         return _union(map(_item_types, self.types(node)))
 
-    def any_assigned(self, name: str, predicate: Callable[[ast.expr], bool]) -> bool:
-        """True if any expression that is assigned to the local `name` satisfies `predicate`."""
-        if name in self._in_progress:
+    def any_assigned(
+        self, name: str, predicate: Callable[[ast.expr], bool], *, is_loop: bool = False
+    ) -> bool:
+        """True if `predicate` holds for an expression that is assigned to the local `name`.
+
+        With `is_loop`, test the collections that `name` loops over instead.
+        """
+        key = (name, is_loop)
+        if key in self._testing:
             return False
+        self._testing.add(key)
+        try:
+            return any(
+                predicate(assignment.value)
+                for assignment in self._assignments.get(name, ())
+                if assignment.value is not None and assignment.is_loop == is_loop and not assignment.indices
+            )
+        finally:
+            self._testing.discard(key)
+
+    def _local_types(self, name: str) -> Types:
+        if name in self._in_progress:
+            return _UNKNOWN
         self._in_progress.add(name)
         try:
-            return any(predicate(value) for value, is_loop in self.assigned.get(name, ()) if not is_loop)
+            assigned = [self._assigned_types(assignment) for assignment in self._assignments.get(name, ())]
+            return _union([self._parameters[name], *assigned] if name in self._parameters else assigned)
         finally:
             self._in_progress.discard(name)
 
-    def _local_types(self, name: str) -> Types:
-        if name in self._parameters:
-            hint = self._parameters[name]
-            text = "" if hint is None else ast.unparse(hint).strip("'\"")
-            return _SEQUENCE if text.startswith("tuple[") and name not in self.assigned else ()
-        if name in self._in_progress:
-            return ()
-        self._in_progress.add(name)
-        try:
-            return _union(
-                self.item_types(value) if is_loop else self.types(value)
-                for value, is_loop in self.assigned.get(name, ())
-            )
-        finally:
-            self._in_progress.discard(name)
+    def _assigned_types(self, assignment: Assignment) -> Types:
+        if assignment.value is None or assignment.indices:
+            return _UNKNOWN
+        return self.item_types(assignment.value) if assignment.is_loop else self.types(assignment.value)
+
+
+def _parameter_types(parameter: ast.arg) -> Types:
+    text = "" if parameter.annotation is None else ast.unparse(parameter.annotation).strip("'\"")
+    return _SEQUENCE if text.startswith("tuple[") else _UNKNOWN
 
 
 def _union(alternatives: Iterable[Types]) -> Types:
-    """Join alternatives. The result is unknown if any of them is."""
-    groups = list(alternatives)
-    return tuple(member for group in groups for member in group) if all(groups) else ()
+    """Join alternatives. An empty one counts as unknown, and so does having none."""
+    return tuple(member for group in alternatives for member in group or _UNKNOWN) or _UNKNOWN
 
 
-def _item_types(collection: FiniteType) -> Types:
+def _item_types(collection: FiniteType | None) -> Types:
     match collection:
         case SeqType(item=item) | SetType(item=item) | BagType(item=item) | MapType(key=item):
             return (item,)
@@ -113,7 +113,7 @@ def _item_types(collection: FiniteType) -> Types:
             return ()
 
 
-def _subscript_types(collection: FiniteType) -> Types:
+def _subscript_types(collection: FiniteType | None) -> Types:
     match collection:
         case SeqType(item=item) | MapType(value=item):
             return (item,)

@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Iterable, Mapping
+from functools import reduce
 from typing import Any
 
 from attrs import evolve, field, frozen
 
+from checker.frontend.inference.assignments import Assignment, find_assignments
 from checker.frontend.inference.hints import Hint, Uncalled, element, item, union_of
 from checker.frontend.references import MISSING, lookup, static_value
 
@@ -77,25 +79,18 @@ class Bindings:
         """Record one more value that a name may hold."""
         self.found[name] = (*self.found.get(name, ()), value)
 
-    def infer_later(self, node: ast.expr) -> TypeThunk:
-        """Return a thunk that infers the type of an expression."""
+    def assign(self, assignment: Assignment, scope: Scope | None = None) -> None:
+        """Record an assignment. Its value is inferred on demand, in `scope` or else in the function's own scope."""
 
         def value() -> Hint:
-            assert self.names is not None
-            return self.infer(node, self.names)
+            if assignment.value is None:
+                return Any
+            names = scope or self.names
+            assert names is not None
+            hint = self.infer(assignment.value, names)
+            return reduce(item, assignment.indices, element(hint) if assignment.is_loop else hint)
 
-        return value
-
-    def target(self, target: ast.expr, value: TypeThunk) -> None:
-        """Bind the names in an assignment target."""
-        if isinstance(target, ast.Name):
-            self.add(target.id, value)
-        elif isinstance(target, ast.Starred):
-            self.target(target.value, unknown)
-        elif isinstance(target, ast.Tuple | ast.List):
-            is_fixed_length = not any(isinstance(part, ast.Starred) for part in target.elts)
-            for index, part in enumerate(target.elts):
-                self.target(part, part_of(value, index) if is_fixed_length else unknown)
+        self.add(assignment.name, value)
 
     def body(self, body: list[ast.AST]) -> None:
         """Collect the bindings of a function body. Expressions are searched for `:=` only if some local is
@@ -122,32 +117,11 @@ class Bindings:
                 return
             case ast.Lambda():
                 return
-            case ast.Assign(targets=targets, value=value):
-                for target in targets:
-                    self.target(target, self.infer_later(value))
-            case ast.AnnAssign(target=target, value=value) if value is not None:
-                self.target(target, self.infer_later(value))
-            case ast.AugAssign(target=target):
-                self.target(target, unknown)
-            case ast.For(target=target, iter=domain):
-                self.target(target, element_of(self.infer_later(domain)))
-            case ast.NamedExpr(target=target, value=value):
-                self.target(target, self.infer_later(value))
-            case ast.withitem(optional_vars=ast.expr() as target):
-                self.target(target, unknown)
-            case (
-                ast.MatchAs(name=str(name))
-                | ast.MatchStar(name=str(name))
-                | ast.ExceptHandler(name=str(name))
-            ):
-                self.add(name, unknown)
-            case ast.MatchMapping(rest=str(name)):
-                self.add(name, unknown)
-            case ast.Import(names=aliases) | ast.ImportFrom(names=aliases):
-                for alias in aliases:
-                    self.add((alias.asname or alias.name).partition(".")[0], unknown)
-            case ast.Global() | ast.Nonlocal():
-                self.bind_nonlocals(node)
+            case ast.comprehension():
+                pass  # its target belongs to a scope of its own
+            case _:
+                for assignment in find_assignments(node):
+                    self.assign(assignment)
         children = ast.iter_child_nodes(node)
         self.statements(part for part in children if self.into_expressions or not isinstance(part, ast.expr))
 
@@ -161,19 +135,10 @@ class Bindings:
 
     def comprehension(self, generator: ast.comprehension, outer: Scope) -> None:
         """Bind the target of one `for` clause of a comprehension."""
-        self.target(generator.target, element_of(lambda: self.infer(generator.iter, outer)))
+        for assignment in find_assignments(generator):
+            self.assign(assignment, outer)
 
 
 def unknown() -> Hint:
     """Return the unknown type, `Any`."""
     return Any
-
-
-def element_of(value: TypeThunk) -> TypeThunk:
-    """Return a thunk for the type of the items that iterating over `value` yields."""
-    return lambda: element(value())
-
-
-def part_of(value: TypeThunk, index: int) -> TypeThunk:
-    """Return a thunk for the type of the item at `index` when `value` is unpacked."""
-    return lambda: item(value(), index)

@@ -14,7 +14,7 @@ from typing import Any, ClassVar, Final, Protocol
 
 from attrs import field, frozen
 
-from checker.history.budget import Meter
+from checker.explore.budget import Meter
 from checker.history.operations import Operation, freed, refused, same
 from checker.history.pruning import Pruning
 from checker.history.wording import format_value

@@ -26,7 +26,7 @@ from checker.history.pruning.queues import QueuePruning
 from checker.history.wording import format_value
 
 if TYPE_CHECKING:
-    from checker.history.budget import Meter
+    from checker.explore.budget import Meter
 
 
 class Queue(SequentialObject):

@@ -11,7 +11,7 @@ from typing import Any, ClassVar
 
 from attrs import evolve, frozen
 
-from checker.history.budget import Meter
+from checker.explore.budget import Meter
 from checker.history.objects import (
     NO,
     UNDECIDED,

@@ -34,7 +34,7 @@ from checker.history.operations import Operation, refused, same
 from checker.history.wording import format_value, format_values
 
 if TYPE_CHECKING:
-    from checker.history.budget import Meter
+    from checker.explore.budget import Meter
     from checker.history.objects import Order, SearchProblem
 
 Members = frozenset[Hashable]

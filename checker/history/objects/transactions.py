@@ -18,7 +18,7 @@ from checker.history.operations import Operation, at_first, refused, same
 from checker.history.wording import format_value
 
 if TYPE_CHECKING:
-    from checker.history.budget import Meter
+    from checker.explore.budget import Meter
     from checker.history.objects import Order, SearchProblem, Undecided
 
 FORM = '"value": [["r", "x", null], ["append", "y", 1]]'
