@@ -92,7 +92,7 @@ def _entry(file: Path, number: int, entry: Any) -> Accepted:
         name for name in REQUIRED_KEYS if not isinstance(table.get(name), str) or not table[name].strip()
     ]
     if missing:
-        raise _baseline_error(file, f"entry {number} has no text for `{missing[0]}`")
+        raise _baseline_error(file, f"entry {number} needs a string for `{missing[0]}`")
     unknown = sorted(table.keys() - {*KNOWN_KEYS})
     if unknown:
         raise _baseline_error(file, f"entry {number} has an unknown key `{unknown[0]}`")

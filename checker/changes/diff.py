@@ -79,38 +79,38 @@ That search may have to run without symmetry reduction, and so visit more states
 """
 
 
-def compare_versions(old: Version, new: Version, asked: ComparisonRequest) -> Difference:
+def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> Difference:
     """Compare two versions of a model.
 
     Raises SpecError for an error in either version, and CallError for an invalid request.
     """
-    return _Comparison(old, new, asked).difference()
+    return _Comparison(old, new, request).difference()
 
 
 class _Comparison:
     """The state of one comparison in progress."""
 
-    def __init__(self, old: Version, new: Version, asked: ComparisonRequest) -> None:
-        self.asked = asked
-        self.searching = Searching(asked)
+    def __init__(self, old: Version, new: Version, request: ComparisonRequest) -> None:
+        self.request = request
+        self.searching = Searching(request)
         self.old, self.new = old, new
         self.same = SameCode()
-        self.new_model = instantiate(new.cls, select_assignments(asked.constants, new.cls, old.cls))
-        old_constants = asked.constants if asked.old_constants is None else asked.old_constants
+        self.new_model = instantiate(new.cls, select_assignments(request.constants, new.cls, old.cls))
+        old_constants = request.constants if request.old_constants is None else request.old_constants
         self.original = declare(instantiate(old.cls, select_assignments(old_constants, old.cls, new.cls)))
         """The old version with its own bounds."""
-        self.free = unassigned_constants(self.new_model, (*asked.constants, *old_constants))
+        self.free = unassigned_constants(self.new_model, (*request.constants, *old_constants))
         self.old_model = self._old_with({})
         self.declared = declare(self.old_model), declare(self.new_model)
         self.matcher = PropertyMatcher(*self.declared)
         self.matches = self._matches()  # before any search, which may fill caches in the spec's globals
         self.one_sided = OneSidedSteps(self.old_model, self.new_model, self.free, self.searching)
-        if asked.rolling and not (is_protocol(old.cls) and is_protocol(new.cls)):
+        if request.rolling and not (is_protocol(old.cls) and is_protocol(new.cls)):
             raise CallError(
                 "call/nothing-to-roll",
                 f"`{identify(new.cls)}` is not a node protocol, so it has no rolling upgrade to check",
                 why="With --rolling some nodes run the handlers of the old version, and others those of the new one.",
-                instead="Leave --rolling out, or write the protocol as a NodeProtocol: see docs/writing-a-spec.md.",
+                instead="Omit --rolling, or write the protocol as a NodeProtocol: see docs/writing-a-spec.md.",
             )
 
     def _old_with(self, raised: Mapping[str, Any]) -> Model[Any]:
@@ -164,8 +164,8 @@ class _Comparison:
             behaviours=why,
             properties=self._properties(new),
             narrowed=() if same else self._narrowed(new),
-            rolling=self.asked.rolling,
-            given_to_one=given_to_one(self.asked.constants, self.old.cls, self.new.cls),
+            rolling=self.request.rolling,
+            given_to_one=given_to_one(self.request.constants, self.old.cls, self.new.cls),
         )
         tried = new.larger_bounds
         if found.still_failing and not found.lost and not self._is_unchanged(same):
@@ -175,9 +175,9 @@ class _Comparison:
                 found = self._with_old_definitions_at(larger, found)
         if found.still_failing and self.original.model != self.old_model:
             found = attrs.evolve(found, exposed=self._exposed(found))
-        if self.asked.rolling:
+        if self.request.rolling:
             found = self._with_rolling_upgrade(found)
-        if self.asked.assumptions and self.old_model != self.new_model:
+        if self.request.assumptions and self.old_model != self.new_model:
             found = self._with_new_assumptions(found)
         if found.exit_code != 1 and not same and not found.gained:
             found = self._with_evidence(found)
@@ -379,13 +379,13 @@ class _Comparison:
 
     def _select_properties(self, version: int) -> list[str] | None:
         """Return the requested properties that a version (0 old, 1 new) declares, or None for the default set."""
-        if self.asked.properties is None:
+        if self.request.properties is None:
             lemmas = [
-                lemma.name for lemma in self.declared[version].lemmas if lemma.name in self.asked.lemmas
+                lemma.name for lemma in self.declared[version].lemmas if lemma.name in self.request.lemmas
             ]
             return [*_list_default_properties(self.declared[version]), *lemmas] if lemmas else None
         known = (*names_of(self.declared[version]), DEADLOCK)
-        return [name for name in self.asked.properties if name in known] or [*self.asked.properties]
+        return [name for name in self.request.properties if name in known] or [*self.request.properties]
 
     def _check_remaining(
         self, first: Result, states: int, constants: Mapping[str, Any]
@@ -439,7 +439,12 @@ class _Comparison:
         both = [prop.name for prop in diff.properties if prop.old is not None and prop.new is not None]
         names = [name for name in both if name != DEADLOCK]
         needs, decided = newly_needed(
-            self.old_model, self.new_model, names, self.asked.progress, self.asked.stopped, self.asked.workers
+            self.old_model,
+            self.new_model,
+            names,
+            self.request.progress,
+            self.request.stopped,
+            self.request.workers,
         )
         return attrs.evolve(diff, needs=needs, needs_decided=decided)
 

@@ -20,7 +20,7 @@ from checker.lang.model import Model
 MAX_STATES = 3_000
 """Maximum number of states of the original to examine."""
 
-SAME = "its steps are the same: the change matters with larger constants only, or never"
+SAME = "it has the same steps: the change is harmless, or matters only with larger constants"
 
 
 def describe_difference(
@@ -42,9 +42,11 @@ def _difference(original: ReferenceSystem, mutant: ReferenceSystem, stopped: Cal
     initial = dict.fromkeys(mutant.initial())
     added = next((state for state in initial if state not in depths), None)
     if added is not None:
-        return f"only the mutant begins with {_describe_initial(next(iter(depths)), added)}"
+        return f"only the mutant can start with {_describe_initial(next(iter(depths)), added)}"
     lost = next((state for state in depths if state not in initial), None)
-    lacks = "" if lost is None else f"it never begins with {_describe_initial(next(iter(initial)), lost)}"
+    lacks = (
+        "" if lost is None else f"the mutant cannot start with {_describe_initial(next(iter(initial)), lost)}"
+    )
     queue = deque(depths)
     while queue:
         if len(depths) > MAX_STATES or stopped():
@@ -59,7 +61,7 @@ def _difference(original: ReferenceSystem, mutant: ReferenceSystem, stopped: Cal
                 return f"only the mutant does this after {_steps_before(depth)}: {taken}"
         lacks = lacks or next(
             (
-                f"it only lacks steps, first this one after {_steps_before(depth)}: {taken}"
+                f"the mutant only removes steps; the first is after {_steps_before(depth)}: {taken}"
                 for successor, taken in own.items()
                 if successor not in changed
             ),

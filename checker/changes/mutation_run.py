@@ -149,7 +149,9 @@ def mutate(
         tried=tuple(tried),
         total=len(numbers),
         stale=tuple(find_stale(tried, accepted)) if is_full_run else (),
-        stopped=None if finished else ("the time is over" if request.budget.is_over else "interrupted"),
+        stopped=None
+        if finished
+        else ("the time limit was reached" if request.budget.is_over else "interrupted"),
         seconds=time.monotonic() - start,
         elsewhere=elsewhere,
     )
@@ -245,7 +247,7 @@ def check_larger_instance(
 
     Mutants that survive the default instance are retried on this one.
     """
-    requested = next(instance for instance in sizes if instance.asked)
+    requested = next(instance for instance in sizes if instance.is_requested)
     candidates = [
         instance
         for instance in _list_instances(request, requested.constants)
@@ -260,7 +262,7 @@ def _check_instance(
     other, result = check_reference(
         cls, instance.constants, request.properties or None, request.budget, stopped
     )
-    return evolve(other, asked=False) if result.stopped is None and not refuted(result) else None
+    return evolve(other, is_requested=False) if result.stopped is None and not refuted(result) else None
 
 
 def _list_instances(request: MutationRequest, given: Constants) -> list[Expected]:
@@ -330,7 +332,7 @@ def _results(
     run: Callable[[_Task, Callable[[], bool]], T],
 ) -> Iterator[T]:
     """Yield the result of `run` for each of the numbered mutants, in order."""
-    wire = tuple(evolve(size, constants={}) if size.asked else size for size in sizes)
+    wire = tuple(evolve(size, constants={}) if size.is_requested else size for size in sizes)
     tasks = [
         _Task(request.spec, number, together, request.constants, wire, request.properties, request.budget)
         for number in numbers
@@ -349,7 +351,7 @@ def _run(task: _Task, stopped: Callable[[], bool]) -> MutantResult:
     cls, mutants = _loaded(task.spec)
     among = (_joined(task.spec, task.together), task.number) if task.number in task.together else None
     own = _constants(cls, task.texts)
-    sizes = [evolve(size, constants=own) if size.asked else size for size in task.sizes]
+    sizes = [evolve(size, constants=own) if size.is_requested else size for size in task.sizes]
     mutant = mutants[task.number - 1]
     return check_mutant(cls, mutant, sizes, task.properties or None, task.budget, stopped, among)
 

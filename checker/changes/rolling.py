@@ -198,7 +198,7 @@ class Rolling:
             except SpecError as error:
                 if error.problem.code == OTHER_TYPES:
                     return Mixture(
-                        old_nodes, None, f"the versions have other types, and {error.problem.what}"
+                        old_nodes, None, f"the versions have different types, and {error.problem.what}"
                     )
                 if error.problem.code != "protocol/bad-step":
                     raise

@@ -46,7 +46,7 @@ class ComparisonRequest:
 class Searching:
     """Runs the searches of one comparison within a shared time budget."""
 
-    asked: ComparisonRequest
+    request: ComparisonRequest
     began: float = field(factory=time.monotonic)
     most: int = 0
     """The state count of the largest search so far, as an estimate for the next one."""
@@ -55,12 +55,12 @@ class Searching:
 
     def left(self) -> float | None:
         """Return the remaining seconds, or None if there is no time limit."""
-        limit = self.asked.timeout_s
+        limit = self.request.timeout_s
         return None if limit is None else max(0.01, limit - (time.monotonic() - self.began))
 
     def is_over(self) -> bool:
         """True once the time is up, or the user has interrupted."""
-        limit, stopped = self.asked.timeout_s, self.asked.stopped
+        limit, stopped = self.request.timeout_s, self.request.stopped
         return (limit is not None and time.monotonic() - self.began >= limit) or (
             stopped is not None and stopped()
         )
@@ -72,14 +72,14 @@ class Searching:
         `alike` if this search will be as slow as the last one.
         """
         large = self.most > TRIAL_STATES or (alike and self.engine == "native")
-        workers = self.asked.workers or (processors() if large else None)
+        workers = self.request.workers or (processors() if large else None)
         with quick_builds(self.most < LARGE):
             result = check(
                 model,
                 timeout_s=self.left(),
                 workers=None if options.get("engine") == "python" else workers,
-                progress=self.asked.progress,
-                stopped=self.asked.stopped,
+                progress=self.request.progress,
+                stopped=self.request.stopped,
                 **options,
             )
         self.engine = result.engine

@@ -80,7 +80,7 @@ class ReferenceRun:
     """The number of states without symmetry reduction, as the manifest counts them."""
     is_native: bool = False
     """True if the native engine ran the search."""
-    asked: bool = True
+    is_requested: bool = True
     """True for the requested constants, and false for another library instance."""
     bounds: frozenset[str] = frozenset()
     """The type bounds that some step would exceed."""
@@ -121,7 +121,7 @@ def check_mutant(
     mutant_cls = mutated(cls, [mutant])
     fate: Fate = "same states"
     notes: list[str] = []
-    wanted = next((size.constants for size in sizes if size.asked), None)
+    wanted = next((size.constants for size in sizes if size.is_requested), None)
     for number, size in enumerate(sizes):
         if budget.is_over or (stopped is not None and stopped()):
             return tried(mutant, "undecided", note="there was no time left")
@@ -148,7 +148,10 @@ def check_mutant(
         killers = [name for name in _failing(result) if name not in size.failing]
         if killers:
             return tried(
-                mutant, "noticed", killers, note="" if size.asked else _format_constants(size.constants)
+                mutant,
+                "noticed",
+                killers,
+                note="" if size.is_requested else _format_constants(size.constants),
             )
         exceeded = _exceeded_bounds(result) - size.bounds
         if exceeded and result.stopped is None and _distinct(result) <= size.distinct:

@@ -70,8 +70,8 @@ def version_and_origin(new: str) -> tuple[Version, Version]:
     if origin is None:
         raise CallError(
             "call/nothing-to-compare",
-            f"`{later.cls.__name__}` derives from no other model",
-            why="A model that is given alone is compared with the one that it derives from.",
+            f"`{later.cls.__name__}` has no base model to compare with",
+            why="If only one model is given, it is compared with its base class.",
             instead=f"Name both: quorate diff OLD {new}",
             at=on_command_line(new),
         )

@@ -107,10 +107,10 @@ def irreproducible_step_error(state: State) -> SpecError:
     """Return the error for a step that the search took but that cannot be reproduced when the trace is rebuilt."""
     return SpecError(
         "action/nondeterministic",
-        "an action led to a state to which it does not lead when it is run again",
+        "an action returned a different state when it was run again",
         why="An action is a function of the state and its parameters alone: no randomness, clock, "
         "file or variable that outlives the call.",
-        instead="Put the choice into a parameter: every value it may take is then explored.",
+        instead="Make the choice a parameter, so that every value is explored.",
         notes=(f"It happened in the state {state!r}.",),
     )
 

@@ -147,7 +147,7 @@ def _require_listener(address: str) -> None:
 def _unreachable_error(address: str, why: str) -> CallError:
     return CallError(
         "ray/unreachable",
-        f"there is no Ray at {address}",
+        f"no Ray cluster was found at {address}",
         why=why,
         instead="Start it with `ray start --head`, and pass its address, such as 10.0.0.1:6379; or use --ray local.",
     )

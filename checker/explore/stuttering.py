@@ -67,9 +67,9 @@ def hidden_deadlocks(stuttering: Stuttering | None) -> tuple[Diagnostic, ...]:
     effect = "it changes nothing" if not others else "they change nothing"
     where = "in 1 state" if stuttering.states == 1 else f"in {stuttering.states:,} states"
     text = (
-        f"{where} only {names} can be taken, and {effect}: a process that waits there waits forever, but this does not "
-        f"count as a deadlock. {_describe_path(stuttering)} If nothing is to happen there, return None instead of the same "
-        "state, and the deadlock is shown; if the protocol may end there, say so with @final."
+        f"{where} only {names} can be taken, and {effect}: the system is stuck there, but this does not "
+        f"count as a deadlock. {_describe_path(stuttering)} To report it as a deadlock, return None instead of the "
+        "unchanged state; if the protocol may end there, mark it with @final."
     )
     return (Diagnostic(WarningCode.HIDDEN_DEADLOCK, text),)
 

@@ -173,7 +173,7 @@ class _Reader:
         if not (isinstance(origin, type) and attrs.has(origin)):
             raise SpecError(
                 "model/no-state",
-                f"the model `{self.cls.__name__}` does not say what its state is",
+                f"the model `{self.cls.__name__}` does not declare its state type",
                 why="A state is a frozen record.",
                 instead=f"Write class {self.cls.__name__}(Model[State]), with @frozen class State above it.",
                 at=source.at_class(self.cls),
@@ -250,7 +250,7 @@ class _Reader:
                 raise SpecError(
                     "temporal/parameters",
                     f"{method.describe(parameter.name)} ranges over a collection in the state",
-                    why="A temporal property is about behaviours, which have many states.",
+                    why="A temporal property describes whole behaviours, so it has no current state.",
                     instead="Let the parameter range over its type, and test the state inside the formula.",
                     at=method.at(parameter.name),
                 )

@@ -194,7 +194,7 @@ def _domain_arguments(
             "action/domain-parameter",
             f"{signature.describe(name)} ranges over a function that takes `{names[0]}` first",
             why="As in a method, the first parameter is the model and the second is the state.",
-            instead=f"Write self before it: lambda self, {names[0]}: ...",
+            instead=f"Add self as the first parameter: lambda self, {names[0]}: ...",
             at=signature.at(name),
         )
     arguments = []

@@ -177,7 +177,7 @@ def _parts(value: Any) -> Any:
     reduce = copyreg.dispatch_table.get(kind)
     recipe = value.__reduce_ex__(4) if reduce is None else reduce(value)
     if isinstance(value, ModuleType) or isinstance(recipe, str):
-        raise TypeError("known by name only")
+        raise TypeError("the value has no inspectable contents")
     return [*recipe[:3], *(list(items or ()) for items in recipe[3:5])]
 
 

@@ -54,7 +54,7 @@ def explain_anomaly(
         return ("no order of the other operations explains this response",)
     return (
         f"these {len(core)} contradict each other: in every order that respects real time, "
-        "one of them gets another answer",
+        "one of them would return a different result",
     )
 
 
@@ -101,7 +101,7 @@ def _describe_stale_read(
             and all(op.until < other.called for op in sources)
         ):
             if not sources:
-                first = f"{value} was only the initial value, and had been overwritten"
+                first = f"{value} was the initial value, but had already been overwritten"
                 return (
                     f"{first}: {describe_operation(other)} returned before {describe_operation(read)} was called",
                 )
@@ -165,7 +165,7 @@ def _describe_token_regression(core: Sequence[Operation]) -> tuple[str, ...] | N
                 and next_token <= token
             ):
                 return (
-                    f"fencing tokens grow: {next_token} was given out after {token}, "
+                    f"fencing tokens must increase: {next_token} was issued after {token}, "
                     "so a resource would refuse the new holder",
                 )
     return None

@@ -53,7 +53,7 @@ def parse_forms(text: str, within: str | None = None) -> Iterator[tuple[Any, int
         reader = _Reader(text, first.end())
         yield from reader.until(CLOSING[first[OPEN]])
         if (more := next(reader.tokens)).lastindex != END:
-            raise BadEdn("there is more after the end of the history", more.start(more.lastindex or 0))
+            raise BadEdn("unexpected text after the end of the history", more.start(more.lastindex or 0))
     else:
         yield from _Reader(text).until("")
 
@@ -169,4 +169,4 @@ def _atom(kind: int, text: str, at: int) -> Any:
         raise BadEdn(f"`{text}` closes nothing", at)
     if kind == END:
         raise BadEdn("the text ends in the middle of a form", at)
-    raise BadEdn("this string is never closed" if text == '"' else f"`{text}` has no meaning here", at)
+    raise BadEdn("this string is never closed" if text == '"' else f"`{text}` is not valid here", at)

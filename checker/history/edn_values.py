@@ -76,7 +76,7 @@ def parse_word(text: str, at: int) -> Any:
     if first.isdecimal() or (first in "+-." and text[1:2].isdecimal()):
         return _number(text, at)
     if first in QUOTES:
-        raise BadEdn(f"`{first}` has no meaning in EDN", at)
+        raise BadEdn(f"`{first}` is not valid EDN", at)
     return text
 
 
@@ -113,7 +113,7 @@ def parse_string(text: str, at: int) -> str:
         if letter[0] in "01234567":
             return chr(int(letter, 8))
         if letter not in ESCAPES:
-            raise BadEdn(f"`\\{letter}` has no meaning in a string", at + match.start() + 1)
+            raise BadEdn(f"`\\{letter}` is not a valid escape sequence", at + match.start() + 1)
         return ESCAPES[letter]
 
     return _join_surrogates(ESCAPE.sub(unescape, text[1:-1]))

@@ -90,7 +90,7 @@ def parse_event(raw: Any, at: Location, *, strict: bool) -> Event:
         raise event_error(
             f"this `{f}` has no field `value`",
             at,
-            f"These fields are not read: {', '.join(f'`{name}`' for name in fields.others)}.",
+            f"These fields are ignored: {', '.join(f'`{name}`' for name in fields.others)}.",
             'Put the value under the name `value`, or write `"value": null` if there was none.',
         )
     version = raw[names["version"]] if "version" in names else None

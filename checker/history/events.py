@@ -43,7 +43,7 @@ def pair_events(events: Iterable[Event], notation: str = "json") -> History:
     clients = [item for item in all_events if item.process != NEMESIS]
     notes = []
     if len(clients) < len(all_events):
-        notes.append(f"events of the nemesis were left out: {len(all_events) - len(clients)}")
+        notes.append(f"nemesis events were ignored: {len(all_events) - len(clients)}")
     if (line := _find_time_regression(all_events)) is not None:
         notes.append(f"time runs backwards at line {line}: the order of the lines is used instead")
     clients = _strip_prefilled_results(_fill_in_names(clients))

@@ -67,7 +67,7 @@ def _blame(violation: Violation, failed: Operation) -> Violation:
     subject = f"`{format_invocation(failed)}` of process {failed.process}"
     if len(violation.operations) == 1:
         why: tuple[str, ...] = (
-            f"{subject} failed, and yet {describe_operation(violation.operations[0])} shows its effect",
+            f"{subject} failed, but {describe_operation(violation.operations[0])} shows its effect",
         )
     else:
         why = (*violation.why, f"{subject} failed; had it taken effect, these answers would be possible")

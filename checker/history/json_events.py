@@ -20,7 +20,7 @@ from checker.lang.errors import CallError, Location
 
 FORMAT = 'One event on each line: {"process": 0, "type": "invoke", "f": "write", "value": 1}'
 
-KEEP_ALL = """Leave out the lines of other programs, and no others: grep '[{}"]' FILE"""
+KEEP_ALL = """Remove only the lines that other programs wrote: grep '[{}"]' FILE"""
 
 PYTHON = re.compile(r"[{,]?\s*'")
 """Matches a single-quoted string, as Python prints it."""
@@ -37,7 +37,7 @@ def json_events(text: str, name: str) -> Iterator[Event]:
         wrapper, rest = log.read_wrapper()
         member = find_events_key(wrapper, "")
         if member is not None and rest is not None:
-            raise BadJson("there is more after the end of the history", rest)
+            raise BadJson("unexpected text after the end of the history", rest)
         for value, offset in log.read_values() if member is None else log.read_member(member):
             yield parse_event(value, locate(offset), strict=True)
     except BadJson as error:
@@ -99,7 +99,7 @@ def _suggest_fix(text: str, error: BadJson) -> str:
     if PYTHON.match(text, offset - 1 if offset else 0):
         return "Write it with `json.dumps(event)`: this is how Python prints values."
     if TYPOGRAPHIC.match(text, offset):
-        return "Write plain quotes: an editor has put typographic ones in their place."
+        return "Use straight quotes: an editor has replaced them with curly ones."
     line_start = text.rfind("\n", 0, offset) + 1
     line = text[line_start : text.find("\n", offset) + 1 or None]
     if '":' in line and "{" not in line:

@@ -70,7 +70,9 @@ def check_history(
     """
     model = (consistency or model).replace("serializable", "serialisable")
     if model not in WORDS:
-        raise CallError("history/model", f"there is no model `{model}`", instead=suggestion(model, WORDS))
+        raise CallError(
+            "history/model", f"unknown consistency model `{model}`", instead=suggestion(model, WORDS)
+        )
     history = tuple(operations)
     notation = notation_of(history) if notation is None else Notation(notation)
     with use_notation(notation):
@@ -111,7 +113,7 @@ def check_history(
 judge = check_history
 """An alias of `check_history`, kept for backward compatibility."""
 
-NOTHING_CERTAIN = "no operation took effect for certain, so nothing was checked"
+NOTHING_CERTAIN = "no operation is known to have taken effect, so nothing was checked"
 NOTHING_ASKED = "no read completed, so nothing was checked"
 """The reason given for a vacuous history, in which no response could have been wrong."""
 
@@ -317,7 +319,7 @@ class _Case:
             _, completed = explain_with_object(product, completed, pending, order, meter)
             core = shrink(completed, pending, impossible, meter, product.freed)
         kept = "respects process order" if self.model == "sequential" else "there can be"
-        why = f"in every order that {kept}, one of these {len(core.operations):,} gets another answer"
+        why = f"in every order that {kept}, one of these {len(core.operations):,} would return a different result"
         others = find_helpers(product, core.operations, self.operations)
         explanation, _ = explain_with_object(
             product, core.operations, [product.freed(op) for op in others], order, meter

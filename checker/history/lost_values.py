@@ -47,7 +47,7 @@ def classify_values(spec: Set, operations: Sequence[Operation], meter: Meter) ->
     classes = [
         ("lost", lost),
         ("stale", stale - lost),
-        ("never read, for no read was called afterwards", unread),
+        ("never read, because no read was called afterwards", unread),
     ]
     duplicates = _note_duplicates(spec, reads)
     return (

@@ -15,11 +15,11 @@ COLUMNS = "A table of events has a header with `process`, `type`, `f` and `value
 
 HINTS = {
     TABLE: COLUMNS,
-    WEB_PAGE: "Save the file that the page shows, not the page.",
+    WEB_PAGE: "Download the raw file, not the web page that displays it.",
     POINTER: "Fetch the file: git lfs pull",
     YAML: "Save the list of events as JSON.",
-    PAIRS: "Let the logger write JSON, or write a table of all events.",
-    JEPSEN_LOG: "There are no operations in this one. The same folder has them in `history.edn`.",
+    PAIRS: "Configure the logger to write JSON, or write a table of all events.",
+    JEPSEN_LOG: "This file has no operations. They are in the same folder, in `history.edn`.",
 }
 """For some file types, a hint that is more useful than an example event."""
 

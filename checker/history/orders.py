@@ -200,7 +200,7 @@ class ProcessOrder:
     """
 
     in_real_time = False
-    why = "their process did them in this order"
+    why = "one process ran them in this order"
 
     def __init__(self, problem: SearchProblem, first: Sequence[Sequence[int]] | None = None) -> None:
         chains = processes(problem)

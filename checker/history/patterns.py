@@ -56,7 +56,7 @@ def find_bad_pattern(
     options = _possible_writers(operations, len(completed), initial)
     for read, writes in options.items():
         if not writes:
-            why = f"nobody wrote {_value(operations[read])}, and it is not the initial value"
+            why = f"no operation wrote {_value(operations[read])}, and it is not the initial value"
             return BadPattern((operations[read],), (why,))
     unambiguous = {read: writes[0] for read, writes in options.items() if len(writes) == 1}
     pattern = _HappensBefore(operations, len(completed), unambiguous, meter).find_pattern()
@@ -89,7 +89,7 @@ def _try_assignments(
         if left is None:
             return None
         waiting += [{**chosen, left: write} for write in reversed(options[left])]
-    why = "whichever of the writes of the same value each read saw, one of them had been overwritten"
+    why = "however the reads are matched to writes of the same value, some read returns an overwritten value"
     return BadPattern(tuple(operations[:completed_count]), (why,))
 
 

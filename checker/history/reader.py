@@ -100,7 +100,7 @@ def _edn_events(text: str, name: str) -> Iterator[Event]:
     try:
         for number, (form, offset) in enumerate(parse_forms(text)):
             if within is not None:
-                raise BadEdn("there is more after the end of the history", offset)
+                raise BadEdn("unexpected text after the end of the history", offset)
             if number == 0 and (within := find_events_key(form, ":")) is not None:
                 continue
             yield parse_event(form, locate(offset), strict=False)

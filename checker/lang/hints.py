@@ -414,7 +414,7 @@ def sort_sizes(cls: type[Any], constants: Mapping[str, Any]) -> dict[type[Sort],
                 if mark.sort in sizes:
                     raise SpecError(
                         "sort/two-sizes",
-                        f"`{name}` of `{cls.__name__}` is a second size of the sort `{mark.sort.__name__}`",
+                        f"`{name}` of `{cls.__name__}` declares a second size for the sort `{mark.sort.__name__}`",
                         why="A sort has exactly one size.",
                         instead="Keep one of the two constants.",
                         at=source.at_field(cls, name),

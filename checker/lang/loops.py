@@ -39,7 +39,7 @@ def check_late_binding(function: FunctionType, name: str, cell: CellType) -> Non
         return
     raise SpecError(
         "closure/last-round",
-        f"this function sees only the last `{name}`: the loop that made it is over",
+        f"this function sees only the last `{name}`: the loop that created it has finished",
         why=f"Python looks `{name}` up when the function is called, not when it is created.",
         instead=f"Pass it to an operator inside the loop, as in all_of(*(now(lambda s: ...) for {name} in ...)), or "
         f"capture the value: lambda s, {name}={name}: ... For a def, create it in a helper that takes `{name}`.",

@@ -60,7 +60,7 @@ def _field_and_method_error(cls: type[Any], name: str, value: Any) -> SpecError:
     function = getattr(value, "fget", None) or getattr(value, "__func__", value)
     return SpecError(
         "type/field-and-method",
-        f"`{name}` of `{cls.__name__}` is a method, and a field of the class that it derives from",
+        f"`{name}` of `{cls.__name__}` is a method, but a base class has a field of that name",
         why="A field gets its value when the record or model is created, so the method would never run.",
         instead=f"Give the method another name, or write {name} = ... with a value.",
         at=source.at_function(function) or source.at_class(cls),

@@ -110,7 +110,7 @@ class Resolver:
             name = sort.__name__
             raise SpecError(
                 "sort/no-size",
-                f"{place.what} uses the sort `{name}`, and `{self._model}` does not say how many there are",
+                f"{place.what} uses the sort `{name}`, and `{self._model}` does not declare its size",
                 why="A model has a fixed number of members of each sort.",
                 instead=f"Add a constant to `{self._model}`: {plural(name.lower())}: Size[{name}] = 3",
                 at=place.where(),
@@ -191,7 +191,7 @@ class Resolver:
                     "type/ambiguous-union",
                     f"{place.what} is a union of `{seen[shape]}` and `{kind}`, whose values cannot be told apart",
                     why="The Python type of a value must determine which member of the union it belongs to.",
-                    instead="Wrap each in a frozen record of its own.",
+                    instead="Wrap each in a separate frozen record.",
                     at=place.where(),
                 )
             seen[shape] = kind
@@ -256,7 +256,7 @@ class Resolver:
                 "type/no-arguments",
                 f"{place.what} is a bare `{getattr(hint, '__name__', hint)}`",
                 why="Its element type is missing.",
-                instead=f"Say what it holds, as in {example}.",
+                instead=f"Add the element type, as in {example}.",
                 at=place.where(),
             )
         return arguments

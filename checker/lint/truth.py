@@ -54,7 +54,7 @@ def check_condition(node: ast.expr, names: Scope, *, operand: bool = False) -> I
             "constant-condition",
             f"{quote_source(node)} is always true",
             why,
-            "Compare it with something.",
+            "Write an explicit comparison.",
         )
 
 
@@ -65,7 +65,7 @@ def _constant_operand_finding(node: ast.expr, true: bool) -> Finding:
         "constant-condition",
         f"{quote_source(node)} is always {'true' if true else 'false'} when used as a condition",
         "`and` and `or` join conditions, not the values that something is compared with.",
-        f"Write the comparison again, or `x in (..., {ast.unparse(node)})`.",
+        f"Repeat the comparison for each value, or write `x in (..., {ast.unparse(node)})`.",
     )
 
 
@@ -95,7 +95,7 @@ def check_quantifier(node: ast.Call, names: Scope) -> Iterator[Finding]:
     if types and all(class_of(option) is Map for option in types):
         why = "Iterating over a map yields its keys, and they are the same in every state."
         instead = f"Write {ast.unparse(node.func)}({ast.unparse(argument)}.values())."
-        yield Finding(node, "map-keys", f"{quote_source(node)} always has the same answer", why, instead)
+        yield Finding(node, "map-keys", f"{quote_source(node)} always has the same result", why, instead)
     elif function is all and always_true(element(hint)):
         why = "Python treats each of its items as true."
         yield Finding(

@@ -28,7 +28,7 @@ TURNS = load_file(Path(__file__).parent / "turns.py")
             Retry,
             "s.crashes + 1",
             "s.crashes",
-            "it only lacks steps, first this one after 1 step: server_crashes()",
+            "the mutant only removes steps; the first is after 1 step: server_crashes()",
         ),
         # A step that leaves the bounds of a type is none, in the original and in the mutant.
         (GrowOnlyCounter, "not self.may_update(s, r)", "False", SAME),
@@ -67,8 +67,8 @@ class BegunLate(Begun):
 
 def test_another_beginning_is_no_equal_step() -> None:
     """All steps are the same from there on, and the change matters all the same."""
-    assert describe_difference(Begun(), BegunLate()) == "only the mutant begins with now = 3"
-    assert describe_difference(BegunLate(), Begun()) == "it never begins with now = 3"
+    assert describe_difference(Begun(), BegunLate()) == "only the mutant can start with now = 3"
+    assert describe_difference(BegunLate(), Begun()) == "the mutant cannot start with now = 3"
 
 
 def test_nothing_is_said_of_states_that_were_not_looked_at() -> None:

@@ -160,7 +160,7 @@ def test_a_message_that_only_one_version_knows_is_no_fault_of_a_spec(tmp_path: P
     removed = compare_versions(*two_versions(*reversed(files)), asked)
     assert removed.exit_code == 3
     assert removed.mixture is not None
-    assert "the versions have other types" in str(removed.mixture.stopped)
+    assert "the versions have different types" in str(removed.mixture.stopped)
 
 
 @pytest.mark.parametrize(("new", "expected"), [(RELUCTANT, True), (NEW, False)])

@@ -98,8 +98,8 @@ def test_an_entry_that_accepts_nothing_is_said(tmp_path: Path) -> None:
     [
         ("accepted = 3", "must contain only"),
         ("constants = 3", "must contain only"),
-        ("[[accepted]]\nspec = 3", "no text for `spec`"),
-        (ENTRY.replace('"b is never reached."', '" "'), "no text for `reason`"),
+        ("[[accepted]]\nspec = 3", "needs a string for `spec`"),
+        (ENTRY.replace('"b is never reached."', '" "'), "needs a string for `reason`"),
         (ENTRY + 'insted = "True"', "unknown key `insted`"),
         ("[[accepted", "is not a baseline"),
     ],
@@ -119,9 +119,9 @@ def test_a_baseline_names_the_constants_that_its_reasons_are_about(tmp_path: Pat
     file = tmp_path / "mutants.toml"
     file.write_text(f'[constants]\n"{spec}" = {{ workers = 1 }}\nother = 3\n')
     assert read_pinned_constants(file, "turns") == ()
-    asked = MutationRequest(spec, baseline=str(file), at_once=1)
-    assert mutate(asked).sizes == ((("workers", 1),),)
-    assert mutate(evolve(asked, constants=("workers=2",))).sizes == ((("workers", 2),),)
+    request = MutationRequest(spec, baseline=str(file), at_once=1)
+    assert mutate(request).sizes == ((("workers", 1),),)
+    assert mutate(evolve(request, constants=("workers=2",))).sizes == ((("workers", 2),),)
     with pytest.raises(CallError, match="constants of `other`"):
         read_pinned_constants(file, "other")
 
@@ -168,10 +168,10 @@ def test_only_what_has_changed_is_mutated(tmp_path: Path) -> None:
     git(tmp_path, "init", "-q")
     git(tmp_path, "add", "turns.py")
     git(tmp_path, "commit", "-q", "-m", "Begin")
-    asked = MutationRequest(f"{file}:Turns", since="HEAD", at_once=1)
-    unchanged = mutate(asked)
+    request = MutationRequest(f"{file}:Turns", since="HEAD", at_once=1)
+    unchanged = mutate(request)
     assert (unchanged.total, unchanged.exit_code) == (0, 0)
     assert "nothing that can be mutated has changed" in summary(unchanged)
     file.write_text(file.read_text().replace("            == 0\n", "            == 1 - 1\n", 1))
-    found = mutate(asked)
+    found = mutate(request)
     assert [(one.text, one.by) for one in found.tried] == [("len(room.inside) == 1 - 1", ("never_two",))]

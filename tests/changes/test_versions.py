@@ -166,7 +166,7 @@ def test_a_model_alone_is_compared_with_its_origin() -> None:
     """A broken variant with what it is a variant of."""
     old, new = version_and_origin("raft-votes-twice")
     assert (old.given, new.given) == ("raft", "raft-votes-twice")
-    with pytest.raises(CallError, match="derives from no other model"):
+    with pytest.raises(CallError, match="has no base model to compare with"):
         version_and_origin("raft")
 
 

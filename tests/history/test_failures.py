@@ -42,7 +42,7 @@ def test_what_failed_and_was_seen_is_named(name: str, model: str) -> None:
     assert found is not None
     assert found.failed == pair(name)[0]
     assert len(found.why) == 1
-    assert "of process 2 failed, and yet" in found.why[0]
+    assert "of process 2 failed, but" in found.why[0]
     assert found.why[0].endswith("of process 1 shows its effect")
 
 
@@ -55,9 +55,7 @@ def test_a_swap_that_failed_needs_what_was_written_before() -> None:
         ]
     ).violation
     assert found is not None
-    assert found.why == (
-        "`cas 1 to 2` of process 2 failed, and yet `read → 2` of process 1 shows its effect",
-    )
+    assert found.why == ("`cas 1 to 2` of process 2 failed, but `read → 2` of process 1 shows its effect",)
 
 
 @pytest.mark.slow

@@ -157,10 +157,10 @@ STRANGE = {
     "TLC2 Version 2.18\n": "the output of TLC",
     "process=0 type=invoke\n": "lines of `name=value`",
     "Starting\n" + in_json(EVENTS[0]): "but later lines are",
-    in_json(EVENTS[0]) + "\nlistening\n" + in_json(EVENTS[1]): "Leave out the lines of other programs, and no others",
+    in_json(EVENTS[0]) + "\nlistening\n" + in_json(EVENTS[1]): "Remove only the lines that other programs wrote",
     in_json(EVENTS[0]) + '\ness": 0, "type": "ok"}\n': "part of an event",
     in_json(EVENTS[0]) + "\n\0\0\0": "NUL bytes here",
-    in_json(EVENTS[0]).replace('"f"', "“f”"): "Write plain quotes",
+    in_json(EVENTS[0]).replace('"f"', "“f”"): "Use straight quotes",
     "0 invoke write 1\n": "text that begins with `0 invoke write 1`",
     "{'process': 0, 'type': 'invoke'}\n": "json.dumps",
     in_json(EVENTS[0]) + '\n{"process": 0, "ty': "Complete the event",
@@ -188,7 +188,7 @@ def test_what_is_no_history_is_called_by_its_name(text: str, tmp_path: Path) -> 
         ({"proccess": 0, "type": "invoke", "f": "read"}, "Write `process` for `proccess`"),
         ({"process": 0, "type": "invoke", "f": "put", "kye": "x", "value": 1}, "Write `key` for `kye`"),
         ({"process": 0, "type": "ok", "f": "read", "result": 5}, "Write `value` for `result`"),
-        ({"process": 0, "type": "ok", "f": "read", "seen": 5}, "These fields are not read: `seen`"),
+        ({"process": 0, "type": "ok", "f": "read", "seen": 5}, "These fields are ignored: `seen`"),
         ({"process": 0, "type": "invoke", "op": "read"}, "Write `f` for `op`"),
         ({"process": 0, "type": "call", "f": "read"}, "Write `invoke` for `call`"),
         ({"process": 0, "Process": 1, "type": "invoke", "f": "read"}, "twice"),
@@ -202,7 +202,7 @@ def test_a_field_that_matters_is_not_lost_without_a_word(
 
 @pytest.mark.parametrize("form", ["json array in an object", "edn vector in a map"])
 def test_a_second_history_is_not_dropped(form: str, tmp_path: Path) -> None:
-    assert "more after the end" in str(refusal(f"{FORMS[form]}\n{FORMS[form]}", tmp_path))
+    assert "unexpected text after the end" in str(refusal(f"{FORMS[form]}\n{FORMS[form]}", tmp_path))
 
 
 def test_fields_of_other_things_are_left_alone(tmp_path: Path) -> None:

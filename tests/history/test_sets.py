@@ -136,7 +136,7 @@ WRONG = {
         "1 ok read [1 2]",
     ),
     "nobody added 3": (*ADDED, "1 invoke read nil", "1 ok read [1 2 3]"),
-    "`add 3` of process 2 failed, and yet `read → [1 2 3]` of process 1 shows its effect": (
+    "`add 3` of process 2 failed, but `read → [1 2 3]` of process 1 shows its effect": (
         *ADDED,
         "2 invoke add 3",
         "2 fail add 3",
@@ -177,7 +177,7 @@ def test_values_added_after_the_last_read_are_named() -> None:
         ]
     )
     assert found.holds
-    assert found.notes == ('never read, for no read was called afterwards: "b" (1 of 2 added values)',)
+    assert found.notes == ('never read, because no read was called afterwards: "b" (1 of 2 added values)',)
 
 
 def test_the_order_and_the_number_of_members_do_not_matter() -> None:

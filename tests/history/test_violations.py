@@ -104,4 +104,4 @@ def test_a_fencing_token_that_falls_is_called_so(by: int | None) -> None:
         object="lock",
     ).violation
     assert found is not None
-    assert found.why[0].startswith("fencing tokens grow: 2 was given out after 3")
+    assert found.why[0].startswith("fencing tokens must increase: 2 was issued after 3")

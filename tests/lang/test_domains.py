@@ -49,7 +49,7 @@ def test_a_lambda_that_takes_the_state_alone(tmp_path: Path) -> None:
     with pytest.raises(SpecError) as caught:
         declare(find(_counter(tmp_path, "lambda s: range(s.n, 4)"))())
     assert caught.value.problem.code == "action/domain-parameter"
-    assert caught.value.problem.instead == "Write self before it: lambda self, s: ..."
+    assert caught.value.problem.instead == "Add self as the first parameter: lambda self, s: ..."
 
 
 @pytest.mark.slow

@@ -128,7 +128,7 @@ def test_classes_of_values_are_looked_at_deep_inside(tmp_path: Path) -> None:
     assert declared(tmp_path, COUNTER + VALUES).notes == (
         "`owner` of `Holder` has no type, so it is not a field and is always None: write owner: ... = None, or "
         "owner: ClassVar[...] if that is meant",
-        "`Phase.DRAINING` and `Phase.BUSY` are one member, since both have the value 1: give each a value of its own",
+        "`Phase.DRAINING` and `Phase.BUSY` are aliases, because both have the value 1: give each a value of its own",
     )
 
 
@@ -164,7 +164,7 @@ def test_a_base_in_a_file_of_its_own_is_looked_at(tmp_path: Path) -> None:
         (
             "w: World[Node, Server, Ping, Timer]",
             "w: World[Node, Server, Ask, Timer]",
-            "`w` of `off` is annotated as another `World` than that of `Made`: nothing reads its type arguments, "
+            "`w` of `off` is annotated as a different `World` than that of `Made`: nothing reads its type arguments, "
             "so they may mislead",
         ),
     ],

@@ -30,15 +30,15 @@ ONE_ANSWER = {
     "s.msg == Entry(1, None)": "Compare values of one type.",
     "s.log is s.log[:1]": "Write ==.",
     "s.n is 3": "Write ==.",
-    "s.n == 0 or 2": "Write the comparison again, or `x in (..., 2)`.",
-    "s.phase is Phase.IDLE or Phase.BUSY": "Write the comparison again, or `x in (..., Phase.BUSY)`.",
+    "s.n == 0 or 2": "Repeat the comparison for each value, or write `x in (..., 2)`.",
+    "s.phase is Phase.IDLE or Phase.BUSY": "Repeat the comparison for each value, or write `x in (..., Phase.BUSY)`.",
     "all(s.votes)": "Write all(s.votes.values()).",
     "any(s.links)": "Write any(s.links.values()).",
     "all(s.log)": "Write a condition: all(... for x in ...).",
-    "all(s.maybe for e in s.log if e)": "Compare it with something.",
+    "all(s.maybe for e in s.log if e)": "Write an explicit comparison.",
     "{True}.isdisjoint(s.links)": "Iterating over a map yields its keys: write s.links.values() for its values.",
     "s.nodes.isdisjoint(s.sets)": "Compare values of one type.",
-    "not s.phase": "Compare it with something.",
+    "not s.phase": "Write an explicit comparison.",
 }
 """Each with what to write instead."""
 

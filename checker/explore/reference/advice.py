@@ -34,7 +34,7 @@ _INSTEAD_OF_METHOD = {
     (
         "Map",
         "pop",
-    ): "A map keeps its keys: give the key a value that means absent, as in s.table.set(key, None).",
+    ): "Keys cannot be removed from a map: store a value that means absent, as in s.table.set(key, None).",
     ("Map", "setdefault"): "A map has a value for each key from the start: read s.table[key].",
     ("Bag", "append"): "Write bag.add(x), which returns a new bag.",
 }
@@ -119,7 +119,7 @@ def _suggest_for_assignment(error: FrozenInstanceError) -> str:
     if isinstance(names.get("self"), Universe):
         name = names.get("name")
         return (
-            f"A model has constants only. What changes is the state: make `{name}` a field of its record, and "
+            f"A model holds only constants, and variables belong in the state: make `{name}` a field of its record, and "
             f"return evolve(s, {name}=...)."
         )
     return f"A record is immutable: return evolve(s, {names.get('name') or 'field'}=...)."

@@ -25,6 +25,7 @@ from checker.lang.types import Fault
 from checker.lang.world import Asking, Firing, Starting
 
 __all__ = [
+    "describe_exception",
     "no_initial_state",
     "nondeterministic",
     "not_a_collection",
@@ -60,7 +61,7 @@ def _format_exception(error: Exception) -> str:
     return f"{type(error).__name__}: {error}".removesuffix(": ")
 
 
-def said_where(error: Exception) -> str:
+def describe_exception(error: Exception) -> str:
     """Format an exception, followed by the line of the spec that raised it."""
     at = place_of(error)
     return (
@@ -129,8 +130,8 @@ def _bad_step(
         state,
         SpecError(
             "protocol/bad-step",
-            f"`{handler.__name__}` of `{declaration.name}` returned no (node, effects): {_format_exception(error)}",
-            why="A step of a node gives its next state and a tuple of Send, SetTimer, CancelTimer or Reply.",
+            f"`{handler.__name__}` of `{declaration.name}` did not return a (node, effects) pair: {_format_exception(error)}",
+            why="A handler returns the node's next state and a tuple of Send, SetTimer, CancelTimer or Reply.",
             instead="Return node, () for no effects, and node, (Send(to, message),) for one.",
             at=source.at_function(handler),
             notes=_context_notes(state, arguments, action),
@@ -237,7 +238,7 @@ def not_a_truth_value(
     return SpecError(
         "property/not-a-bool",
         f"`{prop.name}` of `{declaration.name}` returned {show(value)}, not True or False",
-        why="A value that merely counts as true hides mistakes: an empty set would be a violation.",
+        why="Relying on truthiness hides mistakes: an empty set would count as a violation.",
         instead="Return the condition, on every path through the function: `return s.free`."
         if value is None
         else "Return a comparison: `len(x) > 0`, `x is not None`.",
@@ -354,7 +355,10 @@ def nondeterministic(
         f"{name} of `{declaration.name}` gave two different answers in one state",
         why="An action is a function of the state and its parameters alone: no randomness, clock, "
         "file or variable that outlives the call.",
-        instead="Put the choice into a parameter: every value it may take is then explored.",
+        instead="Make the choice a parameter, so that every value is explored.",
         at=source.at_function(domain or action.function),
         notes=_context_notes(state, arguments, action),
     )
+
+
+said_where = describe_exception  # TEMPORARY

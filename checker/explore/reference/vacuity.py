@@ -25,7 +25,7 @@ from checker.frontend.declarations import Property
 from checker.lang import source
 from checker.lang.introspection import type_parameters_in_scope
 
-PROBE = "__quorate_asked__"
+PROBE = "__quorate_probe__"
 """The name of the probe function in instrumented code."""
 
 

@@ -69,7 +69,7 @@ def never_returns(call: FrameType, loop: EndlessLoop) -> SpecError:
     variables = _format_locals(loop.frame)
     return SpecError(
         "spec/never-returns",
-        f"{name} never returns: it comes back to this line again and again, and nothing has changed",
+        f"{name} never returns: it keeps reaching this line with the same values",
         why="Spec functions must terminate in every state.",
         instead="Update the loop's condition in its body, or write a `for` over a range.",
         at=loop.at,

@@ -120,8 +120,8 @@ def group_of(
         constant = _find_asymmetric_constant(declaration, Group((sort,)))
         if why is None and constant is not None:
             why = (
-                f"the constant `{constant}` tells its members apart, so states that differ in their names "
-                "only are all explored."
+                f"the constant `{constant}` tells its members apart, so states that differ only by a renaming "
+                "are explored separately."
             )
         if why is None:
             symmetric.append(sort)

@@ -66,7 +66,7 @@ def find_order_choices(function: FunctionType, fields: Mapping[str, Types]) -> I
     if definition is None:
         if _may_choose(code):
             yield (
-                "may take one of several by their order, and has no source to inspect",
+                "may pick an item by iteration order, and has no source to inspect",
                 code.co_firstlineno,
             )
         return
@@ -94,17 +94,17 @@ class _OrderAnalysis(FieldTypes):
         """Describe how a syntax node picks an item by iteration order; None if it does not."""
         match node:
             case ast.Call(func=ast.Name(id="next"), args=[argument, *_]) if not self.is_ordered(argument):
-                return "takes one of several by `next`"
+                return "picks an arbitrary item with `next`"
             case ast.Call(func=ast.Name(id=name), args=[argument], keywords=keywords) if name in BY_KEY:
                 if any(keyword.arg == "key" for keyword in keywords) and self.are_members(argument):
-                    return f"takes one of several by `{name}` with a key, where keys can be equal"
+                    return f"picks an arbitrary item with `{name}` when keys are tied"
             case ast.Call(func=ast.Attribute(value=owner, attr="pop"), args=[]) if not self.is_ordered(owner):
-                return "takes one of several by `pop`"
+                return "picks an arbitrary item with `pop`"
             case ast.Subscript(value=ast.Call(func=ast.Name(id=name), args=[argument])) if (
                 name in KEEPS_ORDER
             ):
                 if not self.is_ordered(argument):
-                    return f"takes one of several by its position in `{name}(...)`"
+                    return f"picks an item by its position in `{name}(...)`"
             case ast.For(iter=argument) if self._keeps_first_or_last(node) and not self.is_ordered(argument):
                 return "keeps the first or last item of a loop"
             case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name), args=argument) if (

@@ -96,7 +96,9 @@ def reduction_of(
     group, notes = group_of(declaration, reasons)
     if group is not None:
         for sort, use in find_named_sorts(declaration, [*predicates, *steps]).items():
-            reasons.setdefault(sort, f"{use}, so states that differ in their names only are all explored.")
+            reasons.setdefault(
+                sort, f"{use}, so states that differ only by a renaming are explored separately."
+            )
         group, notes = group_of(declaration, reasons)
     if group is None:
         return None, notes

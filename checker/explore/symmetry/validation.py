@@ -122,7 +122,7 @@ class SymmetryValidator:
             before, after = holds(state), holds(moved)
             if before != after:
                 yield _Violation(
-                    name, self._function(name), f"it is {before} in the one and {after} in the other."
+                    name, self._function(name), f"it is {before} in the first state and {after} in the other."
                 )
 
     def _transition_violations(
@@ -149,7 +149,7 @@ class SymmetryValidator:
                     for other_action, candidate in extra
                     if other_action == action and source_side == "first"
                 ]
-                does = "and does not, or not as often"
+                does = "but it does not, or does so less often"
                 if others:
                     nearest = min(others, key=lambda candidate: len(changes(successor, candidate)))
                     does = f"and {_describe_step(moved, nearest)} instead"
@@ -205,7 +205,7 @@ class SymmetryValidator:
     def _describe_from_initial(self, state: State) -> str:
         """Describe a state that is too long to print by its differences from an initial state."""
         initial = next(iter(self._system.initial()))
-        return "initial" if initial == state else f"an initial one but for {differences(initial, state)}"
+        return "initial" if initial == state else f"an initial state except for {differences(initial, state)}"
 
     def _error(self, breach: _Violation, state: State, permutation: Permutation) -> SpecError:
         group = self._orbits.group
@@ -213,7 +213,7 @@ class SymmetryValidator:
         sorts = [str(sort) for sort in group.sorts if any(images[m] is not m for m in sort.members())]
         moved = self._orbits.moved(state, permutation)
         is_short = _is_short(state)
-        becomes = "it stays as it is, so the second is the first"
+        becomes = "it is unchanged, so the second state equals the first"
         if moved != state:
             becomes = (
                 f"it becomes the second{f', {show(moved)}' if is_short else f': {differences(state, moved)}'}"

@@ -90,7 +90,7 @@ def _redefinition_error(cls: type[Any], file: str, first: _Definition, second: _
     name = _name(second)
     return SpecError(
         "model/defined-twice",
-        f"`{cls.__name__}` defines `{name}` twice, and the first one, in line {first.lineno}, is gone",
+        f"`{cls.__name__}` defines `{name}` twice, which discards the definition in line {first.lineno}",
         why="Python keeps the last definition of a name, so nothing would check or run the first.",
         instead="Rename one of the two, or remove one.",
         at=source.at_name(file, second, name),
@@ -127,8 +127,7 @@ def _check_decorators(cls: type[Any], file: str, method: ast.FunctionDef | ast.A
     if marks and role_of(vars(cls)[method.name]) is None:
         raise SpecError(
             "model/lost-mark",
-            f"`{method.name}` of `{cls.__name__}` is marked @{marks[0]}, and another decorator has put "
-            "something else in its place",
+            f"`{method.name}` of `{cls.__name__}` is marked @{marks[0]}, but another decorator has replaced it",
             why="The replacement has neither the method's role nor its annotations.",
             instead="Put @functools.wraps(function) on the wrapper that the decorator returns, or remove the decorator.",
             at=source.at_name(file, method, method.name),
@@ -168,6 +167,6 @@ def find_shadowed(file: str) -> Iterator[Problem]:
             yield note(
                 "unused/shadowed",
                 f"`{_name(second)}` is defined in line {first.lineno} and again in line {second.lineno}: the "
-                "first is gone, and nothing checks it",
+                "second replaces the first, which is never checked",
                 source.at_name(file, second, _name(second)),
             )

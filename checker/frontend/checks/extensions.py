@@ -48,7 +48,7 @@ def _check_fields(old: type[Any], new: type[Any]) -> None:
             continue
         raise SpecError(
             "protocol/changed-field",
-            f"field `{name}` of `{new.__name__}` is `{_format_field_type(new_hint)}`, and of `{old.__name__}`, which it extends, "
+            f"field `{name}` of `{new.__name__}` is `{_format_field_type(new_hint)}`, but in its base `{old.__name__}` it is "
             f"`{_format_field_type(hint)}`",
             why="The methods for the smaller record rely on the field's original type, and a crash follows "
             "the last Durable or Volatile marker.",

@@ -36,16 +36,16 @@ def check_names(cls: type[Any], marked: Marked) -> None:
                 continue
             original = vars(base)[name]
             if name in marked and role_of(original) is None:
-                why = "marked, but Quorate calls its own method of this name for something else"
+                why = "decorated as part of the spec, but Quorate uses this name for a method of its own"
             elif not _accepts_arguments(function, len(signature(original).parameters)):
                 why = "called by Quorate with different parameters"
             elif _is_accident(owner, name, function, base):
-                why = "called by the environment, which would get this one in place of its own"
+                why = "called by the environment, which would run your method instead of its own"
             else:
                 continue
             raise SpecError(
                 "model/name-taken",
-                f"`{name}` of `{owner.__name__}` takes the place of a method of {base.__name__}",
+                f"`{name}` of `{owner.__name__}` overrides a method of {base.__name__}",
                 why=f"It is {why}.",
                 instead="Give the method another name.",
                 at=source.at_function(function),

@@ -327,7 +327,7 @@ def _check_state_annotations(cls: type[Any], state: type[Any], marked: Marked) -
             if Any not in get_args(hint):
                 yield note(
                     "unused/type-arguments",
-                    f"`{parameter}` of `{name}` is annotated as another `{state.__name__}` than that of "
+                    f"`{parameter}` of `{name}` is annotated as a different `{state.__name__}` than that of "
                     f"`{cls.__name__}`: nothing reads its type arguments, so they may mislead",
                     source.at_parameter(function, parameter),
                 )

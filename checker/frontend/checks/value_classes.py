@@ -38,7 +38,7 @@ def _check_enum_aliases(cls: type[Enum]) -> Iterator[Problem]:
         if name != member.name:
             yield note(
                 "unused/enum-alias",
-                f"`{cls.__name__}.{name}` and `{cls.__name__}.{member.name}` are one member, since both have the "
+                f"`{cls.__name__}.{name}` and `{cls.__name__}.{member.name}` are aliases, because both have the "
                 f"value {member.value!r}: give each a value of its own",
                 source.at_class(cls),
             )

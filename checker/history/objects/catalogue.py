@@ -76,7 +76,7 @@ def _validate_initial(initial: Any, allowed: Callable[[Any], str | None]) -> Any
     if initial is not None and (what := allowed(initial)) is not None:
         raise CallError(
             "history/initial",
-            f"this object cannot begin with {format_value(initial)}",
+            f"this object cannot have the initial value {format_value(initial)}",
             why=what,
             instead="Omit it to use the default initial value.",
         )

@@ -73,9 +73,9 @@ class Identifiers(SequentialObject):
         if not twice:
             return None
         if len(twice) == 1:
-            return f"{format_value(twice[0].result)} had been given out before the history began", twice
+            return f"{format_value(twice[0].result)} had been issued before the history began", twice
         return (
-            f"{format_value(twice[0].result)} was given out twice, the second time by {describe_operation(twice[1])}",
+            f"{format_value(twice[0].result)} was issued twice, the second time by {describe_operation(twice[1])}",
             twice,
         )
 

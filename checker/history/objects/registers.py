@@ -110,7 +110,7 @@ class Cell(SequentialObject):
         for op in history:
             if op.known and not is_rejected(op) and not values_read(op) <= everything:
                 value = op.value[0] if op.f == "cas" else op.result
-                why = f"nobody wrote {format_value(value)}, and the initial value is {format_value(self.initial)}"
+                why = f"no operation wrote {format_value(value)}, and the initial value is {format_value(self.initial)}"
                 return why, (op,)
         return None
 

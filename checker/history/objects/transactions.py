@@ -55,9 +55,9 @@ class Transactions(SequentialObject):
         for key in self.lists & set(written):
             raise refused(
                 written[key],
-                f"writes to {format_value(key)}, to which others append",
+                f"writes to {format_value(key)}, which other transactions append to",
                 "A key holds a value or a list.",
-                "Give lists keys of their own.",
+                "Use separate keys for lists.",
             )
         self._indices = {key: index for index, key in enumerate(indices)}
         self.start: State = tuple(
@@ -82,7 +82,10 @@ class Transactions(SequentialObject):
         if result is None or result is True:
             if operation.known and any(f == "r" for f, _, _ in called):
                 raise refused(
-                    operation, "does not say what it read", "The check needs the values that were read.", FORM
+                    operation,
+                    "does not include the values that it read",
+                    "The check needs the values that were read.",
+                    FORM,
                 )
             return [Access(f, same(key), same(value)) for f, key, value in called]
         answered = _steps(operation, result)
@@ -104,7 +107,7 @@ class Transactions(SequentialObject):
         if key in self.lists and not (value is None or isinstance(value, list | tuple)):
             raise refused(
                 operation,
-                f"reads {format_value(value)} from a key to which others append",
+                f"reads {format_value(value)} from a key that other transactions append to",
                 "Such a read must answer with a list.",
             )
         if key not in self.lists and value == []:

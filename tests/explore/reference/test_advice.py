@@ -29,9 +29,9 @@ def told(folder: Path, text: str) -> str:
         ("return s if None < s.x else None", "Test for None first"),
         (
             "self.now = 3",
-            "A model has constants only. What changes is the state: make `now` a field of its record",
+            "A model holds only constants, and variables belong in the state: make `now` a field of its record",
         ),
-        ("self.top = 3", "A model has constants only."),
+        ("self.top = 3", "A model holds only constants"),
         ("s.x = 3", "A record is immutable: return evolve(s, x=...)."),
         ("s.x += 1", "A record is immutable: return evolve(s, x=...)."),
         ("return s if a < 1 else None", "A member of `Client` is an interchangeable identity"),

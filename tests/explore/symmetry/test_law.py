@@ -135,7 +135,7 @@ def test_a_constant_that_names_a_member_takes_its_sort_out() -> None:
     assert result.states.distinct == 8
     assert result.notes[0] == (
         "no symmetry over `Peer`: the constant `favourite` tells its members apart, so states that "
-        "differ in their names only are all explored."
+        "differ only by a renaming are explored separately."
     )
 
 
@@ -159,9 +159,9 @@ def test_of_a_long_state_only_what_differs_is_shown(monkeypatch: pytest.MonkeyPa
     with pytest.raises(SpecError) as raised:
         check(Waiting(flaw=Flaw.PROPERTY), keep_going=True)
     assert raised.value.problem.notes == (
-        "The first state is an initial one but for come +p3.",
+        "The first state is an initial state except for come +p3.",
         "Under p1 -> p3, p3 -> p1 it becomes the second: come -p3, come +p1.",
-        "`the_first_is_not_alone`: it is True in the one and False in the other.",
+        "`the_first_is_not_alone`: it is True in the first state and False in the other.",
     )
     with pytest.raises(SpecError) as raised:
         check(Waiting(flaw=Flaw.ACTION), keep_going=True)

@@ -363,7 +363,7 @@ def test_the_note_says_who_and_where(model: Callable[..., Model[Any]]) -> None:
     """The property, the member, the file and the line."""
     note = assert_told_apart(model(ALWAYS.format(first="Client(1)")))
     assert note.startswith("no symmetry over `Client`: `asked` names `Client(1)` (climb_")
-    assert note.endswith("), so states that differ in their names only are all explored.")
+    assert note.endswith("), so states that differ only by a renaming are explored separately.")
 
 
 SETTINGS = """
@@ -415,7 +415,7 @@ HIDDEN = {
         "helper(self.every(Client)) not in s.log",
         "from functools import wraps\ndef pick(f):\n    @wraps(f)\n    def wrapper(clients):\n"
         "        return next(iter(f(clients)))\n    return wrapper\n@pick\ndef helper(clients):\n    return clients",
-        "takes one of several by `next`",
+        "picks an arbitrary item with `next`",
     ),
 }
 """For each way to hide a member: the claim, the code after the model, and the expected reason."""

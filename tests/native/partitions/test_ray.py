@@ -73,7 +73,9 @@ def test_two_workers_find_what_one_process_finds() -> None:
 def test_an_address_where_nothing_listens_is_refused_at_once() -> None:
     """Ray would try for minutes."""
     found = run("-m", "checker", "check", "mutex", "--ray", "127.0.0.1:9")
-    assert (found.returncode, "there is no Ray at 127.0.0.1:9" in found.stderr) == (2, True), found.stderr
+    assert (found.returncode, "no Ray cluster was found at 127.0.0.1:9" in found.stderr) == (2, True), (
+        found.stderr
+    )
 
 
 def test_runs_are_distributed() -> None:
