@@ -263,5 +263,5 @@ def test_what_json_lacks_is_refused_where_it_counts(tmp_path: Path, value: str) 
     """Two NaN are not equal, and of two values nobody knows which was meant."""
     file = tmp_path / "history.json"
     file.write_text(f'{{"process": 0, "type": "invoke", "f": "write", "value": {value}}}')
-    with pytest.raises(CallError, match=r"NaN is no number|it gives \"a\" twice"):
+    with pytest.raises(CallError, match=r"NaN is not a valid JSON number|it gives \"a\" twice"):
         read_history(file)
