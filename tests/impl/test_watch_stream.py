@@ -31,7 +31,7 @@ class Node(Log):
         super().__init__()
         self.current = True
         service: Any = SimpleNamespace(changes=self.changes, watchers=self.watchers, beats=0)
-        self.route = Watch(SimpleNamespace(service=service, ask=self.answer, is_current=self.is_current))  # type: ignore[arg-type]
+        self.route = Watch(SimpleNamespace(service=service, execute=self.answer, is_current=self.is_current))  # type: ignore[arg-type]
 
     async def answer(self, operation: op.Operation, session: int, serial: int) -> op.Answer:
         """A list of nothing, with the present revision."""
