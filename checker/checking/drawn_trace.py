@@ -15,7 +15,7 @@ from checker.checking.message_origins import MessageTracker
 from checker.display.drawing import draw_event, draw_lane_state
 from checker.display.show import show
 from checker.explore.exploration import Move
-from checker.explore.reference.faults import said_where
+from checker.explore.reference.faults import describe_exception
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration
 from checker.lang.model import Label, Model
@@ -72,7 +72,7 @@ class _DrawingHints:
             return compute()
         except Exception as error:
             where = "" if name == "lanes" else f"at step {number} "
-            self.undrawn = self.undrawn or f"{where}`{name}` raised {said_where(error)}"
+            self.undrawn = self.undrawn or f"{where}`{name}` raised {describe_exception(error)}"
         except OutOfBudget as spent:
             self.undrawn, self._late = spent.reason, True
         return None

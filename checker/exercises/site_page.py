@@ -32,8 +32,7 @@ def encode_exercise(exercise: Exercise) -> dict[str, Any]:
     """Convert an exercise to JSON for the page, without its solution."""
     run = "" if exercise.kind in ("reach", "fix", "assumptions") else _link(exercise)
     return {
-        # TEMPORARY: exercise.js still uses the aliases.
-        "kind": {"fix": "mend", "assumptions": "rests on"}.get(exercise.kind, exercise.kind),
+        "kind": exercise.kind,
         "title": exercise.title,
         "question": " ".join(exercise.question.split()),
         "next": exercise.next,

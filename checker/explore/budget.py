@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import contextmanager
 from copy import copy
 from math import inf
 from pathlib import Path
@@ -180,10 +180,6 @@ class Meter:
             yield
         finally:
             self._kept_s = before
-
-    def reserving_half(self) -> AbstractContextManager[None]:
-        """Limit the `with` block to half of the remaining time."""
-        return self.share(2)
 
     @contextmanager
     def at_most(self, seconds: float) -> Iterator[None]:

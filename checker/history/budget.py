@@ -10,9 +10,7 @@ from collections.abc import Callable
 from attrs import frozen
 
 from checker.explore import budget
-from checker.explore.budget import Meter as Meter  # TEMPORARY: `as Meter`, for two tests
-
-RanOut = budget.OutOfBudget  # TEMPORARY
+from checker.explore.budget import Meter
 
 
 @frozen

@@ -106,7 +106,7 @@ class Outcome:
         half is reserved for printing and freeing the traces, which takes about as long.
         """
         witnesses: list[Violation] = []
-        with self.meter.grace_period(GRACE_S), self.meter.reserving_half():
+        with self.meter.grace_period(GRACE_S), self.meter.share(2):
             for number, predicate in self.predicates.of(Kind.SOMETIMES):
                 try:
                     witnesses += self._rebuild_witness(Kind.SOMETIMES, number, predicate, satisfies)

@@ -10,7 +10,7 @@ from xml.etree import ElementTree as ET
 import pytest
 
 from checker.cli.history import OBJECTS
-from checker.history.budget import Meter
+from checker.explore.budget import Meter
 from checker.history.objects import catalogue
 from tests.benchmarks.recorded import Load, lines
 

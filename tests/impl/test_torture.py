@@ -18,7 +18,7 @@ from click.testing import CliRunner
 from checker.cli.app import group
 from checker.cli.client_histories import check_client_history
 from checker.cli.torture import LISTED, format_faults
-from checker.history.budget import Meter, RanOut
+from checker.explore.budget import Meter, OutOfBudget
 from checker.lang.errors import CallError
 from impl.cluster import local
 from impl.cluster.membership import ChangeRejected
@@ -163,7 +163,7 @@ def test_many_strikes_are_counted_by_their_kinds() -> None:
 
 def test_a_history_that_is_not_decided_in_time_is_no_violation(monkeypatch: pytest.MonkeyPatch) -> None:
     def run_out(self: Meter) -> None:
-        raise RanOut("the time ran out")
+        raise OutOfBudget("the time ran out")
 
     both = op.Transact((), (op.Write("a", b"1"),), ("b",))
     events = [invocation_event(0, 0, both), completion_event(0, 1, both, op.Committed(1, (None,)))]

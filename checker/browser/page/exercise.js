@@ -9,8 +9,8 @@ const HOW = {
   predict: "Type the value in the notation that this page uses.",
   reach: "Take the steps below. Then submit the trace.",
   "too late": "Step through the trace, and type the number of the step.",
-  mend: "Complete the program, then submit it.",
-  "rests on": "Type the numbers of the assumptions, as in 1 3.",
+  fix: "Complete the program, then submit it.",
+  assumptions: "Type the numbers of the assumptions, as in 1 3.",
 };
 
 if (id) show();
@@ -21,10 +21,10 @@ async function show() {
   const exercise = known[id];
   const field = {
     reach: () => null,
-    mend: () => h("textarea", { "aria-label": "your program", spellcheck: "false", autocapitalize: "off", wrap: "off" }),
+    fix: () => h("textarea", { "aria-label": "your program", spellcheck: "false", autocapitalize: "off", wrap: "off" }),
   }[exercise.kind] || (() => h("input", { "aria-label": "your answer", autocomplete: "off", spellcheck: "false", autocapitalize: "off" }));
   const answer = field();
-  if (exercise.kind === "mend") answer.value = exercise.start.trimStart();
+  if (exercise.kind === "fix") answer.value = exercise.start.trimStart();
   const button = h("button", { type: "submit", class: "main" }, exercise.kind === "reach" ? "Submit this trace" : "Submit my answer");
   const said = h("div", { role: "status" });
   const ask = async (event) => {

@@ -35,7 +35,6 @@ __all__ = [
     "place_of",
     "predicate_raised",
     "raised",
-    "said_where",
     "undecided",
     "unhashable",
     "wrong_type",
@@ -359,6 +358,3 @@ def nondeterministic(
         at=source.at_function(domain or action.function),
         notes=_context_notes(state, arguments, action),
     )
-
-
-said_where = describe_exception  # TEMPORARY
