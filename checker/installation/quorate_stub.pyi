@@ -33,7 +33,7 @@ from impl.node import Environment as Environment
 from impl.node import Event as _NodeEvent
 from impl.node import Input as Input
 from impl.node import Node as Node
-from impl.node import Service as Service
+from impl.node import Service as _NodeService
 from impl.node import Step as _NodeStep
 from impl.node import run as _run_node
 
@@ -42,6 +42,7 @@ HistoryResult = _HistoryResult
 HistoryVerdict = _HistoryVerdict
 LogEvent = _LogEvent
 NodeEvent = _NodeEvent
+NodeService = _NodeService
 NodeStep = _NodeStep
 run_node = _run_node
 

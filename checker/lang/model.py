@@ -12,6 +12,8 @@ protocol.
     @temporal    (self, parameters…) -> Formula[State]   holds for every fair behaviour
     @fairness    (self) -> Formula[State]                defines which behaviours are fair
     @refines(M)  (self, s) -> state of M                 a refinement mapping to the abstract model M
+    @process     async (self, s[, me]) -> None           sequential code whose steps end at awaits
+    @at_end      (self, s) -> bool                       holds when all processes have ended
 
 A parameter ranges over its type or, with a default of `one_of(...)` or `subset_of(...)`, over a collection in
 the state. The decorators only mark a method: it remains a plain function that tests, helpers and debuggers
@@ -74,6 +76,8 @@ Kind = Literal[
     "temporal",
     "fairness",
     "refines",
+    "process",
+    "at_end",
 ]
 
 
@@ -82,7 +86,7 @@ class Role:
     """The role that a decorator gives a method, with the decorator's options.
 
     For `@refines`, `abstract` is the abstract model and `given` holds expressions for its constants. `when`,
-    `fair`, `per` and `fault` are the options of `@action`.
+    `fair`, `per` and `fault` are the options of `@action`; `fair`, `restart` and `daemon` those of `@process`.
     """
 
     kind: Kind
@@ -92,6 +96,8 @@ class Role:
     fair: Strength | None = None
     per: tuple[str, ...] = ()
     fault: bool = False
+    restart: bool = False
+    daemon: bool = False
 
 
 ROLE = "__quorate_role__"
@@ -167,6 +173,35 @@ def action(
     if function is None:
         return lambda function: _mark(function, role)
     return _mark(function, role)
+
+
+@overload
+def process(function: Transition) -> Transition: ...
+@overload
+def process(
+    *, fair: bool | Strength = False, restart: bool = False, daemon: bool = False
+) -> Callable[[Transition], Transition]: ...
+def process(
+    function: Any = None, *, fair: bool | Strength = False, restart: bool = False, daemon: bool = False
+) -> Any:
+    """Mark `async def name(self, s)` as a process: sequential code that other steps can interrupt at its awaits.
+
+    With a further parameter, as in `me: Client`, there is one process for each value of its type.
+
+    `fair=True` assumes that the process eventually takes a step if it stays able to (weak fairness), and
+    `fair="strong"` if it is able to infinitely often. With `restart=True` it starts again after a crash. With
+    `daemon=True` it counts as ended whenever it waits for a false condition, like an idle server.
+    """
+    strength: Strength | None = "weak" if fair is True else fair or None
+    role = Role("process", fair=strength, restart=restart, daemon=daemon)
+    if function is None:
+        return lambda function: _mark(function, role)
+    return _mark(function, role)
+
+
+def at_end(function: Predicate) -> Predicate:
+    """Mark a predicate that must hold whenever all processes have ended and no call is in flight."""
+    return _mark(function, Role("at_end"))
 
 
 @overload

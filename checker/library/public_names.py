@@ -41,7 +41,7 @@ SOURCES = {
     "NodeEvent": "impl.node:Event",
     "Input": "impl.node:Input",
     "Node": "impl.node:Node",
-    "Service": "impl.node:Service",
+    "NodeService": "impl.node:Service",
     "NodeStep": "impl.node:Step",
     "run_node": "impl.node:run",
 }

@@ -31,8 +31,9 @@ BOLD, RED, BLUE, GREEN = "1", "1;31", "1;34", "1;32"
 
 
 def render_error(error: QuorateError, *, colour: bool = False, width: int = WIDTH) -> str:
-    """Render an error in a spec or a call for printing."""
-    return render_problem(error.problem, colour=colour, width=width)
+    """Render an error in a spec or a call for printing, with every problem that it reports."""
+    parts = [render_problem(problem, colour=colour, width=width) for problem in error.problems]
+    return "\n".join([*parts, f"{len(parts)} errors\n"] if error.others else parts)
 
 
 def render_problem(problem: Problem, *, colour: bool = False, width: int = WIDTH) -> str:
