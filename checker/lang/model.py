@@ -16,8 +16,9 @@ protocol.
     @at_end      (self, s) -> bool                       holds when all processes have ended
 
 A parameter ranges over its type or, with a default of `one_of(...)` or `subset_of(...)`, over a collection in
-the state. The decorators only mark a method: it remains a plain function that tests, helpers and debuggers
-can call. `checker.frontend.declarations` collects the marked methods.
+the state. An action that returns no value changes `s` in place, and so does an @initial method that takes `s`.
+The decorators only mark a method: it remains a plain function that tests, helpers and debuggers can call.
+`checker.frontend.declarations` collects the marked methods.
 """
 
 from __future__ import annotations
@@ -33,11 +34,15 @@ from attrs import frozen
 from checker.lang.closures import capture
 from checker.lang.errors import SpecError
 from checker.lang.extensions import RecordSubstitutions, calling_class, extended_types, substitutions_for
+from checker.lang.freezing import thaw
+from checker.lang.guesses import guesses_for
 from checker.lang.hints import Place, all_type_arguments, evaluate_hint, sort_sizes, substitute
 from checker.lang.introspection import own_annotations
-from checker.lang.records import FieldOfClass, require_frozen_model
+from checker.lang.records import require_frozen_model
 from checker.lang.resolve import Resolver
+from checker.lang.shared import FieldOfClass
 from checker.lang.temporal import Always, Formula, Strength, claim, in_class_body
+from checker.lang.types import SetType
 from checker.lang.values import Sort
 from checker.lang.wrappers import method_of, strip_wrappers
 
@@ -339,7 +344,8 @@ class Universe:
                 all_type_arguments(type(self)) if caller is None else substitutions_for(type(self), caller)
             )
             hint = substitute(evaluate_hint(kind, place), substitutions)
-            values = frozenset(resolver(self).resolve(hint, place).members())
+            finite = resolver(self).resolve(hint, place)
+            values = thaw(SetType(finite), frozenset(finite.members()))
             same_for_all = (isinstance(kind, type) and issubclass(kind, Sort)) or (
                 hint is kind and not extended_types(type(self))
             )
@@ -399,7 +405,7 @@ def resolver(model: Universe) -> Resolver:
     constants = constants_of(model)
     cls = type(model)
     sizes: dict[type[Sort], int] = sort_sizes(cls, constants)
-    return Resolver(cls.__name__, constants, sizes, RecordSubstitutions(cls))
+    return Resolver(cls.__name__, constants, sizes, RecordSubstitutions(cls), guesses_for(cls, constants))
 
 
 def identify(cls: type[Any]) -> str:

@@ -7,15 +7,31 @@ import dataclasses
 from collections.abc import Iterator
 from typing import Any, ClassVar, NoReturn, TypeVar, dataclass_transform, get_origin
 
+import attrs
+
 from checker.lang.errors import nearest
-from checker.lang.hints import field_hints
-from checker.lang.introspection import own_annotations
-from checker.lang.records import FieldOfClass
+from checker.lang.hints import field_hints, members
+from checker.lang.introspection import is_named_tuple, own_annotations
 
 T = TypeVar("T")
 
 NO_DEFAULT: Any = object()
 """The result of `default_of` for a field without a default."""
+
+
+class FieldOfClass:
+    """A descriptor that makes `State.sent` name a field even in a class without slots, as `one_of` requires."""
+
+    __slots__ = ("__name__", "__objclass__")
+
+    def __init__(self, owner: type[Any], name: str) -> None:
+        self.__objclass__ = owner
+        self.__name__ = name
+
+    def __get__(self, instance: Any, owner: type[Any] | None = None) -> FieldOfClass:
+        if instance is None:
+            return self
+        raise AttributeError(f"{type(instance).__name__!r} object has no attribute {self.__name__!r}")
 
 
 class Each(dict[Any, Any]):
@@ -30,6 +46,9 @@ class Each(dict[Any, Any]):
         result = Each({key: copy.deepcopy(item, memo) for key, item in dict.items(self)})
         result.value = self.value
         return result
+
+    def __repr__(self) -> str:
+        return f"each({self.value!r})"
 
     def get(self, key: Any, default: Any = None, /) -> Any:
         """Return the value for a key; every key has one."""
@@ -58,8 +77,8 @@ class Shared:
             queue: list[int] = []
             store: Store
 
-    Each instance gets its own copy of the defaults. A field without a default starts as `Store()`, `0`, `[]`
-    and so on. The constructor takes other values as keywords, and instances are compared field by field.
+    Each instance gets its own copy of the defaults. A field without a default starts as `Store()`, `0`, `[]`,
+    `None` and so on. The constructor takes other values as keywords, and instances are compared field by field.
     """
 
     __quorate_defaults__: ClassVar[dict[str, Any]] = {}
@@ -79,7 +98,7 @@ class Shared:
         for name in values.keys() - fields:
             raise TypeError(f"`{cls.__name__}` has no field `{name}`: {nearest(name, fields)}")
         for name in fields:
-            setattr(self, name, values[name] if name in values else _initial_value(cls, name))
+            setattr(self, name, values[name] if name in values else initial_value(cls, name))
 
     def __eq__(self, other: object) -> bool:
         return vars(self) == vars(other) if type(other) is type(self) else NotImplemented
@@ -102,14 +121,15 @@ def _shared_fields(cls: type[Any]) -> Iterator[str]:
     return iter(dict.fromkeys(name for base in bases for name in vars(base).get("__quorate_defaults__", ())))
 
 
-def _initial_value(cls: type[Any], name: str) -> Any:
+def initial_value(cls: type[Any], name: str) -> Any:
+    """Return a new value for a field that the constructor was not given: its default, or an empty one."""
     default = default_of(cls, name)
     if default is not NO_DEFAULT:
         return copy.deepcopy(default)
     hint = field_hints(cls)[name]
     bare = hint.__origin__ if hasattr(hint, "__metadata__") else hint
     try:
-        return (get_origin(bare) or bare)()
+        return None if type(None) in members(bare) else (get_origin(bare) or bare)()
     except TypeError as error:
         raise TypeError(
             f"field `{name}` of `{cls.__name__}` needs a default: write {name}: ... = ..."
@@ -117,7 +137,14 @@ def _initial_value(cls: type[Any], name: str) -> Any:
 
 
 def default_of(cls: type[Any], name: str) -> Any:
-    """Return the default of a field of a `Shared` class, a dataclass or a plain class; NO_DEFAULT if it has none."""
+    """Return the default of a field of any record class; NO_DEFAULT if it has none."""
+    if attrs.has(cls):
+        declared: Any = attrs.fields_dict(cls)[name].default
+        if hasattr(declared, "takes_self"):  # an `attrs.Factory`
+            return NO_DEFAULT if declared.takes_self else declared.factory()
+        return NO_DEFAULT if declared is attrs.NOTHING else declared
+    if is_named_tuple(cls):
+        return cls._field_defaults.get(name, NO_DEFAULT)
     for base in cls.__mro__:
         if (default := vars(base).get("__quorate_defaults__", {}).get(name, NO_DEFAULT)) is not NO_DEFAULT:
             return default

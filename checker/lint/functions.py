@@ -23,12 +23,12 @@ from checker.frontend.inference.scope import Bindings, Scope, TypeThunk, unknown
 from checker.frontend.marks import owner_of
 from checker.frontend.owners import is_spec_file
 from checker.frontend.references import resolve
-from checker.frontend.type_parts import all_parts
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
 from checker.lang.hints import readable_hints, substitute, type_arguments
 from checker.lang.introspection import own_annotations, own_attributes
 from checker.lang.model import ROLE, Model, Role
+from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType
 
 

@@ -26,10 +26,10 @@ from checker.frontend.inference.fields import Types, add_fields
 from checker.frontend.owners import is_trusted_module, is_user_class, is_user_function
 from checker.frontend.per_class import once_per_class
 from checker.frontend.references import MISSING, resolve
-from checker.frontend.type_parts import all_parts
 from checker.frontend.walker import Origin, Walker, attributes_read, contents
 from checker.lang import source
 from checker.lang.hints import is_alias
+from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType, SortType
 from checker.lang.values import Sort, number_of, order
 

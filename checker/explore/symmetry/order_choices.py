@@ -19,8 +19,8 @@ from typing import Literal
 
 from checker.frontend.bytecode import names_in, nested_code
 from checker.frontend.inference.fields import FieldTypes, Types
-from checker.frontend.type_parts import all_parts
 from checker.lang import source
+from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     FiniteType,
     MapType,

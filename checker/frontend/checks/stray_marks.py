@@ -15,12 +15,12 @@ from checker.frontend.classes import modules_of, user_classes
 from checker.frontend.marks import role_of
 from checker.frontend.owners import is_user_class
 from checker.frontend.references import static_value
-from checker.frontend.type_parts import all_parts
 from checker.lang import source
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import records_in_type_arguments
 from checker.lang.model import Universe
 from checker.lang.temporal import Always, Formula, Now
+from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, RecordType, SortType
 from checker.lang.wrappers import strip_wrappers
 

@@ -9,10 +9,10 @@ from typing import Any
 import attrs
 
 from checker.frontend.owners import is_user_class
-from checker.frontend.type_parts import all_parts
 from checker.lang import source
 from checker.lang.errors import Problem, note
 from checker.lang.introspection import own_annotations
+from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, RecordType
 
 _SHOWN = "shown_as"
