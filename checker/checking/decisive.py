@@ -18,7 +18,9 @@ from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import OutOfBudget
 from checker.frontend.constants import with_shared_constants
-from checker.frontend.declarations import Declaration, declare
+from checker.frontend.declarations import Action, Declaration, declare, written_types
+from checker.frontend.lowering.lowered import lowering_of
+from checker.lang.freezing import thaw
 from checker.lang.model import constants_of, identify
 from checker.library.discovery import is_broken, is_concrete
 from checker.result.trace import Decisive
@@ -46,13 +48,15 @@ def _correct(declaration: Declaration) -> Declaration | None:
     It gets the variant's constants. Returns None if there is no such protocol, or if its state type differs.
     """
     cls = type(declaration.model)
+    if lowering_of(cls) is not None:  # each model with processes has its own state class
+        return None
     for base in cls.__mro__[1:]:
         if is_concrete(base) and not is_broken(base):
             break
     else:
         return None
     correct = declare(with_shared_constants(base, constants_of(declaration.model)))
-    return correct if correct.state == declaration.state else None
+    return correct if written_types(correct.model)[0] == written_types(declaration.model)[0] else None
 
 
 def _last_refused(
@@ -67,14 +71,25 @@ def _last_refused(
         index = indices.get(declaration.actions[move.action].name)
         if index is None:
             return Decisive(number, name, f"the correct {name} has no such action")
-        after = system.apply(index, before, move.arguments)
-        if after is None or move.arguments not in system.available(index, before):
+        start, end = (correct.freeze(declaration.thaw(state)) for state in (before, move.state))
+        given = _thawed(declaration.actions[move.action], move.arguments)
+        same = (
+            one for one in system.available(index, start) if _thawed(correct.actions[index], one) == given
+        )
+        arguments = next(same, None)
+        after = None if arguments is None else system.apply(index, start, arguments)
+        if after is None:
             return Decisive(number, name, f"the correct {name} cannot take this step")
-        if after != move.state:
-            return Decisive(
-                number, name, f"in the correct {name}, {_difference(changes(move.state, after)[0])}"
-            )
+        if after != end:
+            return Decisive(number, name, f"in the correct {name}, {_difference(changes(end, after)[0])}")
     return None
+
+
+def _thawed(action: Action, arguments: Sequence[object]) -> list[object]:
+    """Return the Python values of an action's arguments. Their frozen forms depend on each model's guesses."""
+    return [
+        thaw(parameter.type, value) for parameter, value in zip(action.parameters, arguments, strict=True)
+    ]
 
 
 def _difference(change: Change) -> str:

@@ -26,7 +26,7 @@ R = TypeVar("R")
 
 def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> Trace:
     """Convert a behaviour to a trace for reports, even if the model's drawing hooks fail."""
-    model = declaration.model
+    model = declaration.drawing
     names = [tuple(parameter.name for parameter in action.parameters) for action in declaration.actions]
     types = [tuple(parameter.type for parameter in action.parameters) for action in declaration.actions]
     hints = _DrawingHints()

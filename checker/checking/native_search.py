@@ -17,6 +17,8 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks
 from checker.explore.symmetry.reduction import Reduction
 from checker.explore.system import OutOfBudget
+from checker.frontend.declarations import Declaration
+from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.model import identify
 from checker.native.compiled_model import NativeModel, NativeSymmetry, compiled
@@ -25,6 +27,7 @@ from checker.native.finished_search import FinishedSearch
 from checker.native.graph import native_graph
 from checker.temporal.check import check_liveness
 from checker.temporal.graph import Source, StateGraph
+from checker.temporal.refinement.abstract import abstracts_of
 
 NOT_READY = Diagnostic(
     NoteCode.NATIVE_UNAVAILABLE,
@@ -44,6 +47,7 @@ def search_by_native_code(task: Task) -> Explored:
     Raises SpecError `subset/...` or `native/...` if the spec cannot be compiled, and CallError `native/...`
     if this machine has no working compiler.
     """
+    refuse_plain_types(task.declaration)
     system = ReferenceSystem(task.declaration)
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
@@ -57,10 +61,13 @@ def search_by_native_code(task: Task) -> Explored:
     try:
         with _search(task, model, system, checks, reduction) as search:
             exploration = search.run()
+            if exploration.abandoned and (adapter := task.declaration.adapter) and adapter.guesses:
+                search.replay_escapes()
+                adapter.saturate()
             if task.liveness is not None and (exploration.complete or exploration.stopped):
                 symmetry = None if reduction is None else NativeSymmetry(model, reduction)
                 fresh_system = ReferenceSystem(task.declaration, poll=task.meter.poll)
-                source = Source(fresh_system, task.liveness.letters, (), symmetry, task.meter.poll)
+                graph_source = Source(fresh_system, task.liveness.letters, (), symmetry, task.meter.poll)
                 graph: AbstractContextManager[StateGraph]
                 if search.has_all_states():
                     graph = native_graph(_finished(task, search))
@@ -68,7 +75,7 @@ def search_by_native_code(task: Task) -> Explored:
                     graph = _NoGraph(
                         exploration.distinct, "without --ray" if task.options.ray else "with more --memory"
                     )
-                exploration = check_liveness(exploration, task.liveness, source, graph)
+                exploration = check_liveness(exploration, task.liveness, graph_source, graph)
             exploration = search.finalise(exploration)
     except CannotStart:
         raise SpecError(
@@ -78,6 +85,18 @@ def search_by_native_code(task: Task) -> Explored:
             instead="Run with --engine python to see where.",
         ) from None
     return Explored(exploration, "native", reduction.sorts if reduction else (), notes)
+
+
+def refuse_plain_types(declaration: Declaration) -> None:  # TEMPORARY
+    """Raise SpecError if a model, or one that it refines, needs what the compiler does not support."""
+    abstracts = abstracts_of(declaration).values()
+    if declaration.plain or (abstracts and any(one.adapter for one in (declaration, *abstracts))):
+        raise SpecError(
+            "subset/value",
+            f"`{declaration.name}` uses plain types, which the compiler does not support",
+            instead="Run with --engine python.",
+            at=source.at_class(type(declaration.model)),
+        )
 
 
 def _compiled_in_time(task: Task, reduction: Reduction | None) -> NativeModel:

@@ -15,6 +15,7 @@ from checker.checking.selection import Selection, only_safety, select
 from checker.checking.task import Explored, Task
 from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, NoteCode
+from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
 from checker.frontend.declarations import declare
 from checker.lang.model import Model, identify
@@ -32,9 +33,9 @@ class RandomBehaviours:
     warnings: tuple[Diagnostic, ...]
 
     @classmethod
-    def of(cls, model: Model[Any], options: CheckOptions) -> RandomBehaviours:
+    def of(cls, model: Model[Any], options: CheckOptions, meter: Meter | None = None) -> RandomBehaviours:
         """Prepare a simulation. Raises SpecError for an error in the spec and CallError for invalid arguments."""
-        meter = options.start_meter()
+        meter = meter or options.start_meter()
         declaration = declare(model)
         warnings = lint_warnings(declaration)
         chosen = only_safety(

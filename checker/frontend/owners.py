@@ -161,5 +161,10 @@ def is_user_function(function: FunctionType) -> bool:
 
 
 def is_generated(function: FunctionType) -> bool:
-    """True for a method that attrs has generated."""
-    return function.__code__.co_filename.startswith("<attrs")
+    """True for a method that attrs, `dataclass` or `NamedTuple` has generated."""
+    code = function.__code__
+    return (
+        code.co_filename.startswith("<attrs")
+        or code.co_qualname.startswith("__create_fn__.")
+        or str(function.__globals__.get("__name__")).startswith("namedtuple_")
+    )

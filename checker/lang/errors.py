@@ -115,8 +115,8 @@ class Errors:
     def __init__(self, errors: Iterable[SpecError] = ()) -> None:
         self._errors = list(errors)
 
-    def __bool__(self) -> bool:
-        return bool(self._errors)
+    def __len__(self) -> int:
+        return len(self._errors)
 
     def add(self, error: SpecError) -> None:
         """Record an error."""

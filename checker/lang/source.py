@@ -108,6 +108,21 @@ def code_node(code: CodeType) -> Definition | ast.Lambda | None:
     return nodes[0] if len(nodes) == 1 else None
 
 
+@lru_cache(maxsize=4096)
+def returns_value(function: Callable[..., Any]) -> bool:
+    """True unless every `return` of a function is bare or returns None. Without source, its annotation decides."""
+    definition = function_node(function)
+    if definition is None:
+        return own_annotations(inspect.unwrap(function)).get("return", "") not in (None, "None")
+    pending: list[ast.AST] = list(definition[1].body)
+    for node in pending:
+        if isinstance(node, ast.Return) and node.value is not None and ast.unparse(node.value) != "None":
+            return True
+        if not isinstance(node, Definition | ast.ClassDef):
+            pending += [inner for part in _BODIES for inner in getattr(node, part, ())]
+    return False
+
+
 def statements(body: Iterable[ast.AST]) -> Iterator[ast.stmt]:
     """Yield all statements in `body` recursively, including those in nested functions and classes."""
     for node in body:

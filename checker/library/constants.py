@@ -16,13 +16,14 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any, cast
 
 import attrs
 
-from checker.frontend.declarations import constant_types, describe
+from checker.frontend.declarations import constant_types, declare, describe
 from checker.lang import source
-from checker.lang.errors import CallError, Location, suggestion
+from checker.lang.errors import CallError, Errors, Location, SpecError, suggestion
 from checker.lang.hints import sort_sizes
 from checker.lang.model import Model, constants_of
 from checker.lang.records import require_frozen_model
@@ -72,6 +73,17 @@ def unassigned_constants(model: Model[Any], assignments: Sequence[str]) -> list[
 
 def instantiate(cls: type[Model[Any]], assignments: Sequence[str] = ()) -> Model[Any]:
     """Create a model from `NAME=VALUE` assignments, with defaults for the other constants."""
+    try:
+        return _instantiate(cls, assignments)
+    except SpecError as error:  # declaring the model finds the same mistake, and all others
+        errors = Errors([error])
+        with errors.collect(), suppress(TypeError, CallError):
+            declare(cls())
+        errors.raise_all()
+        raise
+
+
+def _instantiate(cls: type[Model[Any]], assignments: Sequence[str]) -> Model[Any]:
     require_frozen_model(cls)
     fields = {attribute.name: attribute for attribute in attrs.fields(cast(Any, cls))}
     texts = dict(_split_assignment(cls, list(fields), text) for text in assignments)

@@ -15,14 +15,17 @@ from checker.display.show import call, show
 from checker.explore.reference.advice import advice
 from checker.explore.system import Arguments, State
 from checker.frontend.declarations import Action, Declaration, Property
+from checker.frontend.misuse import MisuseError
 from checker.frontend.owners import is_spec_file
 from checker.frontend.parameters import Parameter
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import InternalError, Location, SpecError
+from checker.lang.plain import python_class
 from checker.lang.protocol import NodeProtocol
 from checker.lang.types import Fault
 from checker.lang.world import Asking, Firing, Starting
+from checker.lang.wrappers import as_written
 
 __all__ = [
     "describe_exception",
@@ -79,7 +82,7 @@ def raised(
     declaration: Declaration, action: Action, error: Exception, state: State, arguments: Arguments
 ) -> SpecError:
     """Return the error for an exception in an action or in the domain of one of its parameters."""
-    if isinstance(error, InternalError | MemoryError):
+    if isinstance(error, InternalError | MemoryError | MisuseError):
         raise error
     at = source.at_raise(error, is_spec_file)
     if at is None and isinstance(declaration.model, NodeProtocol):
@@ -147,7 +150,7 @@ def _find_producer(
     """
     source_action = action or declaration.initial[0]
     if not isinstance(declaration.model, Cluster) or is_spec_file(
-        source_action.function.__code__.co_filename
+        as_written(source_action.function).__code__.co_filename
     ):
         return None
     cls = type(declaration.model)
@@ -202,7 +205,7 @@ def predicate_raised(
     declaration: Declaration, prop: Property, error: Exception, states: tuple[State, ...]
 ) -> SpecError:
     """Return the error for an exception in a property, a boundary or a @final predicate."""
-    if isinstance(error, InternalError | MemoryError):
+    if isinstance(error, InternalError | MemoryError | MisuseError):
         raise error
     return _in_state(
         states[-1],
@@ -274,7 +277,7 @@ def outside_type(
 ) -> SpecError:
     """Return the error for a successor or initial state with a value that is not of its declared type."""
     field = fault.path.partition("[")[0].partition("{")[0].partition(".")[0]
-    at: Location | None = source.at_field(declaration.state.cls, field)
+    at: Location | None = source.at_field(python_class(declaration.state.cls), field)
     notes = _context_notes(state, arguments, action) if action and state is not None else ()
     name = f"`{action.name}`" if action else "an initial state"
     declared = f"The field is declared in {at}." if at else ""
@@ -304,7 +307,9 @@ def unhashable(
     """Return the error for a state that contains a mutable value, such as a list, dict or set."""
     path, culprit = _find_mutable(state, "") or ("", state)
     name = f"`{action.name}`" if action else "an initial state"
-    at = source.at_field(declaration.state.cls, path.lstrip(".").partition(".")[0].partition("[")[0])
+    at = source.at_field(
+        python_class(declaration.state.cls), path.lstrip(".").partition(".")[0].partition("[")[0]
+    )
     if action is not None:
         call_arguments = (declaration.model, *(() if before is None else (before,)), *arguments)
         at = source.at_last_line(action.function, *call_arguments) or at

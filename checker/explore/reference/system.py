@@ -89,6 +89,8 @@ class ReferenceSystem:
             raise faults.nondeterministic(self.declaration, source, None, arguments)
         if state is not None and type(state) is not self.declaration.state.cls:
             raise faults.wrong_type(self.declaration, source, state, None, arguments)
+        if self.declaration.adapter is not None and state is not None and self.declaration.state.fault(state):
+            self.declaration.widen(state, initial=True)
         return state
 
     def validate_initial(self) -> None:
@@ -172,7 +174,7 @@ class ReferenceSystem:
 
     def fault(self, state: State, before: State | None) -> Fault | None:
         """Return the first type or bound error in a state, or None. Fields shared with the valid state
-        `before` are skipped.
+        `before` are skipped. Raises Outgrown if the state only exceeds a guess.
         """
         for name, fault_of in self._fields:
             value = getattr(state, name)
@@ -180,6 +182,7 @@ class ReferenceSystem:
                 continue
             error = fault_of(value)
             if error is not None:
+                self.declaration.widen(state)
                 return error.under(name)
         return None
 

@@ -107,6 +107,8 @@ class _OrderAnalysis(FieldTypes):
                     return f"picks an item by its position in `{name}(...)`"
             case ast.For(iter=argument) if self._keeps_first_or_last(node) and not self.is_ordered(argument):
                 return "keeps the first or last item of a loop"
+            case ast.For(iter=argument) if _appends_item(node) and self.is_unordered(argument):
+                return "appends to a list in the order of an unordered collection"
             case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name), args=argument) if (
                 name in POSITIONAL_FUNCTIONS
             ):
@@ -244,6 +246,25 @@ def _is_ordered_by_name(collection: FiniteType) -> bool:
         return any(map(_is_ordered_by_name, collection.options))
     keys = collection.key if isinstance(collection, MapType) else collection
     return any(isinstance(part, SortType) for part in all_parts(keys))
+
+
+def _appends_item(loop: ast.For) -> bool:
+    """True if a loop adds its variable to one list in a field, as `s.queue.append(node)` does."""
+    items = {node.id for node in ast.walk(loop.target) if isinstance(node, ast.Name)}
+
+    def mentions_item(*nodes: ast.AST) -> bool:
+        return any(
+            isinstance(part, ast.Name) and part.id in items for node in nodes for part in ast.walk(node)
+        )
+
+    for node in ast.walk(loop):
+        match node:
+            case ast.Call(
+                ast.Attribute(ast.Attribute(ast.Name()) as field, "append" | "insert" | "extend"), args
+            ):
+                if mentions_item(*args) and not mentions_item(field):
+                    return True
+    return False
 
 
 def _is_name(node: ast.expr, name: str) -> bool:

@@ -7,6 +7,7 @@ this rule looks for such calls in the code of each marked method, and in the met
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from itertools import islice
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -18,7 +19,7 @@ from checker.frontend.marks import Marked
 from checker.frontend.owners import is_quorate_module
 from checker.frontend.references import lookup
 from checker.frontend.walker import Namespace, Origin, Walker
-from checker.lang.errors import Location, SpecError
+from checker.lang.errors import Errors, Location, SpecError
 
 _MODULES = {
     "time": "the clock",
@@ -72,8 +73,10 @@ def check_purity(cls: type[Any], marked: Marked, value_classes: Iterable[type[An
     walker = _PurityWalker(cls, marked)
     for namespace in (cls, *value_classes):
         walker.add_namespace(namespace)
-    for name, (function, _) in marked.items():
-        walker.walk(function, Origin(name))
+    for name, (function, role) in marked.items():
+        if role.kind != "process":  # the lowering checks the code that a process can really reach
+            walker.walk(function, Origin(name))
+    walker.errors.raise_all()
 
 
 class _PurityWalker(Walker):
@@ -85,6 +88,7 @@ class _PurityWalker(Walker):
     def __init__(self, model: type[Any], marked: Marked) -> None:
         super().__init__()
         self._model, self._marked = model, marked
+        self.errors = Errors()
 
     def find_attribute(self, namespace: Namespace, name: str) -> list[Any]:
         assert isinstance(namespace, type)
@@ -101,8 +105,8 @@ class _PurityWalker(Walker):
             self.read_attribute(name, origin)
         if is_quorate_module(value.__module__):  # such as `Cluster`, which calls the handlers of a protocol
             return
-        for read in external_reads(value):
-            raise self._error(origin.root, value, read)
+        for read in islice(external_reads(value), 1):
+            self.errors.add(self._error(origin.root, value, read))
         references = scan(value.__code__).references
         self.follow([lookup(value, use.name) for use in references if use.scope == "global"], origin)
 

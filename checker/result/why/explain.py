@@ -99,7 +99,7 @@ def diagnose_disabled(
     """Find the guard that disables an action for these arguments."""
     try:
         outcome = walk(action.function, (declaration.model, state, *arguments))
-        if outcome is not None and not outcome.returned:
+        if outcome is not None and not outcome.returned and not declaration.plain:
             return Disabled(("not enabled: it ends without returning anything; is a `return` missing?",))
         if outcome is not None and outcome.value is not None:
             return Disabled(("a fault action, which the model's bounds rule out in this state",))
@@ -173,8 +173,8 @@ def _format_step(declaration: Declaration, move: Move) -> str:
     action = declaration.actions[move.action]
     arguments = dict(zip((parameter.name for parameter in action.parameters), move.arguments, strict=True))
     try:
-        lanes = declaration.model.lanes(move.state)
-        event = draw_event(declaration.model, action.name, arguments, move.state) if lanes else None
+        lanes = declaration.drawing.lanes(move.state)
+        event = draw_event(declaration.drawing, action.name, arguments, move.state) if lanes else None
     except (Exception, OutOfBudget):  # the code that draws the trace reports errors in the model's hints
         event = None
     if event is None:
