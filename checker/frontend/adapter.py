@@ -22,6 +22,7 @@ from checker.lang.freezing import Freezing, Misfit, freeze, thaw
 from checker.lang.guesses import Observed
 from checker.lang.model import Model, constants_of
 from checker.lang.plain import is_mutable, python_class
+from checker.lang.records import evolve
 from checker.lang.resolve import Resolver
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, RecordType
@@ -48,11 +49,7 @@ class Adapter:
         self.plain, self.guesses = plain, guesses
         self._model, self._state, self._types = model, state, types
         self._lowering = lowering_of(model)
-        self._constants = {
-            name: copy.deepcopy(value)
-            for name, value in constants_of(model).items()
-            if not _is_hashable(value)
-        }
+        self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
 
     def is_current(self) -> bool:
         """True unless a guess has been widened since the model was declared."""
@@ -113,7 +110,7 @@ class Adapter:
         mutable = [n for n, kind in enumerate(kinds) if n and any(map(is_mutable, all_parts(kind)))]
 
         def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration) -> Any:
-            values = _thaw_all(kinds, frozen, iteration)
+            values = self._thaw_all(kinds, frozen, iteration)
             pinned = list(self._pinned(values[0]))
             result = self._call(function, model, values)
             for position in mutable:
@@ -134,7 +131,7 @@ class Adapter:
                 return None
             return _in_both_orders(function, frozen[0], lambda iteration: attempt(model, frozen, iteration))
 
-        return _adapted(run, function, kinds)
+        return self._adapted(run, function, kinds)
 
     def initial(self, function: Function, parameters: Sequence[Parameter], *, draft: bool) -> Function:
         """Wrap an @initial method. With `draft` it takes the default state, and may return nothing."""
@@ -142,7 +139,7 @@ class Adapter:
         returns_state = source.returns_value(function)
 
         def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration) -> Any:
-            values = _thaw_all(kinds, (self.default_state, *frozen) if draft else frozen, iteration)
+            values = self._thaw_all(kinds, (self.default_state, *frozen) if draft else frozen, iteration)
             result = self._call(function, model, values)
             if result is None and draft and not returns_state:
                 result = values[0]
@@ -151,7 +148,7 @@ class Adapter:
         def run(model: Any, *frozen: Any) -> Any:
             return _in_both_orders(function, None, lambda iteration: attempt(model, frozen, iteration))
 
-        return _adapted(run, function, kinds[draft:])
+        return self._adapted(run, function, kinds[draft:])
 
     def reader(
         self, function: Function, kinds: Sequence[FiniteType], finish: Function = lambda result, _: result
@@ -162,7 +159,7 @@ class Adapter:
         """
 
         def attempt(model: Any, frozen: Sequence[Any], state: Any, iteration: Iteration) -> Any:
-            values = _thaw_all(kinds, frozen, iteration)
+            values = self._thaw_all(kinds, frozen, iteration)
             result = self._call(function, model, values)
             if any(map(_has_changed, kinds, values, frozen)):
                 raise misuse.changed_state(function, state)
@@ -177,7 +174,7 @@ class Adapter:
                 function, state, lambda iteration: attempt(model, frozen, state, iteration)
             )
 
-        return _adapted(run, function, kinds)
+        return self._adapted(run, function, kinds)
 
     def domain(self, parameter: Parameter, parameters: Sequence[Parameter], action: Function) -> Function:
         """Return a function that lists the frozen values of a parameter that ranges over a field or a function."""
@@ -199,14 +196,14 @@ class Adapter:
         read, guard = self.reader(parameter.function, kinds, finish), getattr(parameter.function, GUARD, None)
         if guard is None:
             return read
-        return _adapted(
+        return self._adapted(
             lambda model, *frozen: read(model, *frozen) if guard(*frozen) else (), parameter.function, kinds
         )
 
     def formula(self, function: Function, parameters: Sequence[Parameter]) -> Function:
         """Wrap a method that builds a temporal formula from its parameters."""
         kinds = [parameter.type for parameter in parameters]
-        return _adapted(lambda model, *frozen: function(model, *_thaw_all(kinds, frozen)), function, kinds)
+        return self._adapted(lambda model, *frozen: function(model, *self._thaw_all(kinds, frozen)), function, kinds)
 
     def drawing(self, parameters: dict[str, Sequence[Parameter]]) -> Model[Any]:
         """Return a copy of the model whose drawing hooks take frozen values. `parameters` is keyed by action."""
@@ -227,20 +224,40 @@ class Adapter:
         }
         return _with_methods(model, {**hooks, "lane_event": lane_event})
 
+    def _adapted(self, wrapper: Function, function: Function, kinds: Sequence[FiniteType]) -> Function:
+        return mark_adapted(wraps(function)(wrapper), function, lambda frozen: self._thaw_all(kinds, frozen))
+
     # -- one call --
 
+    def _thaw_all(
+        self, kinds: Sequence[FiniteType], frozen: Sequence[Any], iteration: Iteration | None = None
+    ) -> list[Any]:
+        """Thaw the arguments of a call. Parameters and messages in flight stay hashable, since sets hold them."""
+        values = []
+        for kind, part in zip(kinds, frozen, strict=True):
+            value = thaw(kind, part, iteration)
+            if kind is not self._state:
+                value = value if value is part else seal(value)
+            elif isinstance(self._model, Cluster):
+                value = evolve(value, links=seal(value.links))
+            values.append(value)
+        return values
+
     def _call(self, function: Function, model: Any, values: Sequence[Any]) -> Any:
-        result = function(self._isolated if model is self._model else model, *values)
-        for name, value in self._constants.items():
-            if getattr(self._model, name) != value:
+        isolated = self._isolated
+        result = function(isolated if model is self._model else model, *values)
+        for name in self._mutable:
+            if getattr(isolated, name) != getattr(self._model, name):
+                del self._isolated
                 raise misuse.changed_constant(function, name)
         return result
 
     @cached_property
     def _isolated(self) -> Model[Any]:
-        """The model. In a `Cluster`, handlers get copies of their arguments, which they may change."""
-        if not isinstance(self._model, Cluster):
-            return self._model
+        """The model with its own mutable constants. In a `Cluster`, handlers get copies that they may change."""
+        model = copy.deepcopy(self._model) if self._mutable else self._model
+        if not isinstance(model, Cluster):
+            return model
 
         def isolate(name: str, handler: Function) -> Function:
             def handle(*arguments: Any) -> Any:
@@ -250,9 +267,7 @@ class Adapter:
 
             return handle
 
-        return _with_methods(
-            self._model, {name: isolate(name, getattr(self._model, name)) for name in HANDLERS}
-        )
+        return _with_methods(model, {name: isolate(name, getattr(model, name)) for name in HANDLERS})
 
     def _successor(self, function: Function, value: Any, before: Any) -> Any:
         """Freeze the state that `function` has produced from the frozen state `before`, which is None at first."""
@@ -304,22 +319,12 @@ def _in_both_orders(function: Function, state: Any, attempt: Callable[[Iteration
     return result
 
 
-def _thaw_all(
-    kinds: Sequence[FiniteType], frozen: Sequence[Any], iteration: Iteration | None = None
-) -> list[Any]:
-    return [thaw(kind, value, iteration) for kind, value in zip(kinds, frozen, strict=True)]
-
-
 def _has_changed(kind: FiniteType, value: Any, frozen: Any) -> bool:
     """True if a value that was thawed from `frozen` no longer corresponds to it."""
     try:
         return value is not frozen and bool(freeze(kind, value) != frozen)
     except Misfit:
         return True
-
-
-def _adapted(wrapper: Function, function: Function, kinds: Sequence[FiniteType]) -> Function:
-    return mark_adapted(wraps(function)(wrapper), function, lambda frozen: _thaw_all(kinds, frozen))
 
 
 def _with_methods(model: Model[Any], methods: dict[str, Function]) -> Model[Any]:

@@ -337,7 +337,7 @@ class _Reader:
                 "property/not-a-bool",
                 f"`{name}` of `{self.cls.__name__}` returns None, not True or False",
                 why="A property is a condition on the state. An `assert` in it is an error, not a violation.",
-                instead="Return the condition, as in `return s.free`.",
+                instead="Return the condition, on every path through the function: `return s.free`.",
                 at=source.at_function(function),
             )
         kind: PropertyKind = "step" if is_step_property else "always"

@@ -156,7 +156,7 @@ def seal(value: Any) -> Any:
         sealed = _SealedSet(members_of(value))
     elif cls is Map:
         return value.map(seal)
-    elif is_record_class(cls):
+    elif cls not in (int, bool, str) and is_record_class(cls):
         return build(cls, {name: seal(getattr(value, name)) for name in field_names(cls)})
     else:
         return value

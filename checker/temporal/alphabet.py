@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Iterable
-from functools import wraps
+from functools import partial, wraps
 from typing import Any
 
 from attrs import define, field
@@ -282,10 +282,9 @@ def _arguments(action: Action, pattern: Pattern, adapter: Adapter | None) -> tup
     for position, value in fixed.items():
         parameter = action.parameters[position]
         try:
-            if adapter is not None and parameter.subsets:
-                fixed[position] = frozenset(adapter.freeze_argument(parameter, member) for member in value)
-            elif adapter is not None:
-                fixed[position] = adapter.freeze_argument(parameter, value)
+            if adapter is not None and parameter.type.fault(value) is not None:  # it is not frozen yet
+                freeze = partial(adapter.freeze_argument, parameter)
+                fixed[position] = frozenset(map(freeze, value)) if parameter.subsets else freeze(value)
             fault = parameter.type.fault(fixed[position])
         except Misfit as misfit:
             fault = misfit.fault
