@@ -36,6 +36,13 @@ from impl.node import Node as Node
 from impl.node import Service as _NodeService
 from impl.node import Step as _NodeStep
 from impl.node import run as _run_node
+from specs.services.clock import Clock as Clock
+from specs.services.key_value_store import KeyValueStore as KeyValueStore
+from specs.services.message_queue import Delivery as Delivery
+from specs.services.message_queue import MessageQueue as MessageQueue
+from specs.services.table import Conflict as Conflict
+from specs.services.table import Table as Table
+from specs.services.table import Transaction as Transaction
 
 HistoryBudget = _HistoryBudget
 HistoryResult = _HistoryResult
