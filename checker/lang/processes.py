@@ -11,7 +11,7 @@ import copy
 import functools
 import inspect
 import random
-from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
 from contextvars import ContextVar
 from typing import Any, Protocol, TypeVar
 
@@ -26,7 +26,14 @@ POLL_S = 0.001
 class Scheduler(Protocol):
     """Decides when a real coroutine continues, and what it chooses."""
 
-    async def call(self, service: Service, name: str, effect: Callable[[], Awaitable[Any]]) -> Any:
+    async def call(
+        self,
+        service: Service,
+        method: Callable[..., Any],
+        arguments: tuple[Any, ...],
+        keywords: Mapping[str, Any],
+        effect: Callable[[], Awaitable[Any]],
+    ) -> Any:
         """Perform a call of a service. Awaiting `effect()` runs the method and returns a copy of its result."""
 
     async def wait(self, condition: Callable[[], object], label: str) -> None:
@@ -79,7 +86,7 @@ def _remote(method: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[An
                 serving.reset(token)
 
         if (current := scheduler.get()) is not None:
-            return await current.call(service, method.__name__, effect)
+            return await current.call(service, method, arguments, keywords, effect)
         await step()
         result = await effect()
         await step()

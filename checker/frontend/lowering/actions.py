@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any, Literal
 
-from attrs import define, field, frozen
+from attrs import define, evolve, field, frozen
 
 from checker.frontend.lowering import support
 from checker.frontend.lowering.analysis import Analysis
-from checker.frontend.lowering.bindings import Instance, Slot
 from checker.frontend.lowering.builder import Builder
 from checker.frontend.lowering.graph import Choose, End, Operation, Point, Thread, Wait
 from checker.frontend.lowering.lowered import Await, Local, Outcome, Process
@@ -248,7 +247,19 @@ class ProcessWriter:
     def _leave(self, operation: Operation, place: str) -> str:
         if not isinstance(operation, Wait | End):
             return "return s"
-        return f"{self.setting.own() if isinstance(operation, End) else place} = {self._frame_at(operation)}\nreturn s"
+        if isinstance(operation, Wait):
+            return f"{place} = {self._frame_at(operation)}\nreturn s"
+        ending = self._end_tasks() if operation.ends_tasks else []
+        return "\n".join([*ending, f"{self.setting.own()} = {self._frame_at(operation)}", "return s"])
+
+    def _end_tasks(self) -> list[str]:
+        """Return the statements that remove all tasks of the process, and the variables that they share."""
+        code = [f"{self.setting.own(gather.suffix)} = {{}}" for gather in self.builder.gathers]
+        if self.process.shared:
+            code.append(
+                f"{self.setting.own('_shared')} = {self.module.globals.type_name(self.process.shared)}()"
+            )
+        return code
 
     def _add_action(
         self, name: str, options: str, parameters: list[tuple[str, str]], body: list[Line], at: Location
@@ -317,12 +328,8 @@ class ProcessWriter:
             for table in tables:
                 abandon = self.setting.call_own("abandon", f"{table}[group].running")
                 code.append(f"for group in sorted({table}):\n    {abandon}")
-        code += [f"{table} = {{}}" for table in tables]
-        if self.process.shared:
-            code.append(
-                f"{self.setting.own('_shared')} = {self.module.globals.type_name(self.process.shared)}()"
-            )
         code += [
+            *self._end_tasks(),
             f"{own} = {self.first_frame(self._start()) if self.role.restart else f'{self.done}()'}",
             "return s",
         ]
@@ -376,7 +383,8 @@ class ProcessWriter:
         stack = tuple(
             (scope.name, Location(scope.function.__code__.co_filename, line)) for scope, line in point.stack
         )
-        gather = point.thread.gather
+        gather, layout = point.thread.gather, self.analysis.layouts[point]
+        fields = {name: name for name in layout.stored} | layout.aliases
         return Await(
             self.names[point],
             point.kind,
@@ -384,22 +392,13 @@ class ProcessWriter:
             self.module.globals.namespace[self.frames[point]],
             point.at,
             stack,
-            tuple(self._locals(point)),
+            tuple(
+                Local(name, depth, fields[slot.variable])
+                for depth, name, slot in point.locals
+                if slot.variable in fields
+            ),
             point.label,
             None if gather is None else self.setting.field + gather.suffix,
             point.service,
+            point.join and evolve(point.join, group=fields[point.join.group]),
         )
-
-    def _locals(self, point: Point) -> Iterator[Local]:
-        layout = self.analysis.layouts[point]
-        fields = {name: name for name in layout.stored} | layout.aliases
-        for depth, (scope, _) in enumerate(point.stack):
-            slots: list[tuple[str, Slot]] = list(scope.slots.items())
-            for name, slot in scope.slots.items():
-                if isinstance(slot.binding, Instance):
-                    slots += [
-                        (f"{name}.{attribute}", inner) for attribute, inner in slot.binding.slots.items()
-                    ]
-            for name, slot in slots:
-                if slot.variable in fields and not name.startswith("<"):
-                    yield Local(name, depth, fields[slot.variable])

@@ -21,6 +21,7 @@ from checker.frontend.lowering.builder import Builder
 from checker.frontend.lowering.graph import (
     Assign,
     Choose,
+    End,
     Fork,
     Graph,
     Operation,
@@ -209,6 +210,8 @@ class Analysis:
         operation, facts, at_start = self.operations[index], self._facts[index], point.kind == "start"
         if isinstance(operation, Wait):
             return bool(operation.point.label) and not at_start
+        if isinstance(operation, End) and operation.ends_tasks and self._builder.gathers:
+            return True
         if isinstance(operation, Stop):
             # A crash just before the end makes a process start again, and a crash after it does not.
             return self._end_is_visible if point.thread.gather is None else at_start

@@ -276,7 +276,13 @@ class _Assembly:
         steps = {}
         for name, step in self.module.actions.items():
             start = None if step.point is None else awaits[step.point]
-            steps[name] = ProcessStep(step.writer.process, start, *step.outcome, step.choices)
+            steps[name] = ProcessStep(
+                step.writer.process,
+                start,
+                *step.outcome,
+                step.choices,
+                step.domains[len(step.domains) - len(step.choices) :],
+            )
             for method in (name, *step.domains) if start else ():
                 setattr(vars(cls)[method], GUARD, partial(_is_at, step, awaits[step.point].frame))  # type: ignore[index]
         pinned: dict[Path, Location] = {}
@@ -293,6 +299,7 @@ class _Assembly:
             pinned=pinned,
             inlined=frozenset(code for writer in self.writers for code in writer.builder.inlined),
             notes=tuple(dict.fromkeys(note for writer in self.writers for note in writer.builder.notes)),
+            constants=self.globals.constants,
         )
 
 

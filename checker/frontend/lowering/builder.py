@@ -120,6 +120,18 @@ Way = object
 """A way out of a block: an exception `Instance`, or a token for `return`, `break` or `continue`."""
 
 
+@frozen(eq=False)
+class Timeout:
+    """An `asyncio.timeout` or `wait_for`. It can expire if `condition` is true, and only once, which `expired` checks.
+
+    `outer` holds the timeouts that had already expired when it was entered.
+    """
+
+    condition: str
+    expired: Slot
+    outer: tuple[object, ...]
+
+
 @define(eq=False)
 class Region:
     """A block that intercepts some ways out of it. `exits` has a label for each that occurs.
@@ -129,7 +141,7 @@ class Region:
 
     accepts: Callable[[Way], bool]
     catches: tuple[type[Any], ...] = ()
-    is_timeout: bool = False
+    timeout: Timeout | None = None
     exits: dict[Hashable, tuple[Way, Label]] = field(factory=dict)
 
 
@@ -297,7 +309,7 @@ class Builder(ABC):
         self.emit(Jump(region.exits.setdefault(key, (way, Label()))[1]))
 
     def protect(self, body: Callable[[], object], cleanup: Callable[[Way], object]) -> None:
-        """Lower a body, and and `cleanup` for every way out of it, which is None after its last statement.
+        """Lower a body, and `cleanup` for every way out of it, which is None after its last statement.
 
         The cleanup must pass the way on with `leave`, unless it suppresses it.
         """
@@ -317,7 +329,7 @@ class Builder(ABC):
         """Return an exception that has only its class."""
         return Instance(*self.origin(), cls)
 
-    def cancellation(self, timeout: Region) -> Instance:
+    def cancellation(self, timeout: Timeout) -> Instance:
         """Return the exception that the expiry of a timeout raises at an await."""
         return Instance(*self.origin(), asyncio.CancelledError, timeout)
 
@@ -391,7 +403,9 @@ class Builder(ABC):
 
     def spill(self, value: Value, name: str = "value") -> Value:
         """Evaluate code now, and return code for the result that can be used later and repeatedly."""
-        if self.is_constant(value):
+        if self.is_constant(value) or value.code.startswith(
+            "*"
+        ):  # unpacked arguments are refused where they are bound
             return value
         variable = self.variable(name)
         if self.catchable(value.code):

@@ -9,7 +9,7 @@ import inspect
 import logging
 import time
 from collections.abc import Callable, Sequence
-from types import FunctionType
+from types import FunctionType, MappingProxyType
 from typing import Any, TypeVar
 
 from checker.frontend.checks.purity import _describe_impurity as describe_impurity  # TEMPORARY
@@ -32,6 +32,7 @@ from checker.frontend.lowering.bindings import (
 from checker.frontend.lowering.builder import Builder, Operands, Region
 from checker.frontend.lowering.expressions import discard, is_static
 from checker.frontend.lowering.gather import lower_gather
+from checker.frontend.lowering.graph import Jump, Wait
 from checker.frontend.lowering.inlining import (
     Named,
     bind_arguments,
@@ -61,6 +62,11 @@ _ASYNCIO_ADVICE = {
     "Queue": "Keep a list in the state: await until(lambda: s.queue), then s.queue.pop(0).",
 }
 
+_MUTATORS = frozenset(
+    {*dir(list), *dir(set), *dir(dict)} - {*dir(tuple), *dir(frozenset), *dir(MappingProxyType), "fromkeys"}
+)
+"""The methods that change a list, a set or a dict."""
+
 
 def lower_call(b: Builder, node: ast.Call) -> Binding:
     """Lower a call expression."""
@@ -72,6 +78,14 @@ def lower_call(b: Builder, node: ast.Call) -> Binding:
         if _is_logger(head) or (isinstance(head, Known) and head.value is logging and _is_logging(function)):
             return _ignore_arguments(b, node)
         if isinstance(function, ast.Attribute) and name is None:
+            if (
+                isinstance(head, Known)
+                and isinstance(head.value, list | set | dict)
+                and function.attr in _MUTATORS
+            ):
+                return b.refuse(
+                    "global", f"`{head.name}` is not part of the state", "Make it a field of the state."
+                )
             head = attribute(b, head, function.attr)
         if isinstance(head, Known) and (handler := _lookup(_UNEVALUATED, head.value)):
             return handler(b, node)
@@ -251,23 +265,32 @@ def _sleep(b: Builder, node: ast.Call) -> Binding:
     return pause(b, "sleep")
 
 
-def _delay_is_none(b: Builder, delays: Sequence[ast.expr]) -> bool:
-    """Lower the delay of a timeout. True if it is known to be None, which means no timeout."""
-    if all(isinstance(delay, ast.Constant | ast.Name | ast.Attribute) for delay in delays):
-        return all(b.expression(delay) == NONE for delay in delays)
-    for delay in delays:
-        discard(b, delay)
-    return False
+def _block_loop(b: Builder, node: ast.Call) -> Binding:
+    why = "It blocks the event loop, so no other task of the program can run."
+    return b.refuse("asyncio", "a process calls `time.sleep`", "Write `await asyncio.sleep(...)`.", why=why)
+
+
+def _delay(b: Builder, delays: Sequence[ast.expr]) -> Binding:
+    """Lower the delay of a timeout. All that matters is whether it is None, so one that varies becomes a number."""
+    if len(delays) != 1:
+        return b.refuse("arguments", "a timeout takes exactly one delay", "Pass the seconds, or None.")
+    if not isinstance(delays[0], ast.Constant | ast.Name | ast.Attribute):
+        discard(b, delays[0])
+        return Known(1)
+    delay = b.expression(delays[0])
+    if isinstance(delay, Known) and isinstance(delay.value, int | float) and delay.value <= 0:
+        return b.refuse("asyncio", "this timeout has expired before it starts", "Give it a positive delay.")
+    return Known(1) if isinstance(delay, Value) and not b.is_constant(delay) else delay
 
 
 def _timeout(b: Builder, node: ast.Call) -> Binding:
-    return timeout(b, _delay_is_none(b, [*node.args, *(keyword.value for keyword in node.keywords)]))
+    return timeout(b, _delay(b, [*node.args, *(keyword.value for keyword in node.keywords)]))
 
 
 def _wait_for(b: Builder, node: ast.Call) -> Binding:
     first, *delays = [*node.args, *(keyword.value for keyword in node.keywords)] or [node.func]
     awaited = b.expression(first)
-    return wait_for(b, awaited, _delay_is_none(b, delays)) if isinstance(awaited, Coroutine) else awaited
+    return wait_for(b, awaited, _delay(b, delays)) if isinstance(awaited, Coroutine) else awaited
 
 
 def _super(b: Builder, node: ast.Call) -> Binding:
@@ -276,7 +299,7 @@ def _super(b: Builder, node: ast.Call) -> Binding:
 
 _UNEVALUATED: dict[Any, Callable[[Builder, ast.Call], Binding]] = {
     print: _ignore_arguments,
-    time.sleep: _ignore_arguments,
+    time.sleep: _block_loop,
     asyncio.sleep: _sleep,
     asyncio.timeout: _timeout,
     asyncio.wait_for: _wait_for,
@@ -325,7 +348,21 @@ def _gather(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Ca
     flag = b.truth(named.get("return_exceptions", Known(False)))
     if isinstance(flag, Value):
         return b.refuse("gather", "`return_exceptions` is not fixed", "Write True or False.")
-    return Coroutine("gather(...)", lambda: lower_gather(b, arguments, flag, node))
+    b.refuse(
+        "gather",
+        "this `gather` is not awaited at once",
+        "Write `await asyncio.gather(...)`. To nest it, await it in an `async def` of its own.",
+        why="Its tasks would already run while the caller does something else.",
+    )
+    refusal, thread, position = b.errors[-1], b.thread, len(b.operations)
+
+    def run() -> Binding:
+        is_late = b.thread is not thread or any(isinstance(op, Wait | Jump) for op in b.operations[position:])
+        if not is_late and refusal in b.errors:
+            b.errors.remove(refusal)
+        return lower_gather(b, arguments, flag, node)
+
+    return Coroutine("gather(...)", run)
 
 
 def _suppress(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call) -> Binding:

@@ -11,11 +11,12 @@ import ast
 from collections.abc import Sequence
 
 from checker.frontend.lowering import support
-from checker.frontend.lowering.bindings import Binding, Coroutine, Family, Instance, Invalid, Value
+from checker.frontend.lowering.bindings import Binding, Coroutine, Family, Instance, Invalid, Path, Value
 from checker.frontend.lowering.builder import Builder, Region, Way
 from checker.frontend.lowering.expressions import await_binding, inner_scope, target_names
 from checker.frontend.lowering.graph import Branch, Do, Fork, Gather, Guard, Jump, Label, Stop, Thread
 from checker.frontend.lowering.loops import Unordered, iteration_over, run_loop
+from checker.frontend.lowering.lowered import Join
 from checker.frontend.lowering.waits import abandon_calls, wait
 from checker.lang.processes import snapshot
 
@@ -40,6 +41,7 @@ class _Gathering:
         self.threads: list[Thread] = []
         self.errors: list[Instance] = []
         self.is_ordered = True
+        self.over: Path | None = None
         b.gathers.append(self.site)
         b.thread.has_cleanup = True  # cancelling this thread would have to cancel its tasks
 
@@ -65,7 +67,11 @@ class _Gathering:
         b, (clause, *others) = self.b, family.node.generators
         with b.setting_attributes(scope=family.scope):
             iteration = iteration_over(b, clause.iter, [])
-        self.is_ordered = not isinstance(iteration, Unordered)
+        if isinstance(iteration, Unordered):
+            self.is_ordered, self.over = False, iteration.path
+        if any(isinstance(part, ast.Await) for part in ast.walk(family.node)):
+            instead = "Await the values first, and then build the list of coroutines."
+            b.refuse("gather", "the arguments of this `gather` await", instead, family.node)
         if others or not (self.is_ordered or is_alone):
             instead = "Use one `for` clause, and if it ranges over a set, no other arguments."
             b.refuse("gather", "the tasks of this `gather` cannot be numbered", instead, family.node)
@@ -136,7 +142,8 @@ class _Gathering:
         self.b.emit(Stop())
 
     def _join(self) -> None:
-        wait(self.b, "join", "gather", abandon=self._cancel)
+        point = wait(self.b, "join", "gather", abandon=self._cancel)
+        point.join = Join(self.b.setting.field + self.site.suffix, self.handle, self.over)
         self.b.emit(Guard(code=f"{self.group}.error != 0 or not {self.group}.running"))
 
     def _cancel(self) -> None:

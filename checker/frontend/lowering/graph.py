@@ -12,7 +12,7 @@ from functools import lru_cache
 from attrs import define, field
 
 from checker.frontend.lowering.bindings import Binding, Namespace, Path, Scope, Slot, Value
-from checker.frontend.lowering.lowered import Outcome, WaitKind
+from checker.frontend.lowering.lowered import Join, Outcome, WaitKind
 from checker.lang.errors import Location
 
 
@@ -47,6 +47,7 @@ class Point:
     """An await at which a thread may be suspended. `stack` has the inlined calls, each with its current line.
 
     A `start` or `reply` point is dropped if no other process could observe it, unless it is `required`.
+    `locals` are the user's names whose variables may hold their values here, each with its index in `stack`.
     """
 
     kind: WaitKind
@@ -57,6 +58,8 @@ class Point:
     label: str = ""
     service: Path | None = None
     required: bool = False
+    locals: tuple[tuple[int, str, Slot], ...] = ()
+    join: Join | None = None
     outcomes: list[tuple[Outcome, int]] = field(factory=lambda: [(Outcome.NORMAL, 0)])
 
 
@@ -152,9 +155,13 @@ class Stop(Operation):
 
 @define(eq=False)
 class End(Stop):
-    """End the process; with a `failure`, because of an uncaught exception or a false assertion."""
+    """End the process; with a `failure`, because of an uncaught exception or a false assertion.
+
+    A false assertion `ends_tasks` too. After an exception they run on, as in asyncio.
+    """
 
     failure: str = ""
+    ends_tasks: bool = False
 
 
 @define(eq=False)

@@ -255,6 +255,7 @@ def _wrap_in_generator(b: Builder, scope: Scope, body: Callable[[Binding], None]
     An exception in the body surfaces at the `yield`. A `return`, `break` or `continue` waits for the generator's end.
     """
     outside = {"scope": b.scope, "stack": b.stack, "loops": b.loops, "at": b.at}
+    caller, line = b.stack[-1], b.stack[-1].line
     deferred: list[Way] = []
     pending = b.variable("pending")
 
@@ -265,6 +266,7 @@ def _wrap_in_generator(b: Builder, scope: Scope, body: Callable[[Binding], None]
     def at_yield(value: Binding) -> None:
         with b.setting_attributes(**outside):
             b.region(Region(lambda way: not isinstance(way, Instance)), lambda: body(value), defer)
+        caller.line = line
 
     b.do(f"{pending} = 0", pending)
     scope.on_yield = at_yield

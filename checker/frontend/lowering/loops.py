@@ -10,7 +10,7 @@ from typing import Literal, get_origin
 from attrs import frozen
 
 from checker.frontend.lowering import support
-from checker.frontend.lowering.bindings import INVALID, Binding, Group, Invalid, Known, Value
+from checker.frontend.lowering.bindings import INVALID, Binding, Group, Invalid, Known, Path, Value
 from checker.frontend.lowering.builder import Builder
 from checker.frontend.lowering.expressions import in_order, is_static
 from checker.frontend.lowering.graph import For, Jump, Label, names_in
@@ -31,10 +31,14 @@ class Cursor:
 
 @frozen
 class Unordered:
-    """An iteration that Python performs within one step. `item` turns the raw loop variable into the item."""
+    """An iteration that Python performs within one step. `item` turns the raw loop variable into the item.
+
+    `path` is that of the collection, if it is part of the state.
+    """
 
     code: str
     item: Callable[[Value], Binding] = lambda raw: raw
+    path: Path | None = None
 
 
 Iteration = Cursor | Unordered | Group | Invalid
@@ -152,7 +156,7 @@ def iteration_over(b: Builder, node: ast.expr, body: list[ast.stmt]) -> Iteratio
     if sequence.total:
         return _keys(b, sequence, lambda key: key)
     if class_of(sequence.hint) is set or _is_every(parse(sequence.code)):
-        return Unordered(sequence.code)
+        return Unordered(sequence.code, path=sequence.path)
     return _indexed(b, sequence)
 
 
@@ -197,7 +201,7 @@ def _keys(b: Builder, table: Value, item_of: Callable[[Value], Binding]) -> Curs
     """Iterate over a dict that always has all its keys. Integers and strings are in ascending order."""
     key = type_arguments(table.hint)[0]
     if class_of(key) is not int and get_origin(key) is not Literal:
-        return Unordered(table.code, item_of)
+        return Unordered(table.code, item_of, table.path)
     keys = _indexed(b, Value(f"sorted({table.code})"))
     return Cursor(keys.has_next, lambda: item_of(b.value(keys.advance())))
 

@@ -73,6 +73,17 @@ class Local:
 
 
 @frozen
+class Join:
+    """The tasks that a `gather` waits for: the process's `field` that holds them, under the number in the frame's
+    field `group`. If their keys come from a set or dict of the state, `over` is its path.
+    """
+
+    field: str
+    group: str
+    over: Path | None
+
+
+@frozen
 class Await:
     """A place where a process or one of its tasks can be suspended, and the class of its frames.
 
@@ -90,6 +101,7 @@ class Await:
     label: str
     gather: str | None
     service: Path | None
+    join: Join | None = None
 
 
 @frozen
@@ -97,8 +109,9 @@ class ProcessStep:
     """What a generated action does.
 
     Its parameters are the process's identity, then `group` and `task` if it moves a task or a late call, then
-    `choices` in the order in which they are made; a choice that is not reached is None. `timeout` says which
-    timeout expires, counting outwards from 0. `start` is None for a crash and for a dropped call.
+    `choices` in the order in which they are made; a choice that is not reached is None. `domains` names the
+    method that returns the options of each. `timeout` says which timeout expires, counting those that still can
+    outwards from 0. `start` is None for a crash and for a dropped call.
     """
 
     process: Process
@@ -106,6 +119,7 @@ class ProcessStep:
     outcome: Outcome
     timeout: int = 0
     choices: tuple[str, ...] = ()
+    domains: tuple[str, ...] = ()
 
 
 @frozen(eq=False)
@@ -114,7 +128,8 @@ class Lowering:
 
     `steps` is keyed by action name and `awaits` by frame class. `fields` are the fields added to the state.
     The objects at the `pinned` paths must never be replaced, because processes hold on to them. `inlined` is
-    the code of the user's functions that the generated source contains.
+    the code of the user's functions that the generated source contains, and `constants` are the user's global
+    values that it reads, by name.
     """
 
     original: type[Any]
@@ -126,6 +141,7 @@ class Lowering:
     pinned: Mapping[Path, Location]
     inlined: frozenset[CodeType]
     notes: tuple[Problem, ...]
+    constants: Mapping[str, Any]
 
 
 def lowering_of(model: object) -> Lowering | None:

@@ -9,6 +9,8 @@ import keyword
 import re
 from collections.abc import Callable, Container
 from enum import Enum
+from logging import Logger
+from types import ModuleType
 from typing import Any
 
 from checker.lang.errors import SpecError
@@ -33,13 +35,15 @@ class Globals:
     """Gives names to the Python objects that generated code refers to.
 
     `locals` holds the variable names of all processes, which a global must avoid. `impure` holds the error for
-    each name that reads the outside world; it is reported only if the result is used.
+    each name that reads the outside world; it is reported only if the result is used. `constants` holds the
+    values that are neither functions nor classes.
     """
 
     def __init__(self) -> None:
         self.namespace: dict[str, Any] = {}
         self.locals: set[str] = set(RESERVED)
         self.impure: dict[str, SpecError] = {}
+        self.constants: dict[str, Any] = {}
         self._names: dict[int, str] = {}
         self._types: dict[str, str] = {}
         self._lookups: list[tuple[Callable[[], Any], Any]] = []
@@ -70,6 +74,8 @@ class Globals:
             return own_name
         if id(value) not in self._names:
             self._names[id(value)] = self.reserve(own_name if isinstance(own_name, str) else name, value)
+            if not callable(value) and not isinstance(value, ModuleType | Logger):
+                self.constants[name] = value
         return self._names[id(value)]
 
     def look_up(self, read: Callable[[], Any]) -> Any:

@@ -25,7 +25,7 @@ from checker.frontend.lowering.graph import Bind, End, Enter, Graph, Use, reach
 from checker.frontend.lowering.inlining import RESULT, inline
 from checker.frontend.lowering.statements import lower_block
 from checker.frontend.lowering.targets import assign_target
-from checker.frontend.lowering.waits import wait
+from checker.frontend.lowering.waits import EXPIRED, wait
 from checker.lang.errors import Location
 
 
@@ -86,6 +86,14 @@ def _verify_bindings(b: Builder, graph: Graph) -> None:
         bindings = {assumed, *(binding for binding in reaching if binding is not None)}
         name = "the result of this call" if slot.name == RESULT else f"`{slot.name}`"
         if INVALID in bindings or (len(bindings) == 1 and None not in reaching):
+            continue
+        if slot.name == EXPIRED:
+            b.refuse(
+                "exception",
+                "this await can be reached after the cancellation by a timeout was suppressed",
+                "Let `CancelledError` propagate: catch `Exception`, or end the handler with `raise`.",
+                why="The timeout would never raise `TimeoutError`, and could not expire again.",
+            )
             continue
         if not all(isinstance(binding, Value | Known) or is_exception(binding) for binding in bindings):
             b.refuse(

@@ -96,7 +96,7 @@ def _statement(b: Builder, node: ast.stmt) -> None:
             b.assign(result, NONE if value is None else b.expression(value))
             b.leave(result)
         case ast.Assert(test):
-            failure = End(f"assert {ast.unparse(test)}")
+            failure = End(f"assert {ast.unparse(test)}", ends_tasks=True)
             branch(b, b.expression(test), lambda: None, lambda: b.emit(failure))
         case ast.Raise():
             _raise(b, node)

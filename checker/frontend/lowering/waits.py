@@ -17,12 +17,16 @@ from checker.frontend.lowering.bindings import (
     Known,
     Manager,
     Method,
+    Namespace,
     Path,
+    Scope,
+    Slot,
     Value,
 )
-from checker.frontend.lowering.builder import Builder, Region, Way
+from checker.frontend.lowering.builder import Builder, Region, Timeout, Way
 from checker.frontend.lowering.graph import (
     Assign,
+    Bind,
     Choose,
     Guard,
     Jump,
@@ -32,6 +36,7 @@ from checker.frontend.lowering.graph import (
     On,
     Point,
     Stop,
+    Use,
     Wait,
 )
 from checker.frontend.lowering.inlining import Named, inline
@@ -41,6 +46,9 @@ from checker.lang.errors import note
 from checker.lang.hints import members, readable_hints
 from checker.lang.processes import snapshot
 from checker.lang.values import Sort
+
+EXPIRED = "<expired>"
+"""The slot that says whether a timeout has expired. It must be known at every await."""
 
 
 def wait(
@@ -58,15 +66,39 @@ def wait(
     causes = [f"after_{way.cls.__name__}" for way in b.handling if isinstance(way, Instance)][-1:]
     title = label or "_".join(part.strip("_") for part in (*helper, name, *causes))
     point = Point(kind, title, b.thread, b.at, stack, label, service)
+    point.locals = tuple(
+        (depth, *local) for depth, (scope, _) in enumerate(stack) for local in _locals(scope)
+    )
     b.emit(Wait(point))
-    expired = [way.timeout for way in b.handling if isinstance(way, Instance)]
-    for number, timeout in enumerate(region for region in reversed(b.regions) if region.is_timeout):
-        if timeout not in expired:
-            point.required = True
-            with on_outcome(b, point, Outcome.EXPIRES, number):
-                abandon()
-                b.leave(b.cancellation(timeout))
+    enclosing, expired = [region.timeout for region in b.regions if region.timeout], _expired(b)
+    for number, timeout in enumerate(timeout for timeout in reversed(enclosing) if timeout not in expired):
+        point.required = True
+        b.emit(Use(timeout.expired, Known(False)))
+        with on_outcome(b, point, Outcome.EXPIRES, number):
+            if timeout.condition:
+                b.emit(Guard(code=timeout.condition))
+            b.emit(Bind(timeout.expired, Known(True)))
+            abandon()
+            # If the task is already being cancelled from further out, asyncio raises no `TimeoutError` here.
+            earlier = [other for other in enclosing if other in expired and other not in timeout.outer]
+            b.leave(b.cancellation(min([timeout, *earlier], key=enclosing.index)))
     return point
+
+
+def _expired(b: Builder) -> tuple[object, ...]:
+    """Return the timeouts whose cancellation the current code is cleaning up after."""
+    return tuple(way.timeout for way in b.handling if isinstance(way, Instance))
+
+
+def _locals(scope: Scope) -> Iterator[tuple[str, Slot]]:
+    """Yield the locals of a call, and the attributes of its local objects, that are kept in their own variables."""
+    slots = {name: scope.slot(name) for name in sorted(scope.names) if name.isidentifier()}
+    for name, slot in list(slots.items()):
+        if isinstance(slot.binding, Instance):
+            slots |= {f"{name}.{attribute}": inner for attribute, inner in slot.binding.slots.items()}
+    for name, slot in slots.items():
+        if slot.binding is None or (isinstance(slot.binding, Value) and slot.binding.code == slot.variable):
+            yield name, slot
 
 
 @contextmanager
@@ -157,13 +189,26 @@ def call_service(
             "Let a process make both calls.",
             why="A method of a service is one atomic step, which would hide the interleavings between the two.",
         )
-    hints = readable_hints(method)
+    hints, at = readable_hints(method), b.at
     names = [*method.__code__.co_varnames[1 : method.__code__.co_argcount], *[""] * len(arguments)]
-    sent = [_copy(b, argument, hints.get(name)) for argument, name in zip(arguments, names, strict=False)]
-    body = inline(b, method, [service, *sent], {k: _copy(b, v, hints.get(k)) for k, v in named.items()})
-    if not isinstance(body, Coroutine):
-        return body
-    return Coroutine(body.text, lambda: _perform(b, method.__name__, service, body, hints.get("return")))
+    service = b.spill(service, "service")
+    evaluated = [(b.settle(argument, name), name) for argument, name in zip(arguments, names, strict=False)]
+    keywords = {name: b.settle(argument, name) for name, argument in named.items()}
+
+    def run() -> Binding:
+        # As with any coroutine, nothing happens before the await: the arguments are copied only now.
+        with b.setting_attributes(at=at):
+            sent = [_copy(b, argument, hints.get(name)) for argument, name in evaluated]
+            body = inline(
+                b, method, [service, *sent], {k: _copy(b, v, hints.get(k)) for k, v in keywords.items()}
+            )
+        return (
+            _perform(b, method.__name__, service, body, hints.get("return"))
+            if isinstance(body, Coroutine)
+            else body
+        )
+
+    return Coroutine(f"{method.__name__}(...)", run)
 
 
 def _perform(b: Builder, name: str, service: Value, body: Coroutine, result_hint: Any) -> Binding:
@@ -223,27 +268,31 @@ def _is_scalar(hint: Any) -> bool:
 # -- timeouts --
 
 
-def timeout(b: Builder, delay_is_none: bool) -> Manager:
+def timeout(b: Builder, delay: Binding) -> Manager:
     """Lower `asyncio.timeout(delay)`. It can expire at any await inside, whatever the delay."""
 
     def wrap(body: Callable[[Binding], None]) -> None:
-        if delay_is_none or "timeouts" not in b.setting.faults:
-            if not delay_is_none:
+        if delay == NONE or "timeouts" not in b.setting.faults:
+            if delay != NONE:
                 what = "this timeout never expires, because the model has no constant `timeouts: int = 1`"
                 b.notes.append(note("unused/timeout", what, b.at))
             return body(NONE)
-        region = Region(lambda way: isinstance(way, Instance) and way.timeout is region, is_timeout=True)
+        expired = Namespace(*b.origin()).slot(EXPIRED)
+        expired.sites.add(b.at)
+        b.emit(Bind(expired, Known(False)))
+        this = Timeout(f"{delay.code} is not None" if isinstance(delay, Value) else "", expired, _expired(b))
+        region = Region(lambda way: isinstance(way, Instance) and way.timeout is this, timeout=this)
         return b.region(region, lambda: body(NONE), lambda way: b.leave(b.exception(TimeoutError)))
 
     return Manager(wrap)
 
 
-def wait_for(b: Builder, awaited: Coroutine, delay_is_none: bool) -> Coroutine:
+def wait_for(b: Builder, awaited: Coroutine, delay: Binding) -> Coroutine:
     """Lower `asyncio.wait_for(awaited, delay)`."""
 
     def run() -> Binding:
         results: list[Binding] = []
-        timeout(b, delay_is_none).wrap(lambda _: results.append(awaited.run()))
+        timeout(b, delay).wrap(lambda _: results.append(awaited.run()))
         return results[0]
 
     return Coroutine(awaited.text, run)
