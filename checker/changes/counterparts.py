@@ -9,7 +9,7 @@ from typing import Any
 
 import attrs
 
-from checker.frontend.type_parts import all_parts, direct_parts
+from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import EnumType, FiniteType, IntType, RecordType, SortType, UnionType
 from checker.lang.values import Bag, Map, Sort, number_of
 

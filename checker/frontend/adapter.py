@@ -203,7 +203,9 @@ class Adapter:
     def formula(self, function: Function, parameters: Sequence[Parameter]) -> Function:
         """Wrap a method that builds a temporal formula from its parameters."""
         kinds = [parameter.type for parameter in parameters]
-        return self._adapted(lambda model, *frozen: function(model, *self._thaw_all(kinds, frozen)), function, kinds)
+        return self._adapted(
+            lambda model, *frozen: function(model, *self._thaw_all(kinds, frozen)), function, kinds
+        )
 
     def drawing(self, parameters: dict[str, Sequence[Parameter]]) -> Model[Any]:
         """Return a copy of the model whose drawing hooks take frozen values. `parameters` is keyed by action."""

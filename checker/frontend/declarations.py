@@ -190,10 +190,12 @@ class _Reader:
 
     def _required(self, read: Callable[[], T]) -> T:
         """Return something without which reading cannot continue. If it is faulty, raise all errors so far."""
-        with self.errors.collect():
+        try:
             return read()
-        self.errors.raise_all()
-        raise AssertionError
+        except SpecError as error:
+            self.errors.add(error)
+            self.errors.raise_all()
+            raise
 
     def declaration(self) -> Declaration:
         constants = self._required(lambda: constants_in(self.cls, self.values, self.types, self.errors))

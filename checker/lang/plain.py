@@ -94,7 +94,7 @@ def python_class(cls: type[Any]) -> type[Any]:
     return _python_classes.get(cls, cls)
 
 
-copyreg.pickle(_RecordMeta, lambda cls: (record_class, (python_class(cls),)))
+copyreg.pickle(_RecordMeta, lambda cls: (cast(Any, record_class), (python_class(cls),)))
 copyreg.pickle(_TextMeta, lambda cls: (text_class, ([member.value for member in cast(Any, cls)],)))
 
 

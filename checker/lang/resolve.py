@@ -234,9 +234,9 @@ class Resolver:
         if use.seen is None or hint in use.seen.classes:
             raise self._unsupported_error(hint, use)
         self.infers = True
-        use = evolve(use, inferred=True)
+        classes, use = use.seen.classes, evolve(use, inferred=True)
         options = []
-        for cls in sorted(use.seen.classes, key=lambda cls: (cls.__qualname__, cls.__module__)):
+        for cls in sorted(classes, key=lambda cls: (cls.__qualname__, cls.__module__)):
             parameters = getattr(cls, "__parameters__", ())
             is_generic = parameters and cls is not Map
             options.append(
@@ -293,7 +293,7 @@ class Resolver:
     def _literal(self, values: tuple[Any, ...], use: _Use) -> FiniteType:
         options: list[FiniteType] = []
         for cls in dict.fromkeys(map(type, values)):
-            same = [value for value in values if type(value) is cls]
+            same: list[Any] = [value for value in values if type(value) is cls]
             if cls is str:
                 options.append(EnumType(text_class(same)))
             else:

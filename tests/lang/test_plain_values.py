@@ -172,7 +172,9 @@ class Everything(Model[Mixed]):
 
     @sometimes
     def filled(self, s: Mixed) -> bool:
-        return s.table == {2: None, 40: "*/"} and s.grid[True] == {"x": [], "y": [1]} and not s.grid[False]["y"]
+        return (
+            s.table == {2: None, 40: "*/"} and s.grid[True] == {"x": [], "y": [1]} and not s.grid[False]["y"]
+        )
 
 
 def test_every_plain_type_survives_freezing_and_pickling() -> None:
@@ -256,7 +258,9 @@ class Live(TwoPhase):
 
     @temporal
     def decides(self):
-        return eventually(taken(self.decide, "aborted") | taken(self.decide, where=lambda s, outcome: outcome > "b"))
+        return eventually(
+            taken(self.decide, "aborted") | taken(self.decide, where=lambda s, outcome: outcome > "b")
+        )
 
     @temporal
     def reaches(self, outcome: Literal["committed", "aborted"]):
@@ -278,7 +282,12 @@ class Live(TwoPhase):
 def test_formulas_and_mappings_see_python_values() -> None:
     result = run(Live(), keep_going=True)
     assert set(violated(result)) == {"reaches", "wrongly"}
-    assert {prop.name for prop in result.properties if prop.holds} == {"consistent", "decides", "ends", "as_decision"}
+    assert {prop.name for prop in result.properties if prop.holds} == {
+        "consistent",
+        "decides",
+        "ends",
+        "as_decision",
+    }
 
 
 class Logged(Commit):
