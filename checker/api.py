@@ -35,6 +35,7 @@ from checker.explore.options import (
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.symmetry.named_members import order_dependent_choices
+from checker.explore.twin.replay import replay_samples
 from checker.frontend.declarations import Declaration, declare
 from checker.lang.errors import SpecError
 from checker.lang.guesses import restart_if_outgrown
@@ -223,6 +224,7 @@ def prove(
     declaration = declare(model)
     lints = lint_warnings(declaration)
     _reject_order_dependence(declaration)
+    replay_samples(declaration)
     refuse_plain_types(declaration)  # TEMPORARY
     _widen_for_proof(declaration, Budget(WIDENING_STATES, timeout_s=timeout_s), stopped, any_size=any_size)
     selection = only_safety(

@@ -24,6 +24,7 @@ from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
 from checker.explore.symmetry.named_members import order_dependent_choices
+from checker.explore.twin.replay import replay_samples
 from checker.frontend.declarations import Declaration, declare, redeclare
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
@@ -69,6 +70,7 @@ def _check(declaration: Declaration, options: CheckOptions, start_meter: Callabl
         liveness=liveness_of(declaration, temporal, symmetry=options.symmetry, cut_loops=options.cut_loops),
     )
     with attach_error_trace(declaration, meter):
+        replay_samples(declaration, meter.poll)
         explored = explore(task)
     return build_result(
         declaration,

@@ -17,6 +17,7 @@ from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
+from checker.explore.twin.replay import replay_samples
 from checker.frontend.declarations import declare
 from checker.lang.model import Model, identify
 from checker.result.result import Result
@@ -44,6 +45,7 @@ class RandomBehaviours:
             "a finite random behaviour cannot refute it",
         )
         refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
+        replay_samples(declaration, meter.poll)
         task = Task(
             declaration=refined.declaration,
             properties=chosen.properties,

@@ -13,9 +13,14 @@ import inspect
 import random
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
 from contextvars import ContextVar
-from typing import Any, Protocol, TypeVar
+from enum import Enum
+from typing import Any, Protocol, TypeVar, cast
 
+from checker.lang.containers import class_of
+from checker.lang.introspection import is_record_class
+from checker.lang.plain import field_names
 from checker.lang.shared import Shared
+from checker.lang.values import Sort
 
 T = TypeVar("T")
 
@@ -97,8 +102,29 @@ def _remote(method: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[An
 
 
 def snapshot(value: T) -> T:
-    """Return a copy of a value that shares nothing mutable with it."""
-    return value if value is None or type(value) in (int, bool, str) else copy.deepcopy(value)
+    """Return a copy of a value that shares nothing mutable with it, and no part with another part.
+
+    An exception counts as immutable, because a state keeps only its class.
+    """
+    original: Any = value
+    if original is None or isinstance(original, int | str | Enum | Sort | frozenset | BaseException):
+        return value
+    cls = type(original)
+    if isinstance(original, tuple):
+        result: Any = tuple.__new__(cls, map(snapshot, original))
+    elif class_of(original) is list:
+        result = cls(map(snapshot, original))
+    elif class_of(original) is dict:
+        result = cls({key: snapshot(item) for key, item in dict.items(original)})
+        getattr(result, "__dict__", {}).update(getattr(original, "__dict__", {}))
+    elif is_record_class(cls):
+        result = copy.copy(original)
+        for name in field_names(cls):
+            if hasattr(original, name):
+                object.__setattr__(result, name, snapshot(getattr(original, name)))
+    else:
+        result = copy.deepcopy(original)
+    return cast(T, result)
 
 
 async def wait_until(condition: Callable[[], object], label: str = "") -> None:

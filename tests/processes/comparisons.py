@@ -12,7 +12,7 @@ from attrs import frozen
 
 from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
-from checker.explore.twin.replay import compare_path
+from checker.explore.twin.paths import compare_path
 from checker.frontend.declarations import Declaration, declare
 from checker.lang.guesses import restart_if_outgrown
 

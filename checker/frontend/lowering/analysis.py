@@ -210,8 +210,10 @@ class Analysis:
         operation, facts, at_start = self.operations[index], self._facts[index], point.kind == "start"
         if isinstance(operation, Wait):
             return bool(operation.point.label) and not at_start
-        if isinstance(operation, End) and operation.ends_tasks and self._builder.gathers:
-            return True
+        if isinstance(operation, End) and operation.failure:
+            # A crash could come first and let the process end normally, and its tasks could move until then.
+            has_tasks = operation.ends_tasks and bool(self._builder.gathers)
+            return has_tasks or "crashes" in self._builder.setting.faults
         if isinstance(operation, Stop):
             # A crash just before the end makes a process start again, and a crash after it does not.
             return self._end_is_visible if point.thread.gather is None else at_start

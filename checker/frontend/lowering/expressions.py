@@ -326,7 +326,8 @@ def target_names(node: Comprehension) -> list[str]:
 def _comprehension(b: Builder, node: Comprehension) -> Binding:
     if any(clause.is_async for clause in node.generators):
         return b.refuse("syntax", "`async for` is not supported", "Await the whole list in one call.", node)
-    awaits = any(isinstance(part, ast.Await) for part in ast.walk(node))
+    outside = set(ast.walk(node.generators[0].iter))  # Python evaluates it first, and only once
+    awaits = any(isinstance(part, ast.Await) and part not in outside for part in ast.walk(node))
     if isinstance(node, ast.GeneratorExp) and awaits:
         return b.refuse("syntax", "a generator expression cannot await", "Put it in square brackets.", node)
     if awaits and not isinstance(node, ast.GeneratorExp):
