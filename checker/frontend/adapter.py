@@ -17,13 +17,13 @@ from checker.frontend.lowering.lowered import GUARD, lowering_of
 from checker.frontend.parameters import Parameter
 from checker.lang import source
 from checker.lang.cluster import Cluster
-from checker.lang.containers import Iteration, seal
 from checker.lang.freezing import Freezing, Misfit, freeze, thaw
 from checker.lang.guesses import Observed
 from checker.lang.model import Model, constants_of
 from checker.lang.plain import is_mutable, python_class
 from checker.lang.records import evolve
 from checker.lang.resolve import Resolver
+from checker.lang.thawed import Iteration, seal
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, RecordType
 from checker.lang.values import Map, order

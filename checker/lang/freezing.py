@@ -10,15 +10,6 @@ from collections.abc import Callable
 from functools import cached_property
 from typing import Any
 
-from checker.lang.containers import (
-    Iteration,
-    ThawedDict,
-    ThawedFrozenSet,
-    ThawedSet,
-    class_of,
-    members_of,
-    seal,
-)
 from checker.lang.plain import (
     ABSENT,
     Text,
@@ -31,6 +22,15 @@ from checker.lang.plain import (
     python_class,
 )
 from checker.lang.shared import Each
+from checker.lang.thawed import (
+    Iteration,
+    ThawedDict,
+    ThawedFrozenSet,
+    ThawedSet,
+    class_of,
+    members_of,
+    seal,
+)
 from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     BagType,

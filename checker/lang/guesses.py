@@ -13,11 +13,11 @@ from typing import Any, ParamSpec, TypeVar
 from weakref import WeakKeyDictionary
 
 from checker.lang import source
-from checker.lang.containers import class_of, members_of
 from checker.lang.errors import SpecError
 from checker.lang.introspection import is_record_class
 from checker.lang.plain import field_names
 from checker.lang.shared import Each
+from checker.lang.thawed import class_of, members_of
 from checker.lang.types import MAX_STRINGS, Guess, IntType
 from checker.lang.values import Bag, Map
 

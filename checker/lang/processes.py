@@ -16,10 +16,10 @@ from contextvars import ContextVar
 from enum import Enum
 from typing import Any, Protocol, TypeVar, cast
 
-from checker.lang.containers import class_of
 from checker.lang.introspection import is_record_class
 from checker.lang.plain import field_names
 from checker.lang.shared import Shared
+from checker.lang.thawed import class_of
 from checker.lang.values import Sort
 
 T = TypeVar("T")

@@ -21,8 +21,8 @@ from checker.explore.twin.tasks import ControlledLoop, Pause, Thread
 from checker.explore.twin.values import checkpoint, walk
 from checker.frontend.lowering.lowered import Outcome, Process
 from checker.frontend.lowering.support import free_key
-from checker.lang.containers import ThawedFrozenSet
 from checker.lang.processes import Service, scheduler, serving, snapshot
+from checker.lang.thawed import ThawedFrozenSet
 
 
 class Blocked(BaseException):

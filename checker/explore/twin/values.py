@@ -6,9 +6,9 @@ from collections.abc import Callable, Hashable, Iterator
 from enum import Enum
 from typing import Any
 
-from checker.lang.containers import class_of, members_of
 from checker.lang.introspection import is_record_class
 from checker.lang.plain import field_names
+from checker.lang.thawed import class_of, members_of
 from checker.lang.values import Bag, Map, Sort
 
 _ATOMS = (int, str, type(None), Enum, Sort)
