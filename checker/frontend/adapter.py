@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from functools import cached_property, wraps
 from typing import Any, TypeVar
 
@@ -49,6 +49,7 @@ class Adapter:
         self.plain, self.guesses = plain, guesses
         self._model, self._state, self._types = model, state, types
         self._lowering = lowering_of(model)
+        self._may_widen = True
         self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
 
     def is_current(self) -> bool:
@@ -59,7 +60,20 @@ class Adapter:
         """Widen all guessed integers and sizes to their caps. Raises Outgrown if that changes a type."""
         assert self._types.guesses is not None
         self._types.guesses.saturate()
+        self.require_current()
+
+    def require_current(self) -> None:
+        """Raise Outgrown if a guess has been widened since the model was declared."""
         self._types.widen(None, Observed(), None)
+
+    @contextmanager
+    def without_widening(self) -> Iterator[None]:
+        """Treat guesses like explicit bounds in this block, because its states may be unreachable."""
+        before, self._may_widen = self._may_widen, False
+        try:
+            yield
+        finally:
+            self._may_widen = before
 
     # -- values --
 
@@ -76,12 +90,14 @@ class Adapter:
 
     def widen_state(self, value: Any, *, initial: bool = False) -> None:
         """Raise Outgrown if a Python state has outgrown a guess."""
-        self._types.widen(value, Observed(), None if initial else value, given=initial)
+        if self._may_widen:
+            self._types.widen(value, Observed(), None if initial else value, given=initial)
 
     def widen_argument(self, parameter: Parameter, value: Any, state: Any) -> None:
         """Raise Outgrown if a Python value in a parameter's domain has outgrown a guess. `state` is frozen."""
-        frontier = None if state is None else thaw(self._state, state)
-        self._types.widen(value, parameter.observed or Observed(), frontier)
+        if self._may_widen:
+            frontier = None if state is None else thaw(self._state, state)
+            self._types.widen(value, parameter.observed or Observed(), frontier)
 
     @staticmethod
     def _freeze(kind: FiniteType, value: Any, freezing: Freezing, widen: Callable[[], None]) -> Any:

@@ -475,6 +475,8 @@ def _format_capacity(capacity: int | None) -> str:
 def _format_origin(text: str, guess: Guess, marker: str) -> str:
     if guess is Guess.CAPPED:
         return f" (the default limit; to change it, write Annotated[..., {marker}])"
+    if guess is Guess.OPEN:
+        return f" (a guess; to change it, write Annotated[..., {marker}])"
     return f" ({text})" if text else ""
 
 
