@@ -137,8 +137,9 @@ def _combine(b: Builder, left: Binding, operator: str, node: ast.expr) -> Bindin
     if is_number or b.is_constant(first) or isinstance(getattr(right, "value", None), float):
         return Value(f"({first.code} {operator} {second.code})")
     second = b.spill(second) if b.catchable(second.code) else second
-    # A part of the state that is updated in place stays the same object.
-    b.emit(Do(() if first.path else (first.code,), code=f"{first.code} {operator}= {second.code}"))
+    # A part of the state that is updated in place stays the same object. So does whatever a list can be added to.
+    is_in_place = first.path or (operator == "+" and isinstance(node, ast.List | ast.ListComp))
+    b.emit(Do(() if is_in_place else (first.code,), code=f"{first.code} {operator}= {second.code}"))
     return first
 
 
