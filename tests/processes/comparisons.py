@@ -36,7 +36,7 @@ def load(text: str, folder: Any) -> ModuleType:
     linecache.checkcache(str(path))
     module.__file__ = str(path)
     sys.modules[module.__name__] = module
-    exec(compile(HEADER + text, str(path), "exec", dont_inherit=True), vars(module))  # noqa: S102
+    exec(compile(HEADER + text, str(path), "exec", dont_inherit=True), vars(module))
     return module
 
 

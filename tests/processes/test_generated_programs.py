@@ -47,7 +47,11 @@ def observations(graph):
     return (
         {shared(state) for state in graph.moves},
         {shared(state) for state in graph.moves if system.final(state)},
-        {(shared(state), getattr(state.main, "reason", None) is None) for state in graph.moves if not graph.moves[state]},
+        {
+            (shared(state), getattr(state.main, "reason", None) is None)
+            for state in graph.moves
+            if not graph.moves[state]
+        },
     )
 
 

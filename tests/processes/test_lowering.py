@@ -7,11 +7,13 @@ from textwrap import indent
 import pytest
 
 from checker.api import check
+from checker.explore.symmetry.named_members import order_dependent_choices
 from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
+from checker.result.result import Evidence
 from tests.processes.comparisons import HEADER, compare_everywhere, load, state_graph
 
-DESIGNS = '''
+DESIGNS = """
 from typing import Annotated
 from quorate import Between
 
@@ -135,7 +137,11 @@ class Cache(Model[Tiers]):
     @always
     def is_fresh(self, s):
         return s.entry.invalidations < s.register.number or s.entry.copy in (None, s.register.number)
-'''
+"""
+
+
+def violated(result):
+    return [prop.name for prop in result.properties if prop.verdict.evidence is Evidence.VIOLATED]
 
 
 @pytest.mark.slow
@@ -150,7 +156,7 @@ def test_a_design_has_the_states_of_its_version_in_tla(name, counts, tmp_path):
 
 def test_a_reply_that_writes_shared_state_is_a_step_of_its_own(tmp_path):
     result = check(load(DESIGNS, tmp_path).Memo(), engine="python")
-    assert [prop.name for prop in result.properties if not prop.holds] == ["is_current"]
+    assert violated(result) == ["is_current"]
 
 
 # -- production code --
@@ -252,8 +258,9 @@ class Users(Model[State]):
 def test_a_repository_that_knows_nothing_of_the_checker(bug, tmp_path):
     module = load(REPOSITORY, tmp_path)
     module.BUG = bug
-    result = check(module.Users(), engine="python")
-    assert [prop.name for prop in result.properties if not prop.holds] == (["nothing_is_stale"] if bug else [])
+    result = check(module.Users(timeouts=int(bug in (None, "timeout_skips_invalidate"))), engine="python")
+    assert result.holds == (bug is None)
+    assert violated(result) == (["nothing_is_stale"] if bug else [])
 
 
 # -- single processes --
@@ -357,16 +364,40 @@ s.n = choose([None, 1]) or 2
 """,
     "an empty choice after another": "await step()\ns.n = choose([0, 1])\ns.n = choose(range(s.n))",
     "a list that grows in place keeps its other name": "a = b = [1]\na += [2]\nawait step()\na.pop()\ns.n = len(b)",
+    "two names that are rebound together": "a = [1]\nb = a\nif await s.db.get() == 0:\n    a = b = [2]\nawait step()\na.pop()\ns.n = len(b)",
     "an await as the iterable of a generator": "s.n = sum(k for k in range(await s.db.get() + 2))",
 }
 
 
-@pytest.mark.slow
+@pytest.mark.parametrize(
+    "faults", [pytest.param(False, marks=pytest.mark.slow), pytest.param(True, marks=pytest.mark.full)]
+)
 @pytest.mark.parametrize("case", ACCEPTED)
-def test_code_means_what_it_does_in_cpython(case, tmp_path):
-    graph = state_graph(load(SURROUNDINGS + indent(ACCEPTED[case], " " * 8), tmp_path).Spec())
+def test_code_means_what_it_does_in_cpython(case, faults, tmp_path):
+    """Without `faults`, a case has only those that it is about."""
+    timeouts = 2 if faults else ACCEPTED[case].lower().count("timeout") + ("wait_for" in ACCEPTED[case])
+    spec = load(SURROUNDINGS + indent(ACCEPTED[case], " " * 8), tmp_path).Spec
+    graph = state_graph(spec(timeouts=timeouts, late=faults or "late" in case))
     assert graph.is_complete
     compare_everywhere(graph)
+
+
+@pytest.mark.parametrize(
+    ("body", "depends"),
+    [
+        ("await asyncio.gather(*(visit(s, node) for node in self.every(Node)))", False),
+        ("for node in self.every(Node):\n    last = node\nawait visit(s, last)", True),
+    ],
+)
+def test_only_a_loop_that_keeps_an_item_depends_on_its_order(body, depends, tmp_path):
+    text = "async def visit(s, node):\n    await step()\n    s.n = int(node is None)\n" + SURROUNDINGS
+    model = load(text + indent(body, " " * 8), tmp_path).Spec(timeouts=0)
+    assert bool(order_dependent_choices(declare(model))) == depends
+
+
+def test_a_random_delay_is_accepted_beside_an_initial_method(tmp_path):
+    body = "        await asyncio.sleep(random.random())\n\n    @initial\n    def setup(self, s):\n        s.n = 1\n"
+    assert check(load("from quorate import initial\n" + SURROUNDINGS + body, tmp_path).Spec()).holds
 
 
 REFUSED = """
@@ -393,10 +424,10 @@ for name in {"a", "b"}:  # order
     await step()
 later = asyncio.gather(s.db.get())  # gather
 await asyncio.wait_for(asyncio.gather(tidy(s)), 1)  # gather
-async with asyncio.timeout(1):
+async with asyncio.timeout(1):  # exception
     with suppress(asyncio.CancelledError):
         await step()
-    await step()  # exception
+    await step()
 """
 
 
@@ -412,7 +443,9 @@ def problems_of(text, name, folder):
 
 
 def test_one_run_reports_every_refusal_at_its_line(tmp_path):
-    expected = {(line.strip(), f"process/{line.split('# ')[1]}") for line in REFUSED.splitlines() if "#" in line}
+    expected = {
+        (line.strip(), f"process/{line.split('# ')[1]}") for line in REFUSED.splitlines() if "#" in line
+    }
     expected |= {
         ("await step()  # in a service", "process/service"),
         ("await descend(store)  # recursive", "process/recursion"),

@@ -171,7 +171,8 @@ class Counts(Model[State]):
 
 
 @pytest.mark.parametrize(
-    ("name", "code", "text"), [("Logs", "process/raised", "KeyError"), ("Counts", "process/global", "TICKETS")]
+    ("name", "code", "text"),
+    [("Logs", "process/raised", "KeyError"), ("Counts", "process/global", "TICKETS")],
 )
 def test_a_known_limit_is_a_mistake_in_the_spec(name, code, text, tmp_path):
     module = load(LIMITS, tmp_path)

@@ -12,6 +12,8 @@ only one item matches. Only the sampling in `validation` can test whether that i
 from __future__ import annotations
 
 import ast
+import copy
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from opcode import opmap
 from types import CodeType, FunctionType
@@ -30,6 +32,8 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
+
+Definition = source.Definition | ast.Lambda
 
 BY_KEY = {"min", "max", "sorted"}
 """Functions that break ties between equal keys by input order."""
@@ -70,11 +74,47 @@ def find_order_choices(function: FunctionType, fields: Mapping[str, Types]) -> I
                 code.co_firstlineno,
             )
         return
+    if source.is_generated(code.co_filename):
+        definition = _without_copied_items(definition)
     reader = _OrderAnalysis(fields, definition)
     for node in ast.walk(definition):
         description = reader.describe_choice(node) or reader.describe_position_use(node)
         if description is not None:
             yield description, getattr(node, "lineno", code.co_firstlineno)
+
+
+def _without_copied_items(definition: Definition) -> Definition:
+    """Return a generated step in which each loop uses its variable directly, as the user's code does.
+
+    The lowering copies the variable to the user's name for it, and to the parameters of inlined calls. A copy that
+    is read after the loop stays, because it does keep the last item. So does a variable that has other values too.
+    """
+    definition = copy.deepcopy(definition)
+    loops = [node for node in ast.walk(definition) if isinstance(node, ast.For)]
+    for item in {loop.target.id for loop in loops if isinstance(loop.target, ast.Name)}:
+        inside = [node for loop in loops if _is_name(loop.target, item) for node in ast.walk(loop)]
+        outside = set(ast.walk(definition)).difference(inside)
+        escaping = {node.id for node in outside if isinstance(node, ast.Name)}
+        stores = [node for node in inside if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)]
+        escaping |= {
+            name
+            for name, count in Counter(node.id for node in stores).items()
+            if count > sum(node.id == item for node in stores)
+        }
+        copies = {item}
+        for node in sorted(
+            (node for node in inside if isinstance(node, ast.Assign)), key=lambda node: node.lineno
+        ):
+            match node:
+                case ast.Assign([ast.Name(name)], ast.Name(value)) if (
+                    value in copies and name not in escaping
+                ):
+                    copies.add(name)
+                    node.value = ast.Constant(None)
+        for part in inside:
+            if isinstance(part, ast.Name) and part.id in copies:
+                part.id = item
+    return definition
 
 
 def _may_choose(code: CodeType) -> bool:

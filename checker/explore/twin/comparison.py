@@ -15,9 +15,9 @@ from functools import lru_cache
 from types import FrameType
 from typing import Any
 
-from checker.display.show import call as format_call
 from checker.explore.exploration import Move
 from checker.explore.reference.faults import describe_exception
+from checker.explore.reference.system import ReferenceSystem
 from checker.explore.twin.execution import Address, Blocked, Call, Execution, Instance, RealMove
 from checker.explore.twin.records import Named, ReplayedStep
 from checker.explore.twin.tasks import Thread
@@ -315,11 +315,9 @@ class Twin:
         return SpecError(code, what, why=why, instead=instead, at=self._at, notes=[self._steps()])
 
     def _steps(self) -> str:
-        lines = ["Steps to this state:"]
+        system, lines = ReferenceSystem(self.declaration), ["Steps to this state:"]
         for number, move in enumerate(self._history, start=1):
-            action = self.declaration.actions[move.action or 0]
-            names = [parameter.name for parameter in action.parameters]
-            lines.append(f"{number}. {format_call(action.name, zip(names, move.arguments, strict=True))}")
+            lines.append(f"{number}. {system.describe(move.action or 0, move.arguments)}")
         return "\n".join(lines) if self._history else "This is an initial state."
 
 

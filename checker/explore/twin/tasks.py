@@ -179,7 +179,9 @@ class ControlledLoop(asyncio.SelectorEventLoop):
         except BaseException as raised:
             if thread.coroutines[0] is coroutine:
                 thread.error = raised
-                self.errors += [raised] * (isinstance(raised, Exception) and not isinstance(raised, TimeoutError))
+                self.errors += [raised] * (
+                    isinstance(raised, Exception) and not isinstance(raised, TimeoutError)
+                )
             raise
         finally:
             thread.coroutines.remove(coroutine)

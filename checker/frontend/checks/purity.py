@@ -7,6 +7,7 @@ this rule looks for such calls in the code of each marked method, and in the met
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from inspect import iscoroutinefunction
 from itertools import islice
 from types import FunctionType, ModuleType
 from typing import Any
@@ -94,6 +95,8 @@ class _PurityWalker(Walker):
         assert isinstance(namespace, type)
         owners = namespace.__mro__ if namespace is self._model else user_classes(namespace)
         methods = [method for owner in owners if (method := unwrap(vars(owner).get(name)))]
+        # Only a process can run a coroutine. The state has a field with the name of each process.
+        methods = [method for method in methods if not iscoroutinefunction(method)]
         return methods[:1] if namespace is self._model else methods  # a variant may replace an impure method
 
     def visit(self, value: Any, origin: Origin) -> None:
@@ -132,7 +135,7 @@ def external_reads(function: FunctionType) -> Iterator[ExternalRead]:
             continue
         for depth in range(len(reference.path) + 1):
             value = getattr(value, reference.path[depth - 1], None) if depth else value
-            if not isinstance(value, ModuleType) and (what := _describe_impurity(value)):
+            if not isinstance(value, ModuleType) and (what := describe_impurity(value)):
                 yield ExternalRead(
                     what, ".".join((reference.name, *reference.path[:depth])), reference.location(depth)
                 )
@@ -143,10 +146,10 @@ def _is_suspect(value: Any) -> bool:
     """True if a global, or one of its attributes, may read something outside the model."""
     if isinstance(value, ModuleType):
         return value.__name__ in _MODULES or value.__name__ in ("datetime", "uuid", "numpy")
-    return _describe_impurity(value) != "" or getattr(value, "__module__", None) == "datetime"
+    return describe_impurity(value) != "" or getattr(value, "__module__", None) == "datetime"
 
 
-def _describe_impurity(value: Any) -> str:
+def describe_impurity(value: Any) -> str:
     """Describe the external input that a function or object reads; return "" if it reads none."""
     owner = getattr(value, "__self__", None)
     module = getattr(value, "__module__", None)

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import ast
 import re
+from collections.abc import Hashable, Mapping
 from functools import cache
 
 from attrs import frozen
@@ -155,26 +156,23 @@ class Analysis:
                 after = self._transfer(index, facts[index])
                 for successor in self.graph.successors(index):
                     old = facts.get(successor)
-                    new = after if old is None else {n: f for n, f in old.items() if after.get(n) == f}
-                    changed |= old is None or len(new) < len(old)
-                    facts[successor] = new
+                    facts[successor] = after if old is None else _meet(old, after)
+                    changed |= facts[successor] != old
         return facts
 
     def _transfer(self, index: int, before: Facts) -> Facts:
         operation = self.operations[index]
         if not (written := writes(operation)):
             return before
-        after = {
-            name: fact
-            for name, fact in before.items()
-            if name in self._live[index] and name not in written and fact.variables.isdisjoint(written)
-        }
+        kept = self._live[index].difference(written)
+        places = {n: f for n, f in before.items() if f.path is not None and n in kept}
+        objects = {name: same for name, same in _objects(before).items() if name in kept}
         if isinstance(operation, Assign) and (fact := self._fact(operation, before)):
-            if operation.variable not in fact.variables:
-                after[operation.variable] = fact
-            elif fact.code == operation.variable:  # it gets its own value back
-                return before
-        return after
+            if fact.path is not None:
+                places[operation.variable] = fact
+            else:
+                objects |= dict.fromkeys({operation.variable} | ({operation.code} & kept), fact.code)
+        return {n: f for n, f in places.items() if f.variables.isdisjoint(written)} | _aliases(objects)
 
     def _fact(self, assignment: Assign, facts: Facts) -> Fact | None:
         code, value = assignment.code, assignment.value
@@ -227,6 +225,27 @@ class Analysis:
 
     def _reads_place(self, index: int) -> bool:
         return bool(self._places(index, frozenset(self._reads[index])))
+
+
+def _objects(facts: Facts) -> dict[str, str]:
+    """Map each variable that has an alias to the representative of its object."""
+    aliases = {name: fact.code for name, fact in facts.items() if fact.path is None}
+    return aliases | {same: same for same in aliases.values()}
+
+
+def _aliases(objects: Mapping[str, Hashable]) -> Facts:
+    """Return the facts that variables with equal keys are one object. The first by name represents it."""
+    first = {objects[name]: name for name in sorted(objects, reverse=True)}
+    return {
+        name: Fact(first[key], frozenset({first[key]})) for name, key in objects.items() if first[key] != name
+    }
+
+
+def _meet(one: Facts, other: Facts) -> Facts:
+    """Return the facts that hold on both of two paths."""
+    left, right = _objects(one), _objects(other)
+    places = {name: fact for name, fact in one.items() if fact.path is not None and other.get(name) == fact}
+    return places | _aliases({name: (left[name], right[name]) for name in left.keys() & right.keys()})
 
 
 @cache

@@ -12,7 +12,7 @@ from collections.abc import Callable, Sequence
 from types import FunctionType, MappingProxyType
 from typing import Any, TypeVar
 
-from checker.frontend.checks.purity import _describe_impurity as describe_impurity  # TEMPORARY
+from checker.frontend.checks.purity import describe_impurity
 from checker.frontend.lowering.bindings import (
     INVALID,
     NONE,

@@ -151,7 +151,11 @@ def iteration_over(b: Builder, node: ast.expr, body: list[ast.stmt]) -> Iteratio
     if isinstance(items, Group | Invalid):
         return items
     is_converted = isinstance(node, ast.Call) and static_callee(b, node.func) in (set, frozenset)
-    if is_converted or isinstance(node, ast.Set | ast.SetComp) or isinstance(getattr(items, "value", 0), set | frozenset):
+    if (
+        is_converted
+        or isinstance(node, ast.Set | ast.SetComp)
+        or isinstance(getattr(items, "value", 0), set | frozenset)
+    ):
         instead = "Iterate over a list, over sorted(...), or over any_order(...) to check every order."
         return b.refuse("order", "this set has no order", instead, node)
     if isinstance(items, Known) and isinstance(items.value, type | dict | str):

@@ -88,9 +88,10 @@ def _verify_bindings(b: Builder, graph: Graph) -> None:
         if INVALID in bindings or (len(bindings) == 1 and None not in reaching):
             continue
         if slot.name == EXPIRED:
+            (b.at,) = slot.sites
             b.refuse(
                 "exception",
-                "this await can be reached after the cancellation by a timeout was suppressed",
+                "the code inside this timeout suppresses its cancellation, and then awaits again",
                 "Let `CancelledError` propagate: catch `Exception`, or end the handler with `raise`.",
                 why="The timeout would never raise `TimeoutError`, and could not expire again.",
             )
