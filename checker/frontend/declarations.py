@@ -139,10 +139,14 @@ def redeclare(declaration: Declaration) -> Declaration:
 
 
 def written_types(model: Model[Any]) -> tuple[FiniteType, ...]:
-    """Return the types of the state and of all parameters, as far as the spec writes them: with blank guesses."""
+    """Return the types of the state and of all parameters, as far as the spec writes them: with blank guesses.
+
+    The steps of processes are left out, because which of them exist depends on the fault constants.
+    """
     errors = Errors()
     declaration = _Reader(_lowered(model, errors), errors, Guesses()).declaration()
-    steps = (*declaration.initial, *declaration.actions)
+    generated = lowering.steps if (lowering := lowering_of(declaration.model)) else {}
+    steps = [step for step in (*declaration.initial, *declaration.actions) if step.name not in generated]
     return declaration.state, *(parameter.type for step in steps for parameter in step.parameters)
 
 
