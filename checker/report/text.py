@@ -266,9 +266,9 @@ def _actions(result: Result) -> Table:
         bool(result.violated) or result.stopped is not None
     )
     for action in result.actions:
-        never = action.taken == 0
+        never = action.taken == 0 and not action.optional
         table.add_row(
-            Text(action.name, _OPEN if never else ""),
+            Text(action.title or action.name, _OPEN if never else ""),
             f"{action.taken:,}",
             f"{action.added:,}",
             Text(("not taken so far" if early else "NEVER TAKEN") if never else "", "bold yellow"),

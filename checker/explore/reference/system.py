@@ -8,6 +8,7 @@ action's result, and reruns actions (always at first, then on a sample) to detec
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import cached_property
 from random import Random
 
 from attrs import evolve
@@ -18,6 +19,7 @@ from checker.explore.reference.validity import checker_of
 from checker.explore.reference.witnesses import ALWAYS_TWICE, SAMPLE_MASK, Enumerator, Witnesses
 from checker.explore.system import Arguments, OutOfBudget, Predicate, State, Transition
 from checker.frontend.declarations import Action, Declaration, Property
+from checker.frontend.process_view import ProcessView
 from checker.lang.errors import SpecError
 from checker.lang.types import Fault
 
@@ -226,10 +228,17 @@ class ReferenceSystem:
 
     # -- errors --
 
+    @cached_property
+    def processes(self) -> ProcessView:
+        """The processes of the model, for messages."""
+        return ProcessView(self.declaration)
+
     def describe(self, action: int, arguments: Arguments) -> str:
         """Format an action call for display. A negative index denotes an initial state."""
         if action < 0:
             return "an initial state"
+        if self.action_names[action] in self.processes.steps:
+            return self.processes.describe(self.action_names[action], arguments)
         names = self.parameter_names[action]
         return call(self.action_names[action], list(zip(names, arguments, strict=True)))
 
