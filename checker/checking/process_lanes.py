@@ -73,8 +73,8 @@ def _narrate(
     """Describe a step of a process. Without a replay, there are no arguments and results of calls to show."""
     taken, arguments = view.steps[step.action or ""], [value for _, value in step.arguments]
     instance, start = view.instance_of(taken, arguments), taken.start
-    made = replayed and replayed.call
-    own, service = Lane(instance.name), made and _service_of(made, services)
+    made = replayed.call if replayed else None
+    own, service = Lane(instance.name), _service_of(made, services) if made else None
     parts = [_format_call(taken, made, service) if made else _format_wait(taken), FAULTS.get(taken.outcome)]
     label = ", ".join(filter(None, [*parts, *details_of(taken, arguments)]))
     if service is None or start is None or taken.outcome in (Outcome.LOST, Outcome.EXPIRES):
@@ -83,10 +83,9 @@ def _narrate(
         event = Event(own, label, service) if start.kind == "reply" else Event(service, label, own)
     line = start and f"{format_place(start.at)}  {linecache.getline(start.at.file, start.at.line).strip()}"
     frame = instance.read(step.state, taken.process.field)
+    end, values = view.awaits.get(type(frame)), tuple(view.locals_of(frame))
     if replayed is not None and replayed.end is not None:
         end, values = replayed.end, replayed.locals
-    else:
-        end, values = view.awaits.get(type(frame)), tuple(view.locals_of(frame))
     if taken.outcome in (Outcome.LATE, Outcome.DROPPED):
         after = ""
     elif start is not None and start.gather is not None and not (replayed and replayed.end):

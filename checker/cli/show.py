@@ -63,18 +63,25 @@ def run(*, spec: str, constants: tuple[str, ...], graph: str | None) -> None:
 
 def draw(declaration: Declaration, file: str) -> None:
     """Write the state graph to an SVG file. Raises UsageError if the model has too many states."""
+    from attrs import evolve
+
     from checker.cli.report_files import write_file
+    from checker.frontend.declarations import redeclare
+    from checker.frontend.process_view import ProcessView
+    from checker.lang.guesses import restart_if_outgrown
     from checker.report.state_graph import render
     from checker.surveys.state_graph import MAX_STATES, state_graph
 
-    graph = state_graph(declaration)
+    graph = restart_if_outgrown(lambda: state_graph(redeclare(declaration)))()
     if graph is None:
         constants = ", ".join(f"{constant.name}={constant.value}" for constant in declaration.constants)
         raise click.UsageError(
             f"--graph draws at most {MAX_STATES} states, and {declaration.name} has more with {constants}: "
             "choose smaller constants with -c"
         )
-    write_file(file, render(graph))
+    view = ProcessView(redeclare(declaration))
+    nodes = tuple(evolve(node, state=view.visible(node.state)) for node in graph.nodes)
+    write_file(file, render(evolve(graph, nodes=nodes)))
     click.echo(f"{len(graph.nodes)} states and {len(graph.steps)} steps are in {file}", err=True)
 
 
@@ -117,7 +124,8 @@ def build_sections(declaration: Declaration) -> list[Section]:
 def _format_type(kind: FiniteType) -> str:
     """Format a type. A plain collection is written as in an annotation."""
     from checker.frontend.declarations import describe
-    from checker.lang.plain import is_plain
+    from checker.lang import freezing
+    from checker.lang.plain import is_guessed, is_plain
     from checker.lang.types import MapType, SeqType, SetType
     from checker.result.codec import entry_type
 
@@ -125,7 +133,7 @@ def _format_type(kind: FiniteType) -> str:
         return f"{describe(kind)}[{_format_type(kind.key)}, {_format_type(entry_type(kind))}]"
     if isinstance(kind, SeqType | SetType) and is_plain(kind):
         return f"{describe(kind)}[{_format_type(kind.item)}]"
-    return describe(kind)
+    return freezing.describe(kind) if is_guessed(kind) else describe(kind)
 
 
 def _format_signature(declared: Action | Temporal) -> str:

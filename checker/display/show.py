@@ -14,10 +14,10 @@ from typing import Any
 
 import attrs
 
-from checker.lang.containers import class_of, members_of
 from checker.lang.introspection import is_named_tuple
 from checker.lang.plain import ABSENT, build, field_names, is_plain
 from checker.lang.shared import Shared
+from checker.lang.thawed import class_of, members_of
 from checker.lang.types import (
     BagType,
     FiniteType,

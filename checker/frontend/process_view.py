@@ -71,7 +71,7 @@ class ProcessView:
     def visible(self, state: Any) -> Any:
         """Return a frozen state for display: without generated fields, and with its lists marked."""
         kind = self.state_type
-        if self.lowering is not None:
+        if self.lowering is not None and type(state) is self._declaration.state.cls:
             state = build(kind.cls, {name: getattr(state, name) for name, _ in kind.fields})
         return mark_lists(state, kind)
 

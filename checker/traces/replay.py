@@ -211,9 +211,10 @@ class _Replayer:
         """Return the differences between two states, including where each process is."""
         view = self.system.processes
         places = [
-            Change(one.name, *(PartialText("; ".join(lines)) for lines in pair))
+            Change(one.name, PartialText(pair[0]), PartialText(pair[1]))
             for one in view.instances
-            if (pair := [view.whereabouts(state, [one]) for state in (recorded, actual)])[0] != pair[1]
+            if (pair := ["; ".join(view.whereabouts(state, [one])) for state in (recorded, actual)])[0]
+            != pair[1]
         ]
         differences = (*changes(view.visible(recorded), view.visible(actual)), *places)
         return differences or tuple(changes(recorded, actual))

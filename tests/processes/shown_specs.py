@@ -1,8 +1,10 @@
 """Small specs with plain values and processes, for the tests of reports and of the tools that read traces."""
+# ruff: noqa: RUF012 - `Shared` copies its defaults
 
 import asyncio
 
 from checker.lang import (
+    Formula,
     Model,
     Service,
     Shared,
@@ -13,9 +15,11 @@ from checker.lang import (
     at_end,
     choose,
     each,
+    eventually,
     frozen,
     process,
     step,
+    temporal,
     until,
 )
 
@@ -122,6 +126,25 @@ class Waiting(Model[Stored]):
     async def waiter(self, s: Stored) -> None:
         wanted = await s.store.get() + 1
         await until(lambda: s.store.value == wanted)
+
+
+@frozen
+class Starving(Model[Stored]):
+    @process(fair=True)
+    async def waiter(self, s: Stored) -> None:
+        while await s.store.get() == 0:
+            await step("again")
+
+    @temporal
+    def value_changes(self) -> Formula[Stored]:
+        return eventually(lambda s: s.store.value == 1)
+
+
+@frozen
+class Dividing(Model[Stored]):
+    @process()
+    async def waiter(self, s: Stored) -> None:
+        await s.store.put(1 // await s.store.get())
 
 
 @frozen

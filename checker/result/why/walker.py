@@ -89,7 +89,7 @@ def walk(function: Callable[..., Any], arguments: tuple[Any, ...], depth: int = 
     """Interpret a call of `function`; return None if its source is unavailable or cannot be interpreted."""
     function, arguments = call_as_written(function, arguments)
     definition = source.function_node(function)
-    if definition is None:
+    if definition is None or source.is_generated(function.__code__.co_filename):
         return None
     node = definition[1]
     try:
