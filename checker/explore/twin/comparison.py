@@ -102,7 +102,7 @@ class Twin:
         point = self.lowering.awaits.get(
             type(self._frames(self.real.instances[move.instance]).get(move.address))
         )
-        return point and point.at
+        return point.at if point else None
 
     def follow(self, move: Move) -> ReplayedStep | None:
         """Take a step of the model, and compare the states. Return None for one of the user's own actions."""
@@ -112,7 +112,7 @@ class Twin:
             self._run_action(move)
             return None
         real_move, choices = self.translate(step, move)
-        instance, self._at = self.real.instances[real_move.instance], step.start and step.start.at
+        instance, self._at = self.real.instances[real_move.instance], step.start.at if step.start else None
         if real_move not in self.real.moves():
             raise self.mismatch("the real coroutines cannot take this step")
         self.expected = thaw(self.declaration.state, move.state)
@@ -123,7 +123,7 @@ class Twin:
         values = () if end is None else self._locals(instance.threads[real_move.address], end)
         identity = instance.identity[0] if instance.identity else None
         return ReplayedStep(
-            step, identity, real_move.address.task, call and call.record, end, snapshot(values)
+            step, identity, real_move.address.task, call.record if call else None, end, snapshot(values)
         )
 
     def _run_action(self, move: Move) -> None:
@@ -192,7 +192,7 @@ class Twin:
         self, thread: Thread, join: Join, frame: Any, frames: dict[Address, Any]
     ) -> dict[Address, Thread]:
         """Match the tasks that a thread has just started, in their order, with the keys that the model gave them."""
-        group, over = (join.field, getattr(frame, join.group)), join.over
+        group, over = (join.field, getattr(frame, join.group)), join.over or ()
         addresses = {at.task: at for at in frames if (at.field, at.group) == group}
         orders = (
             part

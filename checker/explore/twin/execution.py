@@ -149,7 +149,8 @@ class Execution:
         """Take a move, and return the call at which it began. Raises Blocked, after which no move is possible."""
         instance, outcome = self.instances[move.instance], move.outcome
         if outcome is Outcome.CRASH:
-            return self._crash(instance)
+            self._crash(instance)
+            return None
         if outcome in (Outcome.LATE, Outcome.DROPPED):
             call = instance.late.pop(move.address)
             if outcome is Outcome.LATE:

@@ -80,7 +80,8 @@ def _other_choices(
 
 def _require_blocked(twin: Twin, move: RealMove, choices: list[Any]) -> list[list[Any]]:
     """Try a move that the model lacks. If it needs one more choice, return the sequences that remain to be tried."""
-    pending, longer = choices[::-1], []
+    pending = choices[::-1]
+    longer: list[list[Any]] = []
 
     def decide(options: Collection[Any]) -> Any:
         if list(options) == [None]:

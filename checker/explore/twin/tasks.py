@@ -83,7 +83,7 @@ class ControlledLoop(asyncio.SelectorEventLoop):
     """An event loop without a clock. `mover` is the thread whose step is being taken, and `errors` have ended tasks."""
 
     def __init__(self) -> None:
-        self.errors: list[BaseException] = []
+        self.errors: list[Exception] = []
         self._is_busy = False
         self._current = self.mover = Thread()
         self._tasks: list[asyncio.Task[Any]] = []
@@ -97,9 +97,9 @@ class ControlledLoop(asyncio.SelectorEventLoop):
         self._is_busy = True
         return super().call_soon(*arguments, **keywords)
 
-    def call_at(
+    def call_at(  # type: ignore[override]
         self, when: float, callback: Any, *arguments: Any, context: Any = None
-    ) -> asyncio.TimerHandle:  # type: ignore[override]
+    ) -> asyncio.TimerHandle:
         """Give the running thread a timer, which only `expire` fires."""
         handle = asyncio.TimerHandle(when, callback, arguments, self, context)
         self._current.timers.append((handle, lambda: callback(*arguments)))
@@ -158,7 +158,7 @@ class ControlledLoop(asyncio.SelectorEventLoop):
                 break
         for task in pending:
             with suppress(RuntimeError):  # it ignores the cancellation
-                task.get_coro().close()  # type: ignore[union-attr]
+                task.get_coro().close()
         super().close()
 
     # -- the driver --
@@ -179,9 +179,8 @@ class ControlledLoop(asyncio.SelectorEventLoop):
         except BaseException as raised:
             if thread.coroutines[0] is coroutine:
                 thread.error = raised
-                self.errors += [raised] * (
-                    isinstance(raised, Exception) and not isinstance(raised, TimeoutError)
-                )
+                if isinstance(raised, Exception) and not isinstance(raised, TimeoutError):
+                    self.errors.append(raised)
             raise
         finally:
             thread.coroutines.remove(coroutine)

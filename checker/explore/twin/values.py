@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterator
+from collections.abc import Callable, Iterator
 from enum import Enum
 from typing import Any
 
@@ -27,7 +27,7 @@ def _parts(value: Any) -> list[tuple[Any, Any]]:
     return [(name, getattr(value, name, None)) for name in field_names(type(value))]
 
 
-def fingerprint(value: Any) -> Hashable:
+def fingerprint(value: Any) -> tuple[Any, Any]:
     """Return a key that is equal for two values exactly if a state cannot tell them apart."""
     cls = class_of(value)
     if isinstance(value, _ATOMS):
