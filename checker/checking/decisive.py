@@ -32,7 +32,7 @@ from checker.result.trace import Decisive
 MAX_VALUE_LENGTH = 100
 """Maximum length of a value in a message, in characters."""
 
-MAX_STATES = 1_000
+MAX_STATES = 300
 """Maximum number of states of a correct protocol with processes to enumerate."""
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import subprocess
+import sys
 from collections.abc import Callable
 from pathlib import Path
 
@@ -201,6 +202,10 @@ def test_a_revision_has_its_own_production_code(
     monkeypatch.chdir(tmp_path)
     for command in ("init -q", "add .", "-c user.name=a -c user.email=a@example.com commit -qm first"):
         subprocess.run(["git", *command.split()], check=True)
+    unchanged = subprocess.run(
+        [sys.executable, "-m", "checker", "diff", "HEAD"], capture_output=True, check=False
+    )
+    assert unchanged.returncode == 0, unchanged.stderr
     write("counter_client.py", CLIENT, "old + 1):", "old + 1) or True:")
     assert [prop.name for prop in compare("HEAD:spec.py", "spec.py").lost] == ["none_is_lost"]
 
