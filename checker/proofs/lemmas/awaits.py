@@ -31,7 +31,9 @@ def is_frame(scope: Scope, term: Term) -> bool:
 
 def await_name(lowering: Lowering, frame: type[Any]) -> str:
     """Return the name for a class of frames, which may also stand for a process that has ended or failed."""
-    return lowering.awaits[frame].name if frame in lowering.awaits else frame.__name__.lower()
+    if frame in lowering.awaits:
+        return lowering.awaits[frame].name
+    return re.sub(r"(?<=.)(?=[A-Z])", "_", frame.__name__).lower()
 
 
 def format_test(scope: Scope, term: Term, frame: type[Any]) -> str:
