@@ -14,7 +14,7 @@ from checker.lang.errors import SpecError
 from tests.processes.comparisons import compare_everywhere, load, state_graph
 from tests.processes.programs import generate
 
-MERGED_STATES = 100
+MERGED_STATES = 150
 """A larger program is not compared, because without merging it has many times more states."""
 
 
@@ -55,11 +55,23 @@ def observations(graph):
     )
 
 
-@pytest.mark.parametrize("seed", seeds([], [2, 4], range(60)))
-def test_merging_replies_loses_no_behaviour(seed, monkeypatch, tmp_path):
-    merged = state_graph(load(generate(seed), tmp_path).Program(), limit=MERGED_STATES)
+VARIANTS = """
+@frozen
+class Merged(Program):
+    crashes: int = 0
+
+@frozen
+class Separate(Merged): ...
+"""
+
+
+@pytest.mark.parametrize("crashes", [0, 1])
+@pytest.mark.parametrize("seed", seeds([], [24, 48], range(50)))
+def test_merging_replies_loses_no_behaviour(seed, crashes, monkeypatch, tmp_path):
+    module = load(generate(seed) + VARIANTS, tmp_path)
+    merged = state_graph(module.Merged(crashes=crashes), limit=MERGED_STATES)
     if merged.is_complete:
         monkeypatch.setattr(Analysis, "_is_observable", lambda *_: True)
-        separate = state_graph(load(generate(seed), tmp_path).Program(), limit=100 * MERGED_STATES)
+        separate = state_graph(module.Separate(crashes=crashes), limit=100 * MERGED_STATES)
         assert separate.is_complete
         assert observations(separate) == observations(merged)
