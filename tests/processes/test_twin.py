@@ -180,4 +180,4 @@ def test_a_known_limit_is_a_mistake_in_the_spec(name, code, text, tmp_path):
         replay_samples(state_graph(getattr(module, name)()).declaration)
     problem = raised.value.problem
     assert (problem.code, problem.at.file) == (code, module.__file__)
-    assert "1. main_step" in problem.notes[0]
+    assert "1. main: `await step()`" in problem.notes[0]
