@@ -55,7 +55,7 @@ LARGE = {
     # The manifest has no count, and the local `temp` is often dead, so this one is ours. TLC's model lets a thread
     # stay outside forever, and checks only that some thread enters. The module's text states that one can starve.
     "dijkstra-mutex/DijkstraMutex.toolbox/LSpec-model/MC.cfg": Case(
-        Dijkstra(threads=2), 352, frozenset({"no_starvation"})
+        Dijkstra(), 13_566, frozenset({"no_starvation"})
     ),
 }
 CASES = SMALL | LARGE
