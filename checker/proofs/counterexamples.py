@@ -22,6 +22,7 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration, Property
+from checker.frontend.process_view import ProcessView
 from checker.lang.errors import InternalError, SpecError
 from checker.proofs.guessed_types import Unconfirmed, may_be_due_to_guess, without_widening
 from checker.proofs.induction import Failure
@@ -86,6 +87,11 @@ class CounterexampleBuilder:
             self._until = self.session.seconds + CONFIRM_S
             explanation = self._confirm(failure, moves)
             trace = trace_of(self.declaration, moves, TO_INDUCTION)
+        if claim.conjunct != DEADLOCK:  # whose explanation already lists the processes
+            # No earlier steps show how the processes got there.
+            explanation += [
+                f"in state 0, {line}" for line in ProcessView(self.declaration).whereabouts(moves[0].state)
+            ]
         is_initial = self._is_initial(moves[0].state)
         return InductionFailure(
             claim.conjunct,
