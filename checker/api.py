@@ -213,7 +213,6 @@ def prove(
     Raises SpecError for an error in the spec or for Python outside the compilable subset, and CallError for
     invalid arguments.
     """
-    from checker.checking.native_search import refuse_plain_types
     from checker.proofs.any_size import proof_for_any_size
     from checker.proofs.api import ProofRequest, proof_of
     from checker.proofs.attempt import Plan
@@ -225,7 +224,6 @@ def prove(
     lints = lint_warnings(declaration)
     _reject_order_dependence(declaration)
     replay_samples(declaration)
-    refuse_plain_types(declaration)  # TEMPORARY
     _widen_for_proof(declaration, Budget(WIDENING_STATES, timeout_s=timeout_s), stopped, any_size=any_size)
     selection = only_safety(
         select(declaration, properties, deadlock),

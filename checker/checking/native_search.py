@@ -17,8 +17,6 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks
 from checker.explore.symmetry.reduction import Reduction
 from checker.explore.system import OutOfBudget
-from checker.frontend.declarations import Declaration
-from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.model import identify
 from checker.native.compiled_model import NativeModel, NativeSymmetry, compiled
@@ -27,7 +25,6 @@ from checker.native.finished_search import FinishedSearch
 from checker.native.graph import native_graph
 from checker.temporal.check import check_liveness
 from checker.temporal.graph import Source, StateGraph
-from checker.temporal.refinement.abstract import abstracts_of
 
 NOT_READY = Diagnostic(
     NoteCode.NATIVE_UNAVAILABLE,
@@ -47,7 +44,6 @@ def search_by_native_code(task: Task) -> Explored:
     Raises SpecError `subset/...` or `native/...` if the spec cannot be compiled, and CallError `native/...`
     if this machine has no working compiler.
     """
-    refuse_plain_types(task.declaration)
     system = ReferenceSystem(task.declaration)
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
@@ -85,18 +81,6 @@ def search_by_native_code(task: Task) -> Explored:
             instead="Run with --engine python to see where.",
         ) from None
     return Explored(exploration, "native", reduction.sorts if reduction else (), notes)
-
-
-def refuse_plain_types(declaration: Declaration) -> None:  # TEMPORARY
-    """Raise SpecError if a model, or one that it refines, needs what the compiler does not support."""
-    abstracts = abstracts_of(declaration).values()
-    if declaration.plain or (abstracts and any(one.adapter for one in (declaration, *abstracts))):
-        raise SpecError(
-            "subset/value",
-            f"`{declaration.name}` uses plain types, which the compiler does not support",
-            instead="Run with --engine python.",
-            at=source.at_class(type(declaration.model)),
-        )
 
 
 def _compiled_in_time(task: Task, reduction: Reduction | None) -> NativeModel:

@@ -77,6 +77,8 @@ def render_brief(result: Result, *, width: int = WIDTH, colour: bool = False, wi
     notes = (
         [*cache_note(result), *describe_larger_bounds(result)] if result.violated else list_caveats(result)
     )
+    if result.violated and result.not_native is not None:
+        notes.append(("note", result.not_native))
     parts.append(lines_of(_labelled(notes, width)))
     for prop in result.violated:
         parts.append(lines_of(_violation(prop, width, brief=True)))
