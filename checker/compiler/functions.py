@@ -542,8 +542,9 @@ def _nested_body(ctx: Context, definition: ast.FunctionDef, scope: Scope, parame
     others = [name for name, bound in scope.names.items() if isinstance(bound, Closure)]
     scope = evolve(scope.without(others), heap=evolve(scope.heap, borrowed=scope.cells()), enclosing={})
     if used := used_names(definition.body) & set(others):
-        raise subset_error("subset/call", f"this nested function calls the nested function `{min(used)}`", "Nested functions cannot call each other.",
-                           "Define one of them at the top level, or as a method of the model.", ctx.at(definition))  # fmt: skip
+        raise _nested_recursion_error(
+            f"this nested function calls the nested function `{min(used)}`", ctx.at(definition)
+        )
     inner = Context(ctx.unit, evolve(ctx.source, node=definition), None, ctx.names)
     return compile_function_body(inner, scope, ctx.at(definition))
 

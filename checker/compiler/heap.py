@@ -63,7 +63,7 @@ class Place:
         """Return what this place becomes when the object at `old` moves to `new`."""
         return new.at(*self.steps[len(old.steps) :]) if old.contains(self) else self
 
-    def keys(self) -> Iterator[Expr]:
+    def expressions(self) -> Iterator[Expr]:
         """Yield the keys and indices on the way to this place."""
         return (step for step in self.steps if step is not ANY and not isinstance(step, str))
 
@@ -186,8 +186,8 @@ class Heap:
         shared = frozenset((a, b) for a, b in self.shared if a.cell in kept and b.cell in kept)
         return evolve(self, shared=shared, stale=self.stale & kept)
 
-    def keys(self) -> Iterator[Expr]:
+    def expressions(self) -> Iterator[Expr]:
         """Yield every expression that the heap mentions."""
         for place in (*(near for near, _ in self.shared), *(lock.place for lock in self.locks)):
-            yield from place.keys()
+            yield from place.expressions()
         yield from (lock.key for lock in self.locks if lock.key is not None)

@@ -138,7 +138,7 @@ def compile_collection(
     )
 
 
-def domain_of(ctx: Context, value: Expr, scope: Scope, node: ast.expr, name: str = "item") -> Domain:
+def domain_of(ctx: Context, value: Expr, scope: Scope, node: ast.AST, name: str = "item") -> Domain:
     """Return the `Domain` (loop clauses and current item) for iterating over a compiled collection."""
     value = ctx.downcast(value, scope)
     if value.type == NOTHING:

@@ -269,7 +269,10 @@ class _LiftedContinuation:
 def _variables_in_keys(scope: Scope) -> list[Local]:
     """Return the IR variables that places mention. A lifted function receives them under their own names."""
     references = [bound for bound in scope.names.values() if isinstance(bound, Ref)]
-    keys = [*scope.heap.keys(), *(key for reference in references for key in reference.place.keys())]
+    keys = [
+        *scope.heap.expressions(),
+        *(key for reference in references for key in reference.place.expressions()),
+    ]
     variables = {
         node.name: node
         for key in keys

@@ -28,9 +28,10 @@ COMMON_INTEGERS = range(16)
 """The values that are tabulated for an integer without narrow bounds. Any other value is stuck."""
 
 METHODS = frozenset(
-    "capitalize count endswith find format index isalnum isalpha isdigit islower isupper lower lstrip partition "
-    "removeprefix removesuffix replace rpartition rstrip startswith strip title upper zfill".split()
-)
+    {"capitalize", "count", "endswith", "find", "format", "index", "isalnum", "isalpha", "isdigit", "islower",
+     "isupper", "lower", "lstrip", "partition", "removeprefix", "removesuffix", "replace", "rpartition", "rstrip",
+     "startswith", "strip", "title", "upper", "zfill"}
+)  # fmt: skip
 """The methods of `str` that can be compiled."""
 
 

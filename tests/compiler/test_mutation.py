@@ -140,10 +140,10 @@ def test_the_native_engine_agrees(tmp_path: Path) -> None:
     bodies = [f"if s.m > 2:\n    return\ns.m = 3\n{body}" for body in EXACT]
     model = loaded(model_source(bodies), tmp_path, "programs").Programs()
     native, python = (check(model, engine=engine, deadlock=False) for engine in ("native", "python"))
-    assert (native.engine, native.verdict, native.counts.distinct) == (
+    assert (native.engine, native.verdict, native.states) == (
         "native",
         python.verdict,
-        python.counts.distinct,
+        python.states,
     )
 
 
