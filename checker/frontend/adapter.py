@@ -14,6 +14,7 @@ from typing import Any, TypeVar
 
 from checker.frontend import misuse
 from checker.frontend.lowering.lowered import GUARD, lowering_of
+from checker.frontend.outside_state import Outside, call_confined, find_outside
 from checker.frontend.parameters import Parameter
 from checker.lang import source
 from checker.lang.cluster import Cluster
@@ -263,12 +264,18 @@ class Adapter:
 
     def _call(self, function: Function, model: Any, values: Sequence[Any]) -> Any:
         isolated = self._isolated
-        result = function(isolated if model is self._model else model, *values)
+        result = call_confined(
+            function, [isolated if model is self._model else model, *values], self._outside
+        )
         for name in self._mutable:
             if getattr(isolated, name) != getattr(self._model, name):
                 del self._isolated
                 raise misuse.changed_constant(function, name)
         return result
+
+    @cached_property
+    def _outside(self) -> Outside:
+        return find_outside(type(self._model), self._state)
 
     @cached_property
     def _isolated(self) -> Model[Any]:

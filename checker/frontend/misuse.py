@@ -135,6 +135,31 @@ def changed_constant(function: Function, name: str) -> MisuseError:
     )
 
 
+def changed_outside(function: Function, collection: Any, at: Location | None) -> MisuseError:
+    """Return the error for a function that changed a collection in a global, a class attribute or a default."""
+    return _error(
+        "action/nondeterministic",
+        f"`{function.__name__}` changes a {type(collection).__name__} that is not part of the state",
+        "All states share a global, a default argument, and a class attribute that has no annotation.",
+        "Make it an annotated field of the state, or change a copy.",
+        at or source.at_function(function),
+        None,
+    )
+
+
+def unexplored_choice(function: Function) -> MisuseError:
+    """Return the error for a call of `choose` that the lowering has not turned into a parameter."""
+    return _error(
+        "action/nondeterministic",
+        f"`{function.__name__}` calls `choose` where the checker cannot explore the options",
+        "That needs a statement of a process, or of a function that it calls outside any comprehension or lambda. "
+        "A method of an item of a list or dict does not qualify.",
+        "Call choose(...) in the process itself, and pass the result on. In an action, use a parameter.",
+        source.at_function(function),
+        None,
+    )
+
+
 def changed_state(function: Function, state: Any) -> MisuseError:
     """Return the error for a property, a domain or a refinement mapping that changed its argument."""
     return _error(

@@ -79,6 +79,7 @@ class Analysis:
         self._flags: dict[int, str] = {}
         self._live = self._liveness(set())
         self._facts = self._available()
+        self._references = self._possible_references()
         self.folded = {p: i for p, i in waits.items() if p.kind == "start" and not self._is_observable(p, i)}
         self.points = {
             point: index
@@ -224,7 +225,15 @@ class Analysis:
         return "s" in names_in(operation.code) or self._reads_place(index)
 
     def _reads_place(self, index: int) -> bool:
-        return bool(self._places(index, frozenset(self._reads[index])))
+        return not self._references.isdisjoint(self._reads[index])
+
+    def _possible_references(self) -> set[str]:
+        """Return the variables that refer to a part of the state on some path. The facts cover only all paths."""
+        assignments = [op for op in self.operations if isinstance(op, Assign)]
+        references = {op.variable for op in assignments if op.value.path is not None}
+        while copies := {op.variable for op in assignments if op.code in references} - references:
+            references |= copies
+        return references
 
 
 def _objects(facts: Facts) -> dict[str, str]:

@@ -222,16 +222,19 @@ class _Assembly:
         for writer in self.writers:
             for point, frame in writer.frames.items():
                 tests[point.label, writer].append(frame)
-        code = []
+        code, known = [], []
         for (label, writer), frames in tests.items():
             field, is_one = f"self.{writer.setting.field}", writer.setting.identity is None
             test = (
                 f"label is None and who == {label!r}" if is_one else f"label == {label!r} and who in {field}"
             )
             result = f"isinstance({field if is_one else f'{field}[who]'}, ({', '.join(frames)},))"
-            code += [f"    if {test}:", f"        return {result}"] if label else []
+            if label:  # several processes may share a label, so only a match is final
+                code += [f"    if {test} and {result}:", "        return True"]
+                known.append(test)
         if not code or "at" in field_hints(self.state):
             return []
+        code += [f"    if {' or '.join(known)}:", "        return False"]
         labels = ", ".join(sorted({label for label, _ in tests if label}))
         error = f"    raise ValueError({f'at(...) names no process with such a label; the labels are: {labels}'!r})"
         return lines("\n".join(["", "def at(self, who, label=None) -> bool:", *code, error]), self.at)

@@ -14,7 +14,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import contextmanager
 from inspect import iscoroutinefunction
 from types import CodeType
-from typing import Any
+from typing import Annotated, Any, get_origin
 
 from attrs import define, evolve, field, frozen
 
@@ -62,6 +62,7 @@ from checker.frontend.lowering.graph import (
 from checker.frontend.lowering.names import Globals, parse, unique
 from checker.lang import source
 from checker.lang.errors import Location, Problem, SpecError
+from checker.lang.hints import field_hints
 
 IMPLICIT = (KeyError, IndexError, ValueError, ZeroDivisionError, StopIteration)
 """The exceptions of built-in operations that a process can catch, by naming them or a base below `Exception`."""
@@ -240,6 +241,10 @@ class Builder(ABC):
             return
         raised = self.variable("raised")
         lines = [f"{' = '.join([*written, raised])} = None", "try:", f"    {code}"]
+        # Code that is not inlined may raise a subclass, which must not reach the handler of its base class.
+        for cls in self._named_exceptions():
+            if cls not in caught and issubclass(cls, tuple(caught)):
+                lines += [f"except {self.globals.code(cls)}:", "    raise"]
         for number, cls in enumerate(caught):
             lines += [f"except {cls.__name__}:", f"    {raised} = {number}"]
         self.emit(Do((*written, raised), code="\n".join(lines)))
@@ -247,9 +252,13 @@ class Builder(ABC):
             with self.when(f"{raised} == {number}"):
                 self.leave(self.exception(cls))
 
+    def _named_exceptions(self) -> list[type[Any]]:
+        """Return the classes below `Exception` that the enclosing `except` clauses name."""
+        return [cls for region in self.regions for cls in region.catches if not issubclass(Exception, cls)]
+
     def catchable(self, code: str) -> list[type[BaseException]]:
         """Return the built-in exceptions that `code` may raise, and that an enclosing `except` names."""
-        named = [cls for region in self.regions for cls in region.catches if not issubclass(Exception, cls)]
+        named = self._named_exceptions()
         caught: list[type[BaseException]] = [cls for cls in IMPLICIT if issubclass(cls, tuple(named))]
         risky = (ast.Subscript, ast.Call, ast.Div, ast.FloorDiv, ast.Mod, ast.Tuple)
         return caught if caught and any(isinstance(node, risky) for node in ast.walk(ast.parse(code))) else []
@@ -399,7 +408,30 @@ class Builder(ABC):
         allowed = all(
             name in self.globals and name != "s" and name not in self.globals.impure for name in names
         )
-        return value.path == () or (allowed and _has_constant_syntax(parse(value.code)))
+        if value.path == ():
+            return True
+        if not allowed or not _has_constant_syntax(node := parse(value.code)):
+            return False
+        divides = any(isinstance(part, ast.Div | ast.FloorDiv | ast.Mod) for part in ast.walk(node))
+        if divides and ZeroDivisionError in self.catchable(value.code):
+            return False
+        # An operator on lists, sets or dicts makes a new one each time, which the process may change.
+        return not (isinstance(node, ast.BinOp) and self._may_be_mutable(node))
+
+    def _may_be_mutable(self, node: ast.expr) -> bool:
+        """True unless an expression of constant syntax is known not to give a list, a set or a dict."""
+        match node:
+            case ast.BinOp(left, ast.Mult(), right):
+                return self._may_be_mutable(left) or self._may_be_mutable(right)
+            case ast.BinOp(left):
+                return self._may_be_mutable(left)
+            case ast.Name(name):
+                return isinstance(self.globals.namespace.get(name), list | set | dict)
+            case ast.Attribute(ast.Name("self"), name):
+                hint = field_hints(self.setting.model).get(name)
+                hint = hint.__origin__ if get_origin(hint) is Annotated else hint
+                return (get_origin(hint) or hint) not in (int, float, str, tuple, frozenset)
+        return isinstance(node, ast.Attribute)
 
     def spill(self, value: Value, name: str = "value") -> Value:
         """Evaluate code now, and return code for the result that can be used later and repeatedly."""
