@@ -18,13 +18,16 @@ from attrs import evolve, frozen
 from checker.compiler import build
 from checker.compiler.context import Context
 from checker.compiler.control_flow import assigned_names, blocks_of, can_fall_through, used_names
-from checker.compiler.errors import Hoist, Skipped, Unreachable, subset_error
+from checker.compiler.errors import Hoist, Skipped, TooLong, Unreachable, subset_error
 from checker.compiler.hoisting import split_statement
 from checker.compiler.ir.nodes import Expr, Local
 from checker.compiler.scope import UNKNOWN, Scope
 from checker.lang.errors import Location, SpecError
 
 Continuation = Callable[[Scope], Expr]
+
+MAX_STATEMENTS = 5000
+"""Maximum number of statements compiled for one function. Loops, branches and inlining compile some repeatedly."""
 
 
 @frozen
@@ -58,6 +61,8 @@ def compile_block(ctx: Context, statements: Sequence[ast.stmt], scope: Scope, fl
     """Compile a list of statements, followed by their continuation, to one expression."""
     if not statements:
         return flow.rest(scope)
+    if next(ctx.statement_count) > MAX_STATEMENTS:
+        raise TooLong
     first, *others = statements
     after = evolve(
         flow,

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from itertools import count
 from types import FunctionType
 from typing import Any
 
@@ -99,6 +100,7 @@ class Context:
     errors: list[SpecError] = field(factory=list)
     inlined: int = 0
     rules: object = None
+    statement_count: Iterator[int] = field(factory=count)
     compiled: dict[ast.AST, Expr] = field(factory=dict)
     """The latest value of each expression. This and the next three tables are for `checker.compiler.sharing`."""
     built: dict[ast.AST, list[tuple[tuple[Step, ...], ast.expr | None]]] = field(factory=dict)

@@ -47,6 +47,10 @@ class Skipped(Signal):
     """A statement reads a variable whose assignment was refused."""
 
 
+class TooLong(Signal):
+    """A function takes too much work to compile."""
+
+
 class Restart(Signal):
     """A function must be compiled again, with what has been learnt about its variables."""
 

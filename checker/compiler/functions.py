@@ -24,6 +24,7 @@ from checker.compiler.errors import (
     ChangesCaller,
     Hoist,
     Restart,
+    TooLong,
     aliasing_error,
     not_understood_error,
     subset_error,
@@ -388,11 +389,11 @@ def _compile_body(ctx: Context, scope: Scope, at: Location | None) -> Expr:
         except Restart:
             ctx.errors.clear()
             ctx.changed_cells.clear()
-        except RecursionError:
+        except (RecursionError, TooLong):
             raise subset_error(
                 "subset/too-long",
                 f"`{ctx.source.title}` is too long or too deeply nested",
-                "The compiler recurses once per statement, and reached Python's recursion limit.",
+                "The compiler has a limit on the statements of a function, including the helpers that it inlines.",
                 "Split it into several functions.",
                 at,
             ) from None  # the traceback would be huge and useless
@@ -440,7 +441,14 @@ def _inline(
                 else given
             )
     callee = Context(
-        ctx.unit, target.source, None, ctx.names, ctx.errors, ctx.inlined + 1, changed_cells=ctx.changed_cells
+        ctx.unit,
+        target.source,
+        None,
+        ctx.names,
+        ctx.errors,
+        ctx.inlined + 1,
+        changed_cells=ctx.changed_cells,
+        statement_count=ctx.statement_count,
     )
 
     def enter(before: Scope) -> Expr:

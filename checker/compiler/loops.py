@@ -13,7 +13,7 @@ from collections.abc import Callable, Sequence
 
 from attrs import evolve, field, frozen
 
-from checker.compiler import build
+from checker.compiler import build, dicts
 from checker.compiler.blocks import Continuation, Flow, compile_block
 from checker.compiler.commutation import is_order_independent
 from checker.compiler.context import RESULT, Context
@@ -396,7 +396,9 @@ class _LoopCompiler:
             if self.carried == carried and types[0] == types[1]:
                 return self._build(accumulators, initial, body)
             if self.carried.slots != carried.slots:  # what was shared depends on which cells are carried
-                self.carried = evolve(self.carried, heap=Heap())
+                live = self.before.live_cells(self._stable(self.carried).keys())
+                cells = tuple(cell for cell in self.carried.cells if cell in live)
+                self.carried = evolve(self.carried, cells=cells, heap=Heap())
         raise subset_error(
             "subset/needs-type",
             "the type of a variable in this loop grows with every iteration",
@@ -532,4 +534,6 @@ def _in_any_order(ctx: Context, fold: Fold, node: ast.stmt) -> Expr:
             Fold((old.name,), (first,), order.name, orders, None, step, type=step.type), 0, type=fold.type
         )
 
-    return ctx.share(as_list(ctx, fold.domain, node), "items", compare)
+    is_sequence = isinstance(fold.domain.type, SeqType)  # for a dict, the fold ranges over the pairs
+    items = dicts.pairs_of(fold.domain) if is_sequence else as_list(ctx, fold.domain, node)
+    return ctx.share(items, "items", compare)

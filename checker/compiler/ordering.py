@@ -179,7 +179,7 @@ def build_extreme(
     return ctx.share_all([pairs, default], lambda values: choose(*values))
 
 
-def as_list(ctx: Context, items: Expr, node: ast.expr) -> Expr:
+def as_list(ctx: Context, items: Expr, node: ast.AST) -> Expr:
     """Return the items of a collection as a list, whose order counts as known. The caller must not show it."""
     items = collect(ctx, domain_of(ctx, items, Scope({}), node), SeqType, node)
     return evolve(items, type=with_flavour(items.type, MUTABLE, ""))

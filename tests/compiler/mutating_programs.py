@@ -50,6 +50,7 @@ class Node:
 
 
 class State(Shared):
+    done: bool = False
     n: Num = 1
     m: Num = 2
     xs: Nums = [2, 0, 1]

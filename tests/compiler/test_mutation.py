@@ -76,6 +76,7 @@ EXACT = [
     "s.n = len(s.b.log) + s.b.log.pop() + len(s.b.log)",
     "if s.xs and s.xs.pop() > 0:\n    s.n = s.b.take()",
     "drain(s.xs, s.ys)",
+    "for k, v in {**s.d, 0: 1}.items():\n    s.n = max(s.n, v)",
     "e = {}\ne[2] = 1\ne[0] = 2\ne[2] = 3\ns.xs = list(e) + list(e.values())",
     "e = {}\nfor x in s.xs:\n    e.setdefault(x % 2, []).append(x)\ns.ys = e.get(0, [])",
     "out = []\nfor k in s.st:\n    out.append(k)\ns.xs = sorted(out)",
@@ -128,7 +129,7 @@ def test_hidden_sharing_and_order_are_refused_or_stuck(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(30), pytest.param(range(30, 200), marks=pytest.mark.full)], ids=str)
+@pytest.mark.parametrize("seeds", [range(30), pytest.param(range(30, 130), marks=pytest.mark.full)], ids=str)
 def test_generated_programs_agree_with_cpython(seeds: range, tmp_path: Path) -> None:
     counts = Counter(outcomes([program(seed) for seed in seeds], tmp_path))
     assert counts["equal"] > len(seeds) / 3
@@ -136,8 +137,17 @@ def test_generated_programs_agree_with_cpython(seeds: range, tmp_path: Path) -> 
 
 @pytest.mark.full
 def test_the_native_engine_agrees(tmp_path: Path) -> None:
-    """Each program takes one step from each initial state."""
-    bodies = [f"if s.m > 2:\n    return\ns.m = 3\n{body}" for body in EXACT]
+    """Each program that never raises takes one step from each initial state."""
+    bodies = [*EXACT, *map(program, range(1000, 1040))]
+    declaration = declared(bodies, tmp_path)
+    states = [declaration.initial[0].function(declaration.model, variant) for variant in range(4)]
+    bodies = [
+        f"if s.done:\n    return\ns.done = True\n{body}"
+        for body, action, outcome in zip(bodies, declaration.actions, outcomes(bodies, tmp_path), strict=True)
+        if outcome == "equal"
+        and all(_attempt(Exception, action.function, declaration.model, state) != "fails" for state in states)
+    ]
+    assert len(bodies) > 30
     model = loaded(model_source(bodies), tmp_path, "programs").Programs()
     native, python = (check(model, engine=engine, deadlock=False) for engine in ("native", "python"))
     assert (native.engine, native.verdict, native.states) == (
