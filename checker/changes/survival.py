@@ -15,7 +15,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker.api import check
-from checker.changes.mutants import Mutant, applied
+from checker.changes.mutants import Mutant, mutated
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
 from checker.compiler.ir.program import RUNNING_MUTANT, Program
@@ -118,24 +118,10 @@ def check_mutant(
     `among` is a model that combines many mutants, with this mutant's number in it. Large instances use that
     model, because it is compiled only once.
     """
-    with applied(cls, mutant) as mutant_cls:
-        return _check_applied(cls, mutant_cls, mutant, sizes, properties, budget, stopped, among)
-
-
-def _check_applied(
-    cls: type[Any],
-    mutant_cls: type[Any],
-    mutant: Mutant,
-    sizes: Sequence[ReferenceRun],
-    properties: Sequence[str] | None,
-    budget: MutationLimits,
-    stopped: Callable[[], bool] | None,
-    among: tuple[type[Any], int] | None,
-) -> MutantResult:
+    mutant_cls = mutated(cls, [mutant])
     fate: Fate = "same states"
     notes: list[str] = []
-    requested = (size.constants for size in sizes if size.is_requested)
-    wanted = None if mutant.in_place else next(requested, None)  # in place, the original is mutated too
+    wanted = next((size.constants for size in sizes if size.is_requested), None)
     for number, size in enumerate(sizes):
         if budget.is_over or (stopped is not None and stopped()):
             return tried(mutant, "undecided", note="there was no time left")
@@ -143,12 +129,9 @@ def _check_applied(
         try:
             declare(model)
         except SpecError as error:
-            reason = (
-                "the mutant is not a valid spec"
-                if mutant.in_place
-                else "internal error in the generated mutant"
+            return tried(
+                mutant, "undecided", note=f"internal error in the generated mutant: {error.problem.what}"
             )
-            return tried(mutant, "undecided", note=f"{reason}: {error.problem.what}")
         try:
             limits = budget
             if among is not None and size.is_native:
@@ -186,9 +169,9 @@ def _check_applied(
 
 def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") -> MutantResult:
     """Build the result for a mutant."""
-    at = mutant.at
+    method, at = mutant.method, mutant.at
     return MutantResult(
-        method=mutant.title,
+        method=f"{method.owner.__name__}.{method.name}",
         operator=mutant.operator,
         text=mutant.text,
         instead=mutant.instead,
@@ -254,8 +237,6 @@ def _format_constants(constants: Constants) -> str:
 def is_same_program(first: Model[Any], second: Model[Any]) -> bool:
     """True if two models compile to the same program up to function names, so that the mutant is equivalent."""
     try:
-        if declare(first).adapter:  # programs that are equal for guessed types may differ for wider ones
-            return False
         return _normal(first) == _normal(second)
     except QuorateError:
         return False  # a model that does not compile is compared by its states alone

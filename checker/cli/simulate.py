@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any, Literal
 import click
 
 from checker.cli import options
-from checker.cli.streams import announcing_obstacles
 
 if TYPE_CHECKING:
     from checker.cli.output import Destination
@@ -115,7 +114,7 @@ def run(
             walks=Walks(behaviours, depth),
         )
         return destination.write(_on_cluster(ray, spec, constants, remote))
-    with watching() as watch, announcing_obstacles():
+    with watching() as watch:
         result = simulate(
             model,
             behaviours=behaviours,

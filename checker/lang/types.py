@@ -2,14 +2,13 @@
 
 They form a closed union of frozen classes. Each can test a value for membership (`fault`), count its values
 (`count`), enumerate them in canonical order (`members`), and print itself. Specs, the IR and all encodings
-share these types. `checker.lang.resolve` builds them from annotations, and `checker.lang.plain` explains the
-flags `mutable` and `guess`.
+share these types. `checker.lang.resolve` builds them from annotations.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from enum import Enum, auto
+from enum import Enum
 from itertools import combinations, product
 from math import comb
 from typing import Any
@@ -18,20 +17,6 @@ import attrs
 from attrs import evolve, field, frozen
 
 from checker.lang.values import Bag, Map, Sort, number_of, order
-
-MAX_STRINGS = 255
-"""Maximum number of different strings in one `str` field."""
-
-
-STRINGS_BOUND = f"{MAX_STRINGS} different strings (the limit for str; store numbers instead)"
-
-
-class Guess(Enum):
-    """Whether the bounds of a type were guessed, and if so, whether they can still be widened."""
-
-    NONE = auto()
-    OPEN = auto()
-    CAPPED = auto()
 
 
 @frozen
@@ -82,7 +67,6 @@ class IntType:
     low: int | None
     high: int | None
     text: str = field(default="", eq=False)
-    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
 
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not int:
@@ -105,7 +89,7 @@ class IntType:
     def __str__(self) -> str:
         if self.low is None or self.high is None:
             return "int"
-        return f"{self.low}..{self.high}" + _format_origin(self.text, self.guess, "Between(low, high)")
+        return f"{self.low}..{self.high}" + (f" ({self.text})" if self.text else "")
 
 
 @frozen
@@ -113,13 +97,9 @@ class EnumType:
     """The members of an `Enum`."""
 
     cls: type[Enum]
-    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
 
     def fault(self, value: Any) -> Fault | None:
-        if type(value) is self.cls:
-            return None
-        is_one_too_many = self.guess is Guess.CAPPED and type(value) is str
-        return Fault("", value, str(self), bound=STRINGS_BOUND if is_one_too_many else None)
+        return None if type(value) is self.cls else Fault("", value, str(self))
 
     def count(self) -> int:
         return len(self.cls)
@@ -206,7 +186,6 @@ class UnionType:
     """A union of disjoint types, in order. The Python type of a value determines its option."""
 
     options: tuple[FiniteType, ...]
-    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
 
     def fault(self, value: Any) -> Fault | None:
         nearest: Fault | None = None
@@ -268,13 +247,6 @@ class SeqType:
     item: FiniteType
     limit: int | None
     text: str = field(default="", eq=False)
-    mutable: bool = field(default=False, eq=False, repr=False)
-    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
-
-    @property
-    def origin(self) -> str:
-        """Where the bound comes from, as a suffix for messages."""
-        return _format_origin(self.text, self.guess, "MaxLen(n)")
 
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not tuple:
@@ -284,7 +256,7 @@ class SeqType:
             if fault is not None:
                 return fault.under(f"[{index}]")
         if self.limit is not None and len(value) > self.limit:
-            return Fault("", value, str(self), bound=f"length <= {self.limit}{self.origin}")
+            return Fault("", value, str(self), bound=f"length <= {self.limit}{_format_source(self.text)}")
         return None
 
     def count(self) -> int:
@@ -307,13 +279,6 @@ class SetType:
     item: FiniteType
     capacity: int | None = None
     text: str = field(default="", eq=False)
-    mutable: bool = field(default=False, eq=False, repr=False)
-    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
-
-    @property
-    def origin(self) -> str:
-        """Where the bound comes from, as a suffix for messages."""
-        return _format_origin(self.text, self.guess, "Capacity(n)")
 
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not frozenset:
@@ -321,7 +286,7 @@ class SetType:
         if any(self.item.fault(item) is not None for item in value):
             return _first_fault(self.item, value)
         if self.capacity is not None and len(value) > self.capacity:
-            return Fault("", value, str(self), bound=f"size <= {self.capacity}{self.origin}")
+            return Fault("", value, str(self), bound=f"size <= {self.capacity}{_format_source(self.text)}")
         return None
 
     def count(self) -> int:
@@ -347,7 +312,6 @@ class MapType:
 
     key: FiniteType
     value: FiniteType
-    mutable: bool = field(default=False, eq=False, repr=False)
 
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not Map:
@@ -384,12 +348,6 @@ class BagType:
     capacity: int | None
     max_count: int | None
     text: str = field(default="", eq=False)
-    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
-
-    @property
-    def origin(self) -> str:
-        """Where the bound comes from, as a suffix for messages."""
-        return _format_origin(self.text, self.guess, "Capacity(n)")
 
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not Bag:
@@ -401,12 +359,12 @@ class BagType:
     def excess(self, value: Bag[Any]) -> Fault | None:
         """Return the fault for a bag that exceeds `capacity` or `max_count`, or None. Its members must be valid."""
         if self.capacity is not None and value.total() > self.capacity:
-            return Fault("", value, str(self), bound=f"size <= {self.capacity}{self.origin}")
+            return Fault("", value, str(self), bound=f"size <= {self.capacity}{_format_source(self.text)}")
         if self.max_count is not None:
             for item in sorted_members(value.support()):
                 copies = value[item]
                 if copies > self.max_count:
-                    bound = f"copies <= {self.max_count}{self.origin}"
+                    bound = f"copies <= {self.max_count}{_format_source(self.text)}"
                     return Fault(f"[{item!r}]", copies, str(self), bound=bound)
         return None
 
@@ -472,11 +430,7 @@ def _format_capacity(capacity: int | None) -> str:
     return "" if capacity is None else f", at most {capacity}"
 
 
-def _format_origin(text: str, guess: Guess, marker: str) -> str:
-    if guess is Guess.CAPPED:
-        return f" (the default limit; to change it, write Annotated[..., {marker}])"
-    if guess is Guess.OPEN:
-        return f" (a guess; to change it, write Annotated[..., {marker}])"
+def _format_source(text: str) -> str:
     return f" ({text})" if text else ""
 
 

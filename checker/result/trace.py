@@ -24,15 +24,6 @@ class Event:
     sent: int | None = None
 
 
-class Lane(str):
-    """The lane of a process or a service. Unlike other strings, it is shown without quotes."""
-
-    __slots__ = ()
-
-    def __repr__(self) -> str:
-        return str(self)
-
-
 LaneState = tuple[str | tuple[str, ...], ...]
 """A summary of one lane's state, most important first. Each item is a text or a row of labelled boxes."""
 
@@ -42,8 +33,7 @@ class Step:
     """One state of a trace, with the action and arguments that led to it (`action` is None for the first state).
 
     `types` are the argument types, needed for serialisation. `lanes` summarises the state of each lane, if
-    the model provides such summaries. `shown` is the state as the user wrote it, if that differs. A step of a
-    process has the `source` line at which it begins, and an `outcome` that says where it ends.
+    the model provides such summaries.
     """
 
     action: str | None
@@ -52,15 +42,6 @@ class Step:
     event: Event | None = None
     types: tuple[FiniteType, ...] = ()
     lanes: tuple[LaneState | None, ...] = ()
-    shown: Any = None
-    of_process: bool = False
-    source: str = ""
-    outcome: str = ""
-
-    @property
-    def visible(self) -> Any:
-        """The state to display."""
-        return self.state if self.shown is None else self.shown
 
 
 @frozen
@@ -110,7 +91,6 @@ class Trace(InNotebook):
     counterparts: tuple[Counterpart, ...] = ()
     undrawn: str = ""
     decisive: Decisive | None = None
-    has_processes: bool = False
 
     def __str__(self) -> str:
         steps = len(self.steps) - 1

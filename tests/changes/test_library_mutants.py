@@ -25,7 +25,6 @@ DONE = [
     "replicated-cas-counter", "raft-transfer", "raft-lost-disk", "failover", "three-phase-commit-sites",
     "raft-snapshots", "failover-servers", "raft-pre-vote", "raft-reads",
     "raft-membership", "raft-store", "paxos-nodes", "causal-replicas", "zab",
-    "outbox", "cache-aside", "saga",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 

@@ -71,10 +71,7 @@ class Overdue(OutOfBudget):
 
     @property
     def reason(self) -> Diagnostic:
-        """Why the search stopped, with the function of the spec that was interrupted.
-
-        That function is found in the traceback, so read this only after the exception has been caught.
-        """
+        """The limit that was reached, and where the spec was. The traceback is known only once this is caught."""
         place = find_interrupted_call(self)
         if place is None:
             return self.why or Diagnostic(StopReason.ENDLESS_LOOP, "a function of the spec never returns")

@@ -16,21 +16,21 @@ class LocalPool:
 
     @property
     def ready(self) -> bool:
-        """Always true, because the workers run in this process."""
+        """See `WorkerPool`."""
         return True
 
     def call(self, method: str, arguments: Sequence[tuple[Any, ...]], **options: Any) -> list[Any]:
-        """Call a method on each worker in turn, with its own arguments."""
+        """See `WorkerPool`."""
         return [
             getattr(worker, method)(*given, **options)
             for worker, given in zip(self._workers, arguments, strict=True)
         ]
 
     def batches(self) -> list[list[Any]]:
-        """Return the batches of successors that are addressed to each worker."""
+        """See `WorkerPool`."""
         found = [worker.collect() for worker in self._workers]
         return [list(column) for column in zip(*found, strict=True)]
 
     def close(self) -> None:
-        """Drop the workers."""
+        """See `WorkerPool`."""
         self._workers = []

@@ -1,1 +1,0 @@
-"""Patterns of backend services, written as processes: outbox, cache-aside and saga."""
