@@ -139,7 +139,7 @@ def test_a_wrong_change_is_seen(wrong: Callable[..., Any], monkeypatch: pytest.M
     monkeypatch.setattr(Changes, "add", wrong)
     subject, _ = load_checked_subject("store")
     runs = (play(subject, schedule(subject, seed, Faults(), 4)) for seed in range(20))
-    assert any("told" in (find_violation(run.history) or "") for run in runs)
+    assert any("watch event" in (find_violation(run.history) or "") for run in runs)
 
 
 PUT = {"process": 0, "type": "ok", "f": "put", "key": "a", "value": "1", "version": 3}
