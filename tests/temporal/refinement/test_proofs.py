@@ -79,7 +79,7 @@ def test_what_is_not_inductive_is_shown_with_what_it_is_mapped_to() -> None:
     (failure,) = [one for one in result.proof.failures if one.conjunct == "as_voting"]
     assert failure.action == "phase2b"
     assert failure.trace.beside is not None
-    assert failure.why[0].startswith("no step of Voting does what step 1, phase2b(")
+    assert failure.why[0].startswith("no step of Voting matches the change that step 1, phase2b(")
 
 
 @pytest.mark.slow
