@@ -609,7 +609,7 @@ def test_what_is_no_integer_is_not_decoded() -> None:
 
 def test_too_many_indices_are_refused() -> None:
     """Not listed one by one."""
-    with pytest.raises(TooLarge, match="indices"):
+    with pytest.raises(TooLarge, match="an index has more than"):
         integers.cases_of(Circuit(), integers.constant(0), 0, 10**12)
 
 
