@@ -7,6 +7,7 @@ assert check(Raft(nodes=3)).holds
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
@@ -15,8 +16,10 @@ from attrs import evolve
 from checker.checking.caveats import flag_unexpected_pass, lint_warnings
 from checker.checking.larger_bounds import with_larger_bounds
 from checker.checking.one_check import run_check
+from checker.checking.python_search import search_by_python
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.selection import only_safety, select
+from checker.checking.task import Task
 from checker.checking.task import checks_of as checks_of  # re-exported for backward compatibility
 from checker.diagnostics import Diagnostic
 from checker.explore.budget import Budget, ProgressSink
@@ -32,8 +35,10 @@ from checker.explore.options import (
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.symmetry.named_members import order_dependent_choices
+from checker.explore.twin.replay import replay_samples
 from checker.frontend.declarations import Declaration, declare
 from checker.lang.errors import SpecError
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
 from checker.result.places import locate
 from checker.result.result import Result
@@ -41,6 +46,9 @@ from checker.result.result import Result
 if TYPE_CHECKING:
     from checker.proofs.attempt import Method
     from checker.result.proof import ProofSink
+
+WIDENING_STATES = 5_000
+"""State limit of the search that widens guessed types before a proof."""
 
 
 @with_watchdog
@@ -158,11 +166,18 @@ def simulate(
         stopped=stopped,
         walks=Walks(behaviours, depth),
     )
-    simulation = RandomBehaviours.of(model, options)
-    return _remember(simulation.build_result(simulation.walk()))
+    start_meter = cache(options.start_meter)  # all attempts share one budget
+
+    @restart_if_outgrown
+    def attempt() -> Result:
+        simulation = RandomBehaviours.of(model, options, start_meter())
+        return simulation.build_result(simulation.walk())
+
+    return _remember(attempt())
 
 
 @with_watchdog
+@restart_if_outgrown
 def prove(
     model: Model[Any],
     *,
@@ -208,6 +223,8 @@ def prove(
     declaration = declare(model)
     lints = lint_warnings(declaration)
     _reject_order_dependence(declaration)
+    replay_samples(declaration)
+    _widen_for_proof(declaration, Budget(WIDENING_STATES, timeout_s=timeout_s), stopped, any_size=any_size)
     selection = only_safety(
         select(declaration, properties, deadlock),
         properties,
@@ -246,6 +263,25 @@ def _validate_proof_arguments(
     require_integer("seed", seed)
     require_number("timeout_s", timeout_s, 0)
     require_number("query_timeout_s", query_timeout_s, 0)
+
+
+def _widen_for_proof(
+    declaration: Declaration, budget: Budget, stopped: Callable[[], bool] | None, *, any_size: bool
+) -> None:
+    """Raise Outgrown until the guessed types hold every reachable value, or have reached their caps.
+
+    A solver cannot notice that a guess is too narrow, so a search has to.
+    """
+    if declaration.adapter is None or not declaration.adapter.guesses:
+        return
+    options = CheckOptions(budget=budget, engine="python", stopped=stopped)
+    task = Task(declaration, (), options, options.start_meter(), deadlock=False)
+    try:
+        is_complete = search_by_python(task).exploration.complete
+    except SpecError:  # the proof reports it
+        is_complete = False
+    if any_size or not is_complete:
+        declaration.adapter.saturate()
 
 
 def _reject_order_dependence(declaration: Declaration) -> None:

@@ -23,7 +23,7 @@ other two are below the default of 10, to keep the older generations small.
 """
 OLDEST = 2
 PAUSE_S = 0.03
-"""A collection that takes more CPU seconds than this causes its survivors to be frozen."""
+"""The longest acceptable collection, in CPU seconds. After a longer one, the surviving objects are frozen."""
 MAX_LEAKED = 10_000
 """Maximum number of closed client connections (about 10 kB each) that freezing may leak.
 

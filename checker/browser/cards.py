@@ -13,12 +13,14 @@ import attrs
 
 from checker.browser.drawing import draw_value
 from checker.display.drawing import draw_lane_state
-from checker.display.show import show
+from checker.display.show import entries_of, show
+from checker.frontend.process_view import Instance, ProcessView
 from checker.lang.cluster import Cluster
 from checker.lang.hints import durability
 from checker.lang.model import Model
-from checker.lang.types import MapType, RecordType, SetType, SortType
+from checker.lang.types import MapType, SetType, SortType
 from checker.lang.world import World
+from checker.result.trace import Lane
 
 HIDDEN = ("in_flight", "links", "crashes", "requests")
 """Cluster fields that have no card entry, because they are shown as messages or are only counters."""
@@ -27,22 +29,28 @@ HIDDEN = ("in_flight", "links", "crashes", "requests")
 class Cards:
     """Builds the cards of a state, marking the fields that the last step changed."""
 
-    def __init__(self, model: Model[Any], kind: RecordType) -> None:
+    def __init__(self, model: Model[Any], processes: ProcessView) -> None:
         self.model = model
-        self.kind = kind
+        self.processes = processes
+        self.kind = processes.state_type
         self.cluster = isinstance(model, Cluster)
 
     def build(self, state: Any, before: Any) -> dict[str, Any]:
         """Return the cards and the shared fields of a state as JSON. `before` is the previous state, or None."""
         members = self._members(state)
         cards = {member: self._card(member, state) for member in members}
+        all_cards = self._add_processes(list(cards.values()), state, before)
+        state, before = (
+            self.processes.visible(state),
+            None if before is None else self.processes.visible(before),
+        )
         shared = []
         for name, kind in self.kind.fields:
             value, old = getattr(state, name), None if before is None else getattr(before, name)
             if self.cluster and name in HIDDEN:
                 continue
             if isinstance(kind, MapType) and self._has_cards(kind.key, members):
-                for member, item in value.items():
+                for member, item in entries_of(value):
                     previous = None if old is None else old[member]
                     self._add_entry(cards[member], name, item, previous, known=old is not None)
             elif isinstance(kind, SetType) and self._has_cards(kind.item, members):
@@ -50,7 +58,24 @@ class Cards:
                     cards[member]["marks"].append(name.replace("_", " "))
             elif value is not None or not self.cluster:
                 shared.append(self._field(name, value, old, known=before is not None))
-        return {"cards": list(cards.values()), "shared": shared}
+        return {"cards": all_cards, "shared": shared}
+
+    def _add_processes(self, cards: list[dict[str, Any]], state: Any, before: Any) -> list[dict[str, Any]]:
+        """Show where each process is, on the card of its identity if that has the same name, or else on a new one."""
+        for instance in self.processes.instances:
+            card = next((card for card in cards if card["name"] == instance.name), None)
+            if card is None:
+                cards.append(
+                    card := {**self._card(Lane(instance.name), state), "kind": instance.process.name}
+                )
+            now, old = (self._describe_process(instance, one) for one in (state, before or state))
+            card["fields"] += [self._field(name, now[name], old.get(name), known=True) for name in now]
+        return cards
+
+    def _describe_process(self, instance: Instance, state: Any) -> dict[str, Any]:
+        (_, main), *tasks = self.processes.frames(instance, state)
+        places = {name: Lane(self.processes.status(frame)) for name, frame in (("process", main), *tasks)}
+        return places | dict(self.processes.locals_of(main))
 
     def _members(self, state: Any) -> list[Any]:
         """Return the sort members that get a card: the model's lanes first, then the keys of its maps."""

@@ -16,7 +16,7 @@ from typing import Any
 import attrs
 
 from checker.display import drawing
-from checker.display.show import show
+from checker.display.show import FrozenList, entries_of, show
 from checker.lang.model import Model
 from checker.lang.values import Bag, Map, order
 
@@ -27,7 +27,7 @@ MAX_INLINE_RECORD = 36
 def draw_value(value: Any, model: Model[Any], *, inside: bool = False) -> Any:
     """Convert a value to nested boxes. A record that is `inside` another value becomes a leaf."""
     kind = type(value)
-    if kind is tuple:
+    if kind is tuple or kind is FrozenList:
         return {"row": [draw_value(item, model, inside=True) for item in value]}
     if kind is frozenset:
         return {"set": [draw_value(item, model, inside=True) for item in sorted(value, key=order)]}
@@ -37,7 +37,9 @@ def draw_value(value: Any, model: Model[Any], *, inside: bool = False) -> Any:
             "set": [draw_value(item, model, inside=True) for item, copies in counted for _ in range(copies)]
         }
     if kind is Map and not inside:
-        return {"table": [[show(key), draw_value(item, model, inside=True)] for key, item in value.items()]}
+        return {
+            "table": [[show(key), draw_value(item, model, inside=True)] for key, item in entries_of(value)]
+        }
     text = format_label(value, model)
     if (
         inside

@@ -27,6 +27,7 @@ from checker.explore.budget import ProgressSink
 from checker.frontend.constants import describe, names_of_constants
 from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError, suggestion
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, constants_of
 from checker.library.constants import instantiate, instantiate_recorded, name_in
 from checker.library.discovery import is_broken, is_path
@@ -70,6 +71,8 @@ class Explorer:
     def get_simulator(self, run: LinkedTrace) -> Simulator:
         """Return the cached simulator for the constants of the command line and of the trace."""
         chosen = self._merge_constants(run)
+        if chosen in self._simulators and not self._simulators[chosen].is_current():
+            del self._simulators[chosen]
         if chosen not in self._simulators:
             if len(self._simulators) >= MAX_CACHED_MODELS:
                 self._simulators.pop(next(iter(self._simulators)))
@@ -85,11 +88,13 @@ class Explorer:
         assignments |= {name: f"{name}={value}" for name, value in run.constants.items() if name in fields}
         return tuple(assignments.values())
 
+    @restart_if_outgrown
     def states(self, link: str) -> tuple[Simulator, tuple[TraceState, ...]]:
         """Return the simulator and the states for the trace in a link."""
         _, game, played, _ = self._replay({"run": link})
         return game, played.states
 
+    @restart_if_outgrown
     def link_of_file(self, recorded: RecordedTrace) -> str:
         """Convert a saved trace, with its constants, to a link."""
         defaults = constants_of(instantiate(self.cls, self.assignments))
@@ -100,6 +105,7 @@ class Explorer:
         run = LinkedTrace(constants=changed)
         return encode_link(evolve(run, steps=steps_of_file(self.get_simulator(run), recorded)))
 
+    @restart_if_outgrown
     def link_of_property(self, name: str) -> str:
         """Check a property, and return a link to its counterexample, or to the witness of a `sometimes`."""
         model = instantiate(self.cls, self.assignments)
@@ -107,6 +113,7 @@ class Explorer:
 
     # -- requests --
 
+    @restart_if_outgrown
     def look(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Return the view of a trace at one position. If the request has `take`, that step replaces the rest
         of the trace.
@@ -118,6 +125,7 @@ class Explorer:
             return self._build_response(run, game, game.follow((*steps, taken)), len(steps))
         return self._build_response(run, game, played, at)
 
+    @restart_if_outgrown
     def lose(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Rewrite the trace so that the selected message is lost, and return the new view."""
         run, game, played, at = self._replay(request)
@@ -128,6 +136,7 @@ class Explorer:
         steps = lose_message(game, played.states[: at + 1], packet)
         return self._build_response(run, game, game.follow(steps), at)
 
+    @restart_if_outgrown
     def choose(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Change the constants and replay the trace, up to the first step that is no longer possible."""
         run, _, _, at = self._replay(request)
@@ -137,11 +146,13 @@ class Explorer:
         played = game.follow(run.steps)
         return self._build_response(run, game, played if played.states else game.follow(()), at)
 
+    @restart_if_outgrown
     def why(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Explain the status of a property."""
         _, game, played, at = self._replay(request)
         return explain_status(game, played.states[: at + 1], str(request.get("property")))
 
+    @restart_if_outgrown
     def refused(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """List the steps that guards disable in the current state."""
         _, game, played, at = self._replay(request)
@@ -161,6 +172,7 @@ class Explorer:
             ]
         }
 
+    @restart_if_outgrown
     def beside(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Replay the trace in a related model."""
         _, game, played, _ = self._replay(request)
@@ -176,6 +188,7 @@ class Explorer:
 
     # -- searching --
 
+    @restart_if_outgrown
     def hunt(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Start a search for a violation from the current state, stopping any earlier search."""
         self.end()
@@ -207,6 +220,7 @@ class Explorer:
         if self._hunt is not None:
             self._hunt.stop()
 
+    @restart_if_outgrown
     def append(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Append steps at the current position, and return the view after them."""
         run, game, played, at = self._replay(request)

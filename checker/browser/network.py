@@ -43,9 +43,9 @@ def list_messages(moments: Sequence[TraceState]) -> list[Sent]:
 
 
 def _find_send_step(moments: Sequence[TraceState], packet: Packet[Any, Any]) -> int:
-    """Return the index of the step that sent a message which is still in flight.
+    """Return the index of the step that sent `packet`, which is in flight in the last state of the trace.
 
-    If the message was sent several times, this is the last step before which no copy was in flight.
+    Copies of a packet cannot be told apart, so this is the step since which some copy has always been in flight.
     """
     index = len(moments) - 1
     while index > 0 and any(other == packet for other, _ in iter_in_flight(moments[index - 1].state)):

@@ -14,6 +14,7 @@ from typing import Any
 from checker.browser.explorer import Explorer
 from checker.browser.indicators import explain_status, format_status
 from checker.browser.view import build_view
+from checker.lang.guesses import restart_if_outgrown
 
 PAGE = Path(__file__).with_name("page")
 
@@ -48,6 +49,7 @@ def _read_page_file(name: str) -> str:
     return (PAGE / name).read_text(encoding="utf-8")
 
 
+@restart_if_outgrown
 def _views(explorer: Explorer, link: str) -> dict[str, Any]:
     """Precompute the responses that the page needs for each state of a trace."""
     first_view = explorer.look({"run": link, "at": 0})

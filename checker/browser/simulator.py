@@ -29,7 +29,7 @@ from checker.lang.types import MapType, SortType
 from checker.lang.values import Sort
 from checker.lang.world import World
 from checker.result.codec import encode
-from checker.result.trace import Event
+from checker.result.trace import Event, Lane
 from checker.result.why.named_steps import StepRefused, decode_arguments, find_action, take_step
 
 MAX_INITIAL_STATES = 60
@@ -100,6 +100,7 @@ class Simulator:
 
     model: Model[Any]
     system: ReferenceSystem = field(init=False)
+    drawing: Model[Any] = field(init=False)
     _initial_cache: dict[str, TraceState] = field(init=False, factory=dict)
     _cache_size: int = field(init=False, default=0)
 
@@ -108,8 +109,14 @@ class Simulator:
 
     def __attrs_post_init__(self) -> None:
         self.system = ReferenceSystem(declare(self.model))
+        self.drawing = self.system.declaration.drawing
         keys = [kind.key for _, kind in self.system.declaration.state.fields if isinstance(kind, MapType)]
         self.sorts = frozenset(key.cls for key in keys if isinstance(key, SortType))
+
+    def is_current(self) -> bool:
+        """True unless a guessed type has been widened, after which a new simulator is needed."""
+        adapter = self.system.declaration.adapter
+        return adapter is None or adapter.is_current()
 
     # -- initial states --
 
@@ -177,6 +184,8 @@ class Simulator:
         """Take one step; raise StepRefused if the model cannot take it."""
         name, data = taken
         index = find_action(self.system.declaration, name)
+        if self.system.declaration.adapter is not None and not self.is_out_of_bounds(before.state):
+            self.system.available(index, before.state)  # widens the types of the parameters, if necessary
         arguments = _decode_arguments(self.system.declaration.actions[index], data)
         described = f"take {self.system.describe(index, arguments)}"
         if self.is_out_of_bounds(before.state):
@@ -261,9 +270,14 @@ class Simulator:
         a node.
         """
         name = self.system.action_names[index]
+        view = self.system.processes
+        if name in view.steps:
+            return Event(
+                Lane(view.instance_of(view.steps[name], arguments).name), view.label(name, arguments)
+            )
         named = dict(zip(self.system.parameter_names[index], arguments, strict=True))
         try:
-            event = draw_event(self.model, name, named, state)
+            event = draw_event(self.drawing, name, named, state)
         except Exception:  # if the model's drawing hook fails, use the default label
             event = None
         if event is not None:

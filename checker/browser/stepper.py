@@ -19,6 +19,7 @@ from checker.browser.links import NamedStep
 from checker.browser.simulator import Choice, Simulator
 from checker.checking.drawn_trace import trace_of
 from checker.display.show import show
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model
 from checker.report.notebook import html
 
@@ -45,13 +46,16 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
         self.steps = self.steps[:-1] if len(self.steps) > 1 else self.steps
         self._show()
 
+    @restart_if_outgrown
     def _show(self) -> None:
+        if not self.game.is_current():
+            self.game = Simulator(self.game.model)
         moments = self.game.follow(self.steps).states
         run = trace_of(self.game.system.declaration, [moment.move for moment in moments], "behaviour")
         last = moments[-1]
         rows = "".join(
-            f"<tr><td>{escape(name)}</td><td>{escape(show(getattr(last.state, name)))}</td></tr>"
-            for name, _ in self.game.system.declaration.state.fields
+            f"<tr><td>{escape(name)}</td><td>{escape(show(getattr(run.steps[-1].visible, name)))}</td></tr>"
+            for name, _ in self.game.system.processes.state_type.fields
         )
         kinds = {prop.name: prop.kind for prop in self.game.system.declaration.properties}
         indicators = ", ".join(

@@ -15,7 +15,7 @@ from checker.explore.system import State
 from checker.lang.errors import CallError
 from checker.lang.model import Model
 from checker.library.discovery import SPECS
-from checker.result.codec import decode, encode
+from checker.result.codec import decode_recorded, encode
 from checker.result.trace import Step, Trace
 from checker.result.why.named_steps import find_step
 from checker.traces.recorded import RecordedTrace, parse, read_trace
@@ -28,7 +28,7 @@ def steps_of_file(game: Simulator, recorded: RecordedTrace) -> tuple[NamedStep, 
     kind = game.system.declaration.state
 
     def state(number: int) -> State:
-        return decode(recorded.steps[number]["state"], kind, f"steps[{number}].state", bounded=False)
+        return decode_recorded(recorded.steps[number]["state"], kind, f"steps[{number}].state", bounded=False)
 
     taken = [_find_initial_step(game, state(0))]
     for number, step in enumerate(recorded.steps[1:], start=1):

@@ -27,7 +27,7 @@ def build_view(
     stuck = not steps["moves"] and inside and not game.system.final(state)
     return {
         "at": at,
-        "state": Cards(game.model, game.system.declaration.state).build(state, before),
+        "state": Cards(game.drawing, game.system.processes).build(state, before),
         "steps": steps,
         "lights": build_indicators(game, prefix, stuck=stuck and not _is_blocked_by_bound(game, steps)),
         "chart": build_chart(game, moments),
@@ -48,9 +48,9 @@ def build_chart(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any
 
     The row for a message delivery refers to the step that sent the message.
     """
-    lanes = [show(lane) for lane in game.model.lanes(moments[0].state)]
-    if not lanes:
-        cards = Cards(game.model, game.system.declaration.state).build(moments[0].state, None)
+    lanes = [show(lane) for lane in game.drawing.lanes(moments[0].state)]
+    if not lanes or game.system.processes.instances:
+        cards = Cards(game.drawing, game.system.processes).build(moments[0].state, None)
         lanes = [card["name"] for card in cards["cards"]]
     violations: dict[int, list[str]] = {}
     for indicator in build_indicators(game, moments, stuck=False):

@@ -6,15 +6,23 @@ import sys
 from enum import Enum
 from typing import Any, Literal, TypeGuard
 
-import attrs
-
-from checker.frontend.classes import functions_in
+from checker.changes.written import python_classes, written_class
+from checker.frontend.classes import declared_attributes, functions_in, user_classes
+from checker.frontend.declarations import Declaration
 from checker.frontend.marks import marked_methods
-from checker.frontend.methods import Method, find_method, hands_model_on, methods_reached, steps_of
+from checker.frontend.methods import (
+    PROPERTIES,
+    Method,
+    find_method,
+    hands_model_on,
+    methods_reached,
+    steps_of,
+)
 from checker.frontend.same_code import SameCode
 from checker.lang import source
-from checker.lang.hints import function_hints
-from checker.lang.model import Universe
+from checker.lang.hints import all_type_arguments, field_hints, function_hints
+from checker.lang.introspection import is_record_class
+from checker.lang.model import Model, Universe, constants_of
 from checker.result.difference import ChangedMethod
 
 
@@ -55,6 +63,32 @@ def _by_name(cls: type[Any]) -> dict[str, Method]:
     return methods
 
 
+def has_same_source(old: Model[Any], new: Model[Any]) -> bool:
+    """True if two models differ at most in their properties, including all code and classes that they refer to."""
+    same = SameCode()
+    if same.values(old, new):
+        return True
+    classes = type(old), type(new)
+    if any(hasattr(cls, "__getattr__") or any(map(hands_model_on, steps_of(cls))) for cls in classes):
+        return False
+    return same.values(_without_properties(old), _without_properties(new))
+
+
+def _without_properties(model: Model[Any]) -> list[Any]:
+    cls = type(model)
+    marks = _marks(cls)
+    properties = {name for name, (role, *_) in marks.items() if role.kind in PROPERTIES}
+    properties -= {method.name for method in steps_of(cls)}
+    members = [
+        (name, value, marks.get(name))
+        for owner in user_classes(cls)
+        for name, value in declared_attributes(owner)
+        if name not in properties
+    ]
+    members.sort(key=lambda member: member[0])
+    return [members, constants_of(model), field_hints(cls), list(all_type_arguments(cls).values())]
+
+
 def differs(old: type[Any], new: type[Any], name: str, same: SameCode) -> bool:
     """True if a method, or any method that it calls, differs between the versions.
 
@@ -73,9 +107,13 @@ def differs(old: type[Any], new: type[Any], name: str, same: SameCode) -> bool:
     )
 
 
-def changed_records(old: type[Any], new: type[Any], same: SameCode) -> tuple[ChangedMethod, ...]:
-    """Return the changed methods of records and enumerations, with names such as `Entry.is_newer`."""
-    old_globals, new_globals = (vars(sys.modules[cls.__module__]) for cls in (old, new))
+def changed_records(old: Declaration, new: Declaration, same: SameCode) -> tuple[ChangedMethod, ...]:
+    """Return the changed methods of records, services and enumerations, with names such as `Entry.is_newer`."""
+    old_globals, new_globals = (
+        {cls.__name__: cls for cls in python_classes(one) if one.plain}
+        | vars(sys.modules[written_class(one).__module__])
+        for one in (old, new)
+    )
     changes: list[ChangedMethod] = []
     for name, cls in new_globals.items():
         before = old_globals.get(name)
@@ -97,5 +135,7 @@ def changed_records(old: type[Any], new: type[Any], same: SameCode) -> tuple[Cha
 def _is_value_class(cls: Any) -> TypeGuard[type[Any]]:
     """True for a record or enumeration class, whose instances can be part of a state."""
     return (
-        isinstance(cls, type) and not issubclass(cls, Universe) and (attrs.has(cls) or issubclass(cls, Enum))
+        isinstance(cls, type)
+        and not issubclass(cls, Universe)
+        and (is_record_class(cls) or issubclass(cls, Enum))
     )

@@ -9,6 +9,8 @@ import attrs
 
 from checker.checking.larger_bounds import bounds_among
 from checker.frontend.constants import names_of_constants
+from checker.frontend.lowering.assembly import FAULTS
+from checker.frontend.marks import marked_methods
 from checker.frontend.relaxed import marks_of_constants, relaxed_constants
 from checker.lang.bounds import SizeOf
 from checker.lang.model import Model, constants_of
@@ -68,7 +70,15 @@ def narrowed_constants(old: Model[Any], new: Model[Any]) -> list[str]:
             return not mark.is_relaxed(after[name])
         return bool(after[name] > before[name] if mark.falls else after[name] < before[name])
 
-    return list(filter(is_narrower, after))
+    return list(dict.fromkeys([*filter(is_narrower, after), *_fewer_faults(old, new)]))
+
+
+def _fewer_faults(old: Model[Any], new: Model[Any]) -> list[str]:
+    """Return the constants that let fewer faults happen to the processes of the new version."""
+    if all(role.kind != "process" for _, role in marked_methods(type(old)).values()):
+        return []
+    before, after = constants_of(old), constants_of(new)
+    return [name for name in FAULTS if after.get(name, 0) < before.get(name, 0)]
 
 
 def differing_constants(model: Model[Any], other: Model[Any]) -> dict[str, Any]:

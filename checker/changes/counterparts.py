@@ -9,8 +9,9 @@ from typing import Any
 
 import attrs
 
-from checker.frontend.type_parts import all_parts, direct_parts
-from checker.lang.types import EnumType, FiniteType, IntType, RecordType, SortType, UnionType
+from checker.lang.plain import is_text
+from checker.lang.type_parts import all_parts, direct_parts
+from checker.lang.types import EnumType, FiniteType, Guess, IntType, RecordType, SortType, UnionType
 from checker.lang.values import Bag, Map, Sort, number_of
 
 Counterparts = Mapping[type[Any], type[Any]]
@@ -19,10 +20,15 @@ Counterparts = Mapping[type[Any], type[Any]]
 
 def classes_in(state: RecordType) -> list[type[Any]]:
     """Return the records, enumerations and sorts that make up a state."""
-    parts = all_parts(state)
+    parts = (part for part in all_parts(state) if not is_text(part))
     return list(
         dict.fromkeys(part.cls for part in parts if isinstance(part, RecordType | EnumType | SortType))
     )
+
+
+def field_names_in(state: RecordType) -> set[str]:
+    """Return the names of the fields of all records in a state."""
+    return {name for cls in classes_in(state) if attrs.has(cls) for name in attrs.fields_dict(cls)}
 
 
 def pair_classes(old: RecordType, new: RecordType) -> Counterparts:
@@ -80,11 +86,12 @@ def narrowed_fields(old: RecordType, new: RecordType) -> list[str]:
 
 def _bounds(kind: FiniteType, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], float]]:
     """Yield each bound in a type with its path. A larger number allows more values."""
+    grows = getattr(kind, "guess", None) is Guess.OPEN
     if isinstance(kind, IntType):
-        yield (*path, "low"), inf if kind.low is None else -kind.low
+        yield (*path, "low"), inf if grows or kind.low is None else -kind.low
     for name in ("high", "limit", "capacity", "max_count"):
         if hasattr(kind, name):
-            yield (*path, name), inf if getattr(kind, name) is None else getattr(kind, name)
+            yield (*path, name), inf if grows or getattr(kind, name) is None else getattr(kind, name)
     for index, part in enumerate(direct_parts(kind)):
         if isinstance(kind, RecordType):
             yield from _bounds(part, (*path, kind.fields[index][0]))

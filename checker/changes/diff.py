@@ -35,8 +35,10 @@ from checker.changes.same_program import same_steps
 from checker.changes.same_property import Match, PropertyMatcher, properties_of
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
 from checker.changes.searching import Searching
+from checker.changes.shared_steps import SharedSteps
 from checker.changes.untested import untested_conditions
 from checker.changes.versions import Version
+from checker.changes.written import as_written, python_classes
 from checker.checking.larger_bounds import larger_models
 from checker.checking.selection import names_of
 from checker.diagnostics import WarningCode
@@ -45,6 +47,7 @@ from checker.frontend.declarations import Declaration, Property, declare
 from checker.frontend.methods import is_protocol
 from checker.frontend.same_code import SameCode
 from checker.lang.errors import CallError
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of, identify
 from checker.lang.protocol import NodeProtocol, S
@@ -84,20 +87,31 @@ def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> 
 
     Raises SpecError for an error in either version, and CallError for an invalid request.
     """
-    return _Comparison(old, new, request).difference()
+    searching = Searching(request)
+
+    @restart_if_outgrown
+    def compare() -> Difference:
+        while True:
+            comparison = _Comparison(old, new, searching)
+            difference = comparison.difference()
+            if comparison.knew_all_classes():
+                return difference
+
+    return compare()
 
 
 class _Comparison:
     """The state of one comparison in progress."""
 
-    def __init__(self, old: Version, new: Version, request: ComparisonRequest) -> None:
-        self.request = request
-        self.searching = Searching(request)
+    def __init__(self, old: Version, new: Version, searching: Searching) -> None:
+        self.request = request = searching.request
+        self.searching = searching
         self.old, self.new = old, new
         self.same = SameCode()
         self.new_model = instantiate(new.cls, select_assignments(request.constants, new.cls, old.cls))
         old_constants = request.constants if request.old_constants is None else request.old_constants
-        self.original = declare(instantiate(old.cls, select_assignments(old_constants, old.cls, new.cls)))
+        own_model = instantiate(old.cls, select_assignments(old_constants, old.cls, new.cls))
+        self.original = as_written(declare(own_model))
         """The old version with its own bounds."""
         self.free = unassigned_constants(self.new_model, (*request.constants, *old_constants))
         self.old_model = self._old_with({})
@@ -105,6 +119,8 @@ class _Comparison:
         self.matcher = PropertyMatcher(*self.declared)
         self.matches = self._matches()  # before any search, which may fill caches in the spec's globals
         self.one_sided = OneSidedSteps(self.old_model, self.new_model, self.free, self.searching)
+        is_plain = any(declaration.adapter for declaration in self.declared)
+        self.shared = SharedSteps(*self.declared, searching.is_over) if is_plain else None
         if request.rolling and not (is_protocol(old.cls) and is_protocol(new.cls)):
             raise CallError(
                 "call/nothing-to-roll",
@@ -116,6 +132,12 @@ class _Comparison:
     def _old_with(self, raised: Mapping[str, Any]) -> Model[Any]:
         """Instantiate the old version with the new version's search bounds. Values in `raised` take precedence."""
         return with_bounds(self.original.model, self.new_model, self.free, raised)
+
+    def knew_all_classes(self) -> bool:
+        """False if a search has found a further class in an inferred field. Properties may call its methods."""
+        return self.shared is None or all(
+            {*python_classes(declare(one.model))} <= {*python_classes(one)} for one in self.declared
+        )
 
     def difference(self) -> Difference:
         """Run the comparison and return its result."""
@@ -140,12 +162,9 @@ class _Comparison:
         return PropertyMatcher(old, declare(models[-1]))
 
     def _difference(self, same: bool) -> Difference:
-        methods = tuple(
-            one
-            for found in (changed_methods, changed_records)
-            for one in found(self.old.cls, self.new.cls, self.same)
-        )
-        only_new, only_old, why = (None, None, None) if same else self.one_sided.compare()
+        methods = changed_methods(self.old.cls, self.new.cls, self.same)
+        methods += changed_records(*self.declared, self.same)
+        only_new, only_old, why = (None, None, None) if same else (self.shared or self.one_sided).compare()
         new = self.searching.check(
             self.new_model,
             properties=self._select_properties(1),
@@ -343,7 +362,10 @@ class _Comparison:
 
     def _narrowed(self, new: Result) -> tuple[str, ...]:
         """Return the constants and fields whose new values exclude states that the old ones allow."""
-        fields = narrowed_fields(self.declared[0].state, self.declared[1].state) if new.bounds_reached else []
+        states = (
+            declare(model).state for model in (self.old_model, self.new_model)
+        )  # guesses may have grown
+        fields = narrowed_fields(*states) if new.bounds_reached else []
         return *narrowed_constants(self.original.model, self.new_model), *fields
 
     def _check_old_to_same_depth(
@@ -423,7 +445,11 @@ class _Comparison:
             sides = [one for one in (diff.only_new, diff.only_old) if same_classes and one and one.steps]
             if all(prop.old is None or prop.old.holds for prop in holding):
                 shared = [one.trace.steps[-2].state for one in sides]
-                observing = observers(*self.declared, names, shared, self.searching.is_over)
+                observing = (
+                    observers(*self.declared, names, shared, self.searching.is_over)
+                    if self.shared is None
+                    else self.shared.observers(names)
+                )
                 diff = attrs.evolve(diff, observed_by=observing)
         if diff.observed_by or not diff.differs:
             return diff

@@ -9,6 +9,7 @@ Invariant: a footprint contains every such attribute that the property can read,
 from __future__ import annotations
 
 import ast
+import dataclasses
 import gc
 from enum import Enum, Flag
 from types import FunctionType, MemberDescriptorType, ModuleType
@@ -17,7 +18,7 @@ from typing import Any
 import attrs
 from attrs import define, field
 
-from checker.changes.counterparts import classes_in
+from checker.changes.written import python_classes
 from checker.frontend.bytecode import names_in
 from checker.frontend.classes import declared_attributes
 from checker.frontend.declarations import Declaration
@@ -77,7 +78,7 @@ class _Collector(Walker):
         super().__init__()
         self.cls = type(declaration.model)
         self.constants = constants_of(declaration.model)
-        self.state_classes = classes_in(declaration.state)
+        self.state_classes = python_classes(declaration)
         self.actions = {name for name, (_, role) in marked_methods(self.cls).items() if role.kind == "action"}
         self.result = Footprint()
         self.strings: set[str] = set()
@@ -236,7 +237,14 @@ class _Collector(Walker):
             for name, _ in () if is_trusted_module(owner.__module__) else declared_attributes(owner):
                 if name.startswith("__") and name not in ("__repr__", "__str__", "__match_args__"):
                     self.read_of_state(cls, name)
-        if attrs.has(cls):
+        if dataclasses.is_dataclass(cls):
+            options: Any = vars(cls).get("__dataclass_params__")
+            compared = [one.name for one in dataclasses.fields(cls) if one.compare]
+            if options and (options.order or not options.eq or len(compared) < len(dataclasses.fields(cls))):
+                self.result.of_state[cls, "=="] = [options.eq, compared]
+        elif issubclass(cls, tuple):  # its fields can be read by position
+            self.result.of_state[cls, "=="] = getattr(cls, "_fields", None)
+        elif attrs.has(cls):
             fields = attrs.fields(cls)
             is_ordered = any("__lt__" in vars(base) for base in cls.__mro__[:-1])
             special = [

@@ -14,6 +14,7 @@ from typing import Annotated, Any
 
 from attrs import evolve
 
+from checker.changes.in_place import is_imperative
 from checker.changes.mutants import Mutant, field_of, mutated, with_volatile_fields
 from checker.changes.operators import NOT_PERSISTED, Position, Rewrite
 from checker.compiler.compile_model import compile_model
@@ -75,6 +76,8 @@ def select_joinable(
     cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]
 ) -> dict[int, Mutant]:
     """Return the mutants that can be compiled together. Each of the others needs its own library."""
+    if is_imperative(cls):  # statements and coroutines cannot branch on the running mutant
+        return {}
     plain = {number: mutant for number, mutant in mutants.items() if not _narrows_type(mutant.text)}
     return _compilable(cls, plain, constants) if _compiles(cls, {}, constants) else {}
 

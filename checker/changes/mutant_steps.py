@@ -7,15 +7,21 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager
 from typing import Any
 
+import attrs
+
+from checker.changes.one_sided_steps import list_changes
 from checker.display.changes import ABSENT, changes
 from checker.display.show import call, show
+from checker.explore.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import State
 from checker.frontend.declarations import declare
 from checker.lang.errors import QuorateError
-from checker.lang.model import Model
+from checker.lang.guesses import restart_if_outgrown
+from checker.lang.model import Model, constants_of
 
 MAX_STATES = 3_000
 """Maximum number of states of the original to examine."""
@@ -35,6 +41,35 @@ def describe_difference(
         return _difference(ReferenceSystem(declare(original)), ReferenceSystem(declare(mutant)), stopped)
     except QuorateError:
         return ""  # one model raises in a state that a full search would have pruned by its bounds
+
+
+@restart_if_outgrown
+def describe_shared_difference(
+    original: Model[Any],
+    mutation: Callable[[], AbstractContextManager[type[Any]]],
+    stopped: Callable[[], bool],
+) -> str:
+    """Like `describe_difference`, for a model with plain types or processes. Only the shared state is compared."""
+    try:
+        own = Graph(declare(original), MAX_STATES, stopped).complete()
+        with mutation() as cls:
+            changed = restart_if_outgrown(
+                lambda: Graph(declare(cls(**constants_of(original))), MAX_STATES, stopped).complete()
+            )()
+        fields = shared_fields(own.declaration)
+        added, lost = (
+            unmatched_behaviour(*pair, view_of(fields)) for pair in ((changed, own), (own, changed))
+        )
+    except (QuorateError, TooLarge):
+        return ""
+    if not (moves := added or lost):
+        return "it changes the shared state in the same ways: the change is harmless, or matters only with other constants"
+    if len(moves) == 1:
+        return "the mutant starts in other states"
+    before, after = moves[-2].state, moves[-1].state
+    effect = list_changes(before, attrs.evolve(before, **{name: getattr(after, name) for name in fields}))
+    start = "only the mutant does this" if added else "the mutant only removes steps; the first is"
+    return f"{start} after {_steps_before(len(moves) - 1)}: {', '.join(map(str.strip, effect))}"
 
 
 def _difference(original: ReferenceSystem, mutant: ReferenceSystem, stopped: Callable[[], bool]) -> str:

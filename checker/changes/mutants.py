@@ -1,8 +1,8 @@
 """Generate mutants: copies of a model with one small change, which some property should detect.
 
 Only step methods are mutated. Properties and history variables keep using the original methods, even those
-that steps also call, because a mutant must not change what is checked. Plain functions and methods of records
-are not mutated.
+that steps also call, because a mutant must not change what is checked. Plain functions and methods of frozen
+records are not mutated, unless a process inlines them.
 """
 
 from __future__ import annotations
@@ -10,11 +10,13 @@ from __future__ import annotations
 import ast
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from types import FunctionType
 from typing import Any
 
 from attrs import evolve, field, frozen
 
+from checker.changes.in_place import is_imperative, mutated_code, patchable, patched
 from checker.changes.operators import (
     NOT_PERSISTED,
     OPERATORS,
@@ -47,7 +49,7 @@ from checker.lang.records import evolve as evolve_record
 HISTORY_METHODS = ("begin_history", "remember")
 """The methods of a cluster that record history for properties and play no part in its steps."""
 
-STEPS = ("initial", "action")
+STEPS = ("initial", "action", "process")
 """The roles of methods that are steps. All other roles describe the steps."""
 
 
@@ -65,6 +67,15 @@ class Mutant:
     at: Location | None
     place: Position | None = field(default=None, repr=False)
     rewrite: Rewrite | None = field(default=None, eq=False, repr=False)
+    in_place: bool = False
+    """True if the function itself is changed, and not a copy in a subclass. See `checker.changes.in_place`."""
+
+    @property
+    def title(self) -> str:
+        """The name of the mutated function, with its class."""
+        if self.in_place:
+            return str(self.method.function.__code__.co_qualname.replace("<locals>.", ""))
+        return f"{self.method.owner.__name__}.{self.method.name}"
 
     @property
     def lines(self) -> range:
@@ -80,22 +91,59 @@ def mutants_of(
     """Return the mutants of a model's steps, optionally restricted to some methods and operators."""
     mutants: list[Mutant] = []
     parts = _parts(cls)
+    imperative = is_imperative(cls)
+    in_place = in_place_methods(cls)
     for method in parts.steps:
-        if methods is None or method in methods:
-            mutants += _in_method(method)
+        if method not in in_place and not _is_async(method) and (methods is None or method in methods):
+            mutants += _in_method(method, imperative=imperative)
             if method.name == "recover" or (methods is None and method.name == "boot"):
                 mutants += _not_persisted(cls)
     wanted = [one for one in dict.fromkeys(mutants) if one.operator in (operators or OPERATORS)]
     rewritable = {
         method: _is_rewritable(parts, method) for method in dict.fromkeys(one.method for one in wanted)
     }
-    return [one for one in wanted if rewritable[one.method]]
+    return [one for one in wanted if rewritable[one.method]] + [
+        evolve(one, in_place=True)
+        for method in in_place
+        if methods is None or method in methods
+        for one in _in_method(method, imperative=True)
+        if one.operator in (operators or OPERATORS)
+        and one.place is not None
+        and mutated_code(method.function.__code__, one.place, one.instead)
+    ]
 
 
-def _in_method(method: Method) -> Iterator[Mutant]:
+@once_per_class
+def in_place_methods(cls: type[Any]) -> list[Method]:
+    """Return the functions that are mutated in place. One that is not a method of the model counts as owned by it."""
+    if not is_imperative(cls):
+        return []
+    parts = _parts(cls)
+    own = {method.function: method for method in parts.steps}
+    functions = patchable(cls, [*own], [method.function for method in parts.observed])
+    return [
+        own.get(function) or Method(function.__code__.co_name, cls, function)
+        for function in functions
+        if not hasattr(function, "__wrapped__")  # its source is that of the function that it decorates
+    ]
+
+
+def _is_async(method: Method) -> bool:
+    return isinstance(method.node, ast.AsyncFunctionDef)
+
+
+def applied(cls: type[Any], mutant: Mutant) -> AbstractContextManager[type[Any]]:
+    """Return a context that gives the model with one mutation. The original must not run inside it."""
+    if not mutant.in_place:
+        return nullcontext(mutated(cls, [mutant]))
+    assert mutant.place is not None
+    return patched(cls, mutant.method.function, mutant.place, mutant.instead)
+
+
+def _in_method(method: Method, *, imperative: bool) -> Iterator[Mutant]:
     node = method.node
     file = method.function.__code__.co_filename
-    for change in changes_in(node) if node is not None else ():
+    for change in changes_in(node, imperative=imperative) if node is not None else ():
         yield mutant_of(method, change, source.at_node(file, change.node))
 
 
@@ -123,10 +171,10 @@ def _not_persisted(cls: type[Any]) -> Iterator[Mutant]:
 def _is_rewritable(parts: _MethodGroups, method: Method) -> bool:
     """True if a method can be mutated. It cannot if it both calls `super()` and passes `self` to other code."""
     try:
-        _MutantWriter(parts, [Mutant(method, "", "", "", None)]).drafts()
+        drafts = _MutantWriter(parts, [Mutant(method, "", "", "", None)]).drafts()
     except SpecError:
         return False
-    return True
+    return all(isinstance(draft.node, ast.FunctionDef) for draft in drafts)
 
 
 def mutated(

@@ -6,7 +6,7 @@ import os
 import sys
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
@@ -18,8 +18,8 @@ from checker.changes.changed_lines import changed_lines
 from checker.changes.git_files import changed_files, deleted_files, repository_of
 from checker.changes.mutant_owners import count_by_spec, find_other_owners
 from checker.changes.mutant_schema import build_schema, select_joinable
-from checker.changes.mutant_steps import describe_difference
-from checker.changes.mutants import Mutant, mutants_of, mutated
+from checker.changes.mutant_steps import describe_difference, describe_shared_difference
+from checker.changes.mutants import Mutant, applied, mutants_of, mutated
 from checker.changes.survival import (
     Constants,
     MutationLimits,
@@ -360,9 +360,10 @@ def _describe_survivor(task: _Task, stopped: Callable[[], bool]) -> str:
     """Describe the nearest step that distinguishes a mutant from the original."""
     cls, mutants = _loaded(task.spec)
     constants = _constants(cls, task.texts)
-    return describe_difference(
-        cls(**constants), mutated(cls, [mutants[task.number - 1]])(**constants), stopped
-    )
+    original, mutant = cls(**constants), mutants[task.number - 1]
+    if declare(original).adapter:
+        return describe_shared_difference(original, partial(applied, cls, mutant), stopped)
+    return describe_difference(original, mutated(cls, [mutant])(**constants), stopped)
 
 
 @lru_cache(maxsize=4)

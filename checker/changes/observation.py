@@ -20,7 +20,7 @@ from typing import Any
 
 import attrs
 
-from checker.changes.counterparts import classes_in, pair_classes, translate
+from checker.changes.counterparts import field_names_in, pair_classes, translate
 from checker.changes.footprint import footprint
 from checker.changes.same_property import all_inputs, method_name, properties_of
 from checker.explore.reference.system import ReferenceSystem
@@ -71,7 +71,7 @@ class _Lockstep:
     def __init__(self, old: Declaration, new: Declaration, reads: dict[str, set[str]]) -> None:
         self.systems = ReferenceSystem(old), ReferenceSystem(new)
         self.counterparts = pair_classes(old.state, new.state)
-        self.common = _field_names(old) & _field_names(new)
+        self.common = field_names_in(old.state) & field_names_in(new.state)
         self.unshared_actions = {*self.systems[0].action_names} ^ {*self.systems[1].action_names}
         self.reads = reads
         self.writers: dict[tuple[str, Any], set[str]] = {}
@@ -204,12 +204,6 @@ def _shape(value: Any) -> Any:
     if attrs.has(type(value)):
         return type(value).__name__, _shape(attrs.astuple(value, recurse=False))
     return frozenset(map(_shape, value)) - {None} or None if isinstance(value, tuple) else None
-
-
-def _field_names(declaration: Declaration) -> set[str]:
-    return {
-        name for cls in classes_in(declaration.state) if attrs.has(cls) for name in attrs.fields_dict(cls)
-    }
 
 
 def _is_inside(system: ReferenceSystem, state: State) -> bool:

@@ -18,6 +18,7 @@ from attrs import evolve
 from checker.changes.counterparts import pair_classes, translate
 from checker.changes.footprint import footprint
 from checker.changes.inherited_steps import InheritedSteps
+from checker.changes.old_plain_properties import check_old_plain_property
 from checker.changes.renamed_actions import fairness_of
 from checker.changes.rewriting import Draft, derived, renamed, with_environment
 from checker.changes.same_property import Match, PropertyMatcher, method_name, properties_of
@@ -42,6 +43,7 @@ from checker.lang.errors import QuorateError, SpecError
 from checker.lang.extensions import extended_types, method_hints
 from checker.lang.hints import sort_sizes
 from checker.lang.model import constants_of
+from checker.lang.source import Definition
 from checker.lang.temporal import Fair, Formula, Now, Pattern, Taken, all_of, conjuncts
 from checker.result.result import Evidence, PropertyResult, Verdict
 from checker.result.why.explain import explain_false, explain_step
@@ -58,6 +60,8 @@ def check_old_properties(
     constants. `shared` holds the old version with the new search bounds, which its `@final` and `@boundary`
     predicates use.
     """
+    if old.adapter or shared.new.adapter:
+        return {name: check_old_plain_property(name, old, shared, searching, max_states) for name in names}
     try:
         hybrid = _Hybrid(old, shared)
         declaration = hybrid.declaration(names)
@@ -340,7 +344,7 @@ class _Hybrid:
         return copies[reads.methods[0]]
 
 
-def _rename_values(node: ast.FunctionDef, method: Method, names: Collection[str], prefix: str) -> None:
+def _rename_values(node: Definition, method: Method, names: Collection[str], prefix: str) -> None:
     """Turn `self.MOST` into `self.old0_MOST`."""
     node.decorator_list = []
     me = name_of_model(method)

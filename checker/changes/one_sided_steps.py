@@ -117,7 +117,7 @@ def explain_one_sided(trace: Trace, other: Declaration, title: str) -> tuple[str
     counterparts = pair_classes(other.state, trace.state_type)
     arguments = translate(tuple(value for _, value in step.arguments), counterparts)
     answer = _same_action(other, title, step, translate(before, counterparts), arguments)
-    return heading, *_list_changes(before, step.state), *answer
+    return heading, *list_changes(before, step.state), *answer
 
 
 def _same_action(
@@ -136,10 +136,11 @@ def _same_action(
         return [f"in {title}, {action.name} is {guard}", *(f"  {line}" for line in details)]
     if after == before:
         return [f"in {title}, {action.name} changes nothing here"]
-    return [f"in {title}, {action.name} does this instead:", *_list_changes(before, after)]
+    return [f"in {title}, {action.name} does this instead:", *list_changes(before, after)]
 
 
-def _list_changes(before: Any, after: Any) -> list[str]:
+def list_changes(before: Any, after: Any) -> list[str]:
+    """Format the first few differences between two states, indented."""
     lines = [f"  {_format(change)}" for change in changes(before, after)]
     omitted = len(lines) - MAX_CHANGES
     return [*lines[:MAX_CHANGES], f"  and {omitted} more"] if omitted > 0 else lines

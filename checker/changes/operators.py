@@ -1,6 +1,6 @@
 """The mutation operators: each removes a condition from a method or introduces a common mistake.
 
-A mutation replaces one expression. It is identified by source position, so that it can also be applied to a
+A mutation replaces one expression or statement. It is identified by source position, so that it can also be applied to a
 copy of the method, even one whose calls were renamed.
 """
 
@@ -13,27 +13,33 @@ from typing import Any
 
 from attrs import field, frozen
 
+from checker.lang.source import Definition
+
 REMOVE_CONDITION = "condition left out"
 HALF = "majority becomes half"
 OFF_BY_ONE = "comparison off by one"
 NO_MAX = "max dropped"
 NO_MIN = "min dropped"
 USED_AGAIN = "number used again"
+DROPPED = "statement dropped"
 NOT_PERSISTED = "field not persisted"
 
-OPERATORS = (REMOVE_CONDITION, HALF, OFF_BY_ONE, NO_MAX, NO_MIN, USED_AGAIN, NOT_PERSISTED)
+OPERATORS = (REMOVE_CONDITION, HALF, OFF_BY_ONE, NO_MAX, NO_MIN, USED_AGAIN, DROPPED, NOT_PERSISTED)
 """All mutation operators. The last one changes a node's state rather than an expression, and applies on recovery."""
 
 Position = tuple[type[ast.AST], int, int, int | None, int | None]
-Rewrite = Callable[[Any], ast.expr]
+Rewrite = Callable[[Any], Any]
+
+_WITHOUT_EFFECT = frozenset({"step", "sleep", "print", "debug", "info", "warning", "error", "exception"})
+"""Calls that only wait or log, and are not worth dropping."""
 
 
 @frozen
 class Change:
-    """The replacement of one expression by another."""
+    """The replacement of one expression or statement by another."""
 
     operator: str
-    node: ast.expr = field(eq=False)
+    node: ast.expr | ast.stmt = field(eq=False)
     rewrite: Rewrite = field(eq=False)
 
     @property
@@ -53,19 +59,34 @@ def position_of(node: Any) -> Position:
     return type(node), line, column, getattr(node, "end_lineno", 0), getattr(node, "end_col_offset", 0)
 
 
-def changes_in(function: ast.FunctionDef) -> Iterator[Change]:
-    """Yield every possible mutation of a function, in source order."""
+def changes_in(function: Definition, *, imperative: bool = False) -> Iterator[Change]:
+    """Yield every possible mutation of a function, in source order.
+
+    In `imperative` code statements are mutated too. Assertions are not, because they act as properties there.
+    """
     changes: dict[tuple[Position, str], Change] = {}
-    for node in ast.walk(function):
-        for change in (*_conditions(node, function), *_mistakes(node)):
+    nodes = list(ast.walk(function))
+    asserted = {
+        inner for node in nodes if imperative and isinstance(node, ast.Assert) for inner in ast.walk(node)
+    }
+    # Dropping a statement from a loop that never waits could make one step run forever.
+    looping = {
+        inner
+        for node in nodes
+        if isinstance(node, ast.While) and not _awaits(node)
+        for inner in ast.walk(node)
+    }
+    for node in (node for node in nodes if node not in asserted):
+        statements = _statements(node) if imperative and node not in looping else ()
+        for change in (*_conditions(node, function), *_mistakes(node), *statements):
             changes.setdefault((change.place, change.instead), change)
     yield from sorted(changes.values(), key=lambda item: item.place[1:3])
 
 
-def apply_changes(function: ast.FunctionDef, changes: dict[Position, list[Rewrite]]) -> ast.FunctionDef:
+def apply_changes(function: Definition, changes: dict[Position, list[Rewrite]]) -> Definition:
     """Return a copy of a function with the expressions at the given positions rewritten."""
     copy = _Replacer(changes).visit(deepcopy(function))
-    assert isinstance(copy, ast.FunctionDef)
+    assert isinstance(copy, Definition)
     return ast.fix_missing_locations(copy)
 
 
@@ -74,7 +95,7 @@ class _Replacer(ast.NodeTransformer):
         self._changes = changes
 
     def visit(self, node: ast.AST) -> Any:
-        rewrites = self._changes.get(position_of(node), ()) if isinstance(node, ast.expr) else ()
+        rewrites = self._changes.get(position_of(node), ()) if isinstance(node, ast.expr | ast.stmt) else ()
         result = self.generic_visit(node)
         for rewrite in rewrites:
             result = ast.copy_location(rewrite(result), node)
@@ -84,12 +105,14 @@ class _Replacer(ast.NodeTransformer):
 # -- conditions -----------------------------------------------------------------------------------
 
 
-def _conditions(node: ast.AST, function: ast.FunctionDef) -> Iterator[Change]:
+def _conditions(node: ast.AST, function: Definition) -> Iterator[Change]:
     """Yield the mutations that replace a condition with True or False."""
     match node:
         case ast.BoolOp(op=op, values=parts):
             yield from (_replace_with(part, isinstance(op, ast.And)) for part in parts)
-        case ast.If(test=test, body=[ast.Return(value=None | ast.Constant(value=None))]):
+        case ast.If(test=test, body=[ast.Return(value=None | ast.Constant(value=None))]) if not _awaits(
+            function
+        ):
             yield from _alone(test, False)  # disable the guard
             if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And):
                 yield _replace_with(test, False)
@@ -110,11 +133,41 @@ def _alone(test: ast.expr, *values: bool) -> Iterator[Change]:
 
 
 def _replace_with(test: ast.expr, value: bool) -> Change:
+    if _awaits(test):  # the call still takes place, and only its result is ignored
+        operator = ast.Or() if value else ast.And()
+        return Change(REMOVE_CONDITION, test, lambda node: ast.BoolOp(operator, [node, ast.Constant(value)]))
     return Change(REMOVE_CONDITION, test, lambda _: ast.Constant(value))
 
 
-def _returns_bool(function: ast.FunctionDef) -> bool:
+def _awaits(node: ast.AST) -> bool:
+    return any(isinstance(inner, ast.Await) for inner in ast.walk(node))
+
+
+def _returns_bool(function: Definition) -> bool:
     return isinstance(function.returns, ast.Name) and function.returns.id == "bool"
+
+
+# -- statements -----------------------------------------------------------------------------------
+
+
+def _statements(node: ast.AST) -> Iterator[Change]:
+    """Yield the mutations that drop the effect of a statement, or the repetition of a loop."""
+    match node:
+        case ast.AugAssign(op=ast.Add(), value=ast.Constant(value=1)):
+            yield Change(USED_AGAIN, node, _drop)
+        case ast.AugAssign() | ast.Delete() | ast.Assign(targets=[ast.Attribute() | ast.Subscript()]):
+            yield Change(DROPPED, node, _drop)
+        case ast.Expr(value=ast.Call(func=called) | ast.Await(value=ast.Call(func=called))):
+            if ast.unparse(called).rpartition(".")[2] not in _WITHOUT_EFFECT:
+                yield Change(DROPPED, node, lambda _: ast.Pass())
+        case ast.While(test=test):
+            yield from _alone(test, False)
+
+
+def _drop(node: ast.stmt) -> ast.stmt:
+    """Drop an assignment, but keep an `await` that computes its value."""
+    value = getattr(node, "value", None)
+    return ast.Expr(value) if value is not None and _awaits(value) else ast.Pass()
 
 
 # -- mistakes -------------------------------------------------------------------------------------
@@ -141,7 +194,7 @@ def _mistakes(node: ast.AST) -> Iterator[Change]:
         case ast.Call(func=ast.Name(id="majorities"), args=[_], keywords=[]):
             yield Change(HALF, node, _shrink_quorums)
         case ast.Call(func=ast.Name(id="max" | "min" as name), args=[_, _, *_] as args, keywords=[]):
-            for number in range(len(args)):
+            for number in range(0 if _awaits(node) else len(args)):
                 yield Change(NO_MAX if name == "max" else NO_MIN, node, _only(number))
         case ast.keyword(arg=str(name), value=ast.BinOp(left=ast.Attribute(attr=attr), op=ast.Add(),
                                                        right=ast.Constant(value=1)) as sum_) if name == attr:  # fmt: skip

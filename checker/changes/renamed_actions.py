@@ -8,6 +8,7 @@ from attrs import frozen
 
 from checker.frontend.declarations import Action, Declaration
 from checker.frontend.definitions import definition
+from checker.lang.wrappers import as_written
 
 
 @frozen
@@ -43,5 +44,5 @@ def fairness_of(action: Action) -> tuple[str | None, list[int]]:
 
 
 def _body(action: Action) -> list[str] | None:
-    node = definition(action.function)  # type: ignore[arg-type]
+    node = definition(as_written(action.function))
     return [ast.dump(statement) for statement in node.body] if isinstance(node, ast.FunctionDef) else None

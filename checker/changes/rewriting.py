@@ -48,7 +48,7 @@ class Draft:
     `property`, `staticmethod` or None.
     """
 
-    node: ast.FunctionDef
+    node: source.Definition
     like: Any  # a FunctionType; with that annotation, type checkers would treat it as a bound method
     marked: bool = True
     around: Callable[[Any], Any] | None = None
@@ -84,7 +84,7 @@ def renamed(cls: type[Any], method: Method, naming: Naming, name: str) -> Draft:
     return Draft(rewritten, method.function, around=None if around is FunctionType else around)
 
 
-def _definition(method: Method) -> ast.FunctionDef:
+def _definition(method: Method) -> source.Definition:
     node = method.node
     if node is None:
         raise SpecError(

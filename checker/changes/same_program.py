@@ -10,7 +10,9 @@ from typing import Any
 
 from attrs import evolve
 
+from checker.changes.changed import has_same_source
 from checker.changes.normal_form import Numbering, Terms
+from checker.changes.written import as_written
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Transition
 from checker.frontend.declarations import Declaration, Property
@@ -20,6 +22,8 @@ from checker.lang.errors import SpecError
 
 def same_steps(old: Declaration, new: Declaration) -> bool:
     """True if two versions have the same initial states, steps, final states and boundary, by their code alone."""
+    if old.adapter or new.adapter:  # programs that are equal for guessed types may differ for wider ones
+        return has_same_source(as_written(old).model, as_written(new).model)
     if old.state != new.state or _conditions(old) != _conditions(new):
         return False
     terms = Terms()

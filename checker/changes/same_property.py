@@ -18,6 +18,7 @@ from checker.changes.counterparts import pair_classes, translate
 from checker.changes.footprint import Footprint, footprint
 from checker.changes.renamed_actions import fairness_of, pair_actions
 from checker.changes.same_program import implies
+from checker.changes.written import as_written, assertions, process_roles, role_in
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, Property, Refinement, Temporal
 from checker.frontend.same_code import SameCode
@@ -56,7 +57,8 @@ class PropertyMatcher:
     """Compares the properties of two declared versions."""
 
     def __init__(self, old: Declaration, new: Declaration) -> None:
-        self.old, self.new = old, new
+        self.processes = process_roles(old), process_roles(new)
+        self.old, self.new = old, new = as_written(old), as_written(new)
         self.counterparts = pair_classes(old.state, new.state)
         self.same = SameCode(self.counterparts)
         self.strict = SameCode()
@@ -66,11 +68,23 @@ class PropertyMatcher:
     def match(self, name: str) -> Match:
         """Compare the property with this name. Deadlock freedom is defined by the `@final` predicates."""
         if name == DEADLOCK:
-            return self._group(self.old.final, self.new.final)
+            return self._group(self.old.final, self.new.final) if self.same_end() else Match.REWORDED
         old, new = properties_of(self.old).get(name), properties_of(self.new).get(name)
         if old is None or new is None or not self._same_signature(old, new):
             return Match.REWORDED
-        return self._method(method_name(old))
+        role = role_in(self.old, method_name(old))
+        if role != role_in(self.new, method_name(new)) and any(self.processes):
+            return Match.REWORDED
+        if role is None and isinstance(old, Property) and old.kind == "always":  # that no process fails
+            return Match.REWORDED if assertions(self.old) - assertions(self.new) else Match.SAME
+        if role in (None, "at_end") and not self.same_end():
+            return Match.REWORDED
+        return Match.SAME if role is None else self._method(method_name(old))
+
+    def same_end(self) -> bool:
+        """True if both versions have the same processes that must end."""
+        old, new = ({name for name, role in roles.items() if not role.daemon} for roles in self.processes)
+        return old == new
 
     def same_boundary(self) -> bool:
         """True if the new version's `@boundary` predicates prune nothing that the old ones allow."""
@@ -83,15 +97,20 @@ class PropertyMatcher:
 
         If either assumes any, an added action makes this false: it may take over steps of an old action.
         """
+        old, new = (
+            {name: role.fair for name, role in roles.items() if role.fair} for roles in self.processes
+        )
+        if old != new:
+            return False
         if self.renaming.added and any(
             one.fairness or any(action.fair for action in one.actions) for one in (self.old, self.new)
         ):
             return False
         origins = self.renaming.origins
         if any(
-            fairness_of(origins[new.name]) != fairness_of(new)
-            for new in self.new.actions
-            if new.name in origins
+            fairness_of(origins[action.name]) != fairness_of(action)
+            for action in self.new.actions
+            if action.name in origins
         ):
             return False
         return self._group(self.old.fairness, self.new.fairness) is Match.SAME
@@ -146,6 +165,8 @@ class PropertyMatcher:
 
     def implies_old(self, name: str) -> bool:
         """True if the new definition of a property implies the old one, for all well-typed states."""
+        if self.old.adapter or self.new.adapter:  # a guessed type may lack values that tell them apart
+            return False
         if name == DEADLOCK:
             old, new = self.old.final, self.new.final
         else:

@@ -48,9 +48,10 @@ def _mutations(old: Version, new: Version, agreed: set[str]) -> set[str]:
 
 
 def _reachable(version: Version, other: Version) -> set[ModuleType | None]:
-    """Return the modules that a version uses.
+    """Return the modules that `version` depends on: its own, and those that were watched while it loaded.
 
-    The other version's copies of its modules are excluded, although shared classes may refer to them.
+    If both versions have their own copy of a module, the copy of `other` is left out, even if a class that
+    they share refers to it.
     """
     own = _modules(version)
     copies = {module for name, module in _modules(other).items() if name in own}

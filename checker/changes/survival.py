@@ -15,7 +15,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker.api import check
-from checker.changes.mutants import Mutant, mutated
+from checker.changes.mutants import Mutant, applied
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
 from checker.compiler.ir.program import RUNNING_MUTANT, Program
@@ -118,10 +118,24 @@ def check_mutant(
     `among` is a model that combines many mutants, with this mutant's number in it. Large instances use that
     model, because it is compiled only once.
     """
-    mutant_cls = mutated(cls, [mutant])
+    with applied(cls, mutant) as mutant_cls:
+        return _check_applied(cls, mutant_cls, mutant, sizes, properties, budget, stopped, among)
+
+
+def _check_applied(
+    cls: type[Any],
+    mutant_cls: type[Any],
+    mutant: Mutant,
+    sizes: Sequence[ReferenceRun],
+    properties: Sequence[str] | None,
+    budget: MutationLimits,
+    stopped: Callable[[], bool] | None,
+    among: tuple[type[Any], int] | None,
+) -> MutantResult:
     fate: Fate = "same states"
     notes: list[str] = []
-    wanted = next((size.constants for size in sizes if size.is_requested), None)
+    requested = (size.constants for size in sizes if size.is_requested)
+    wanted = None if mutant.in_place else next(requested, None)  # in place, the original is mutated too
     for number, size in enumerate(sizes):
         if budget.is_over or (stopped is not None and stopped()):
             return tried(mutant, "undecided", note="there was no time left")
@@ -129,9 +143,12 @@ def check_mutant(
         try:
             declare(model)
         except SpecError as error:
-            return tried(
-                mutant, "undecided", note=f"internal error in the generated mutant: {error.problem.what}"
+            reason = (
+                "the mutant is not a valid spec"
+                if mutant.in_place
+                else "internal error in the generated mutant"
             )
+            return tried(mutant, "undecided", note=f"{reason}: {error.problem.what}")
         try:
             limits = budget
             if among is not None and size.is_native:
@@ -169,9 +186,9 @@ def check_mutant(
 
 def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") -> MutantResult:
     """Build the result for a mutant."""
-    method, at = mutant.method, mutant.at
+    at = mutant.at
     return MutantResult(
-        method=f"{method.owner.__name__}.{method.name}",
+        method=mutant.title,
         operator=mutant.operator,
         text=mutant.text,
         instead=mutant.instead,
@@ -237,6 +254,8 @@ def _format_constants(constants: Constants) -> str:
 def is_same_program(first: Model[Any], second: Model[Any]) -> bool:
     """True if two models compile to the same program up to function names, so that the mutant is equivalent."""
     try:
+        if declare(first).adapter:  # programs that are equal for guessed types may differ for wider ones
+            return False
         return _normal(first) == _normal(second)
     except QuorateError:
         return False  # a model that does not compile is compared by its states alone

@@ -9,7 +9,7 @@ from typing import Any, Literal
 
 from attrs import frozen
 
-from checker.changes.mutants import Mutant, mutants_of, mutated
+from checker.changes.mutants import Mutant, applied, in_place_methods, mutants_of
 from checker.changes.operators import REMOVE_CONDITION
 from checker.frontend.methods import find_method, steps_of
 from checker.lang.errors import SpecError
@@ -51,9 +51,9 @@ def _test_condition(
     """Remove one condition and recheck. Return `Unnoticed` if no property fails within the current bounds."""
     constants, needed = constants_of(model), None
     for mutant in mutants:
-        changed = mutated(type(model), [mutant])(**constants)
         try:
-            result = check(changed, properties=properties, larger_bounds=True)
+            with applied(type(model), mutant) as changed:
+                result = check(changed(**constants), properties=properties, larger_bounds=True)
         except SpecError:
             return "raises"  # it guards something like `s.queue[0]`: needed, but that tests no property
         if result.stopped and not result.violated:
@@ -87,4 +87,10 @@ def changed_conditions(old: type[Any], new: type[Any]) -> list[list[Mutant]]:
         for one in mutants_of(new, [method], [REMOVE_CONDITION]):
             if one.text not in old_texts:
                 by_condition.setdefault((method, one.at), []).append(one)
+    known = {
+        (one.method.name, one.text) for one in mutants_of(old, in_place_methods(old), [REMOVE_CONDITION])
+    }
+    for one in mutants_of(new, {*in_place_methods(new)} - {*steps_of(new)}, [REMOVE_CONDITION]):
+        if (one.method.name, one.text) not in known:
+            by_condition.setdefault((one.method, one.at), []).append(one)
     return [*by_condition.values()]

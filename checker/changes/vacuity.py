@@ -90,7 +90,12 @@ def parts_of(cls: type[Any]) -> list[Mutant]:
     mutants = []
     for name, (_, role) in marked_methods(cls).items():
         method = find_method(cls, name)
-        if role.kind != "always" or method is None or method.node is None or _calls_overridden(cls, method):
+        if (
+            role.kind not in ("always", "at_end")
+            or method is None
+            or method.node is None
+            or _calls_overridden(cls, method)
+        ):
             continue
         file = method.function.__code__.co_filename
         for change in strengthenings(method.node):
@@ -103,7 +108,7 @@ def _calls_overridden(cls: type[Any], method: Method) -> bool:
     return any(find_method(cls, target.name) != target for _, target in calls_in(cls, method))
 
 
-def strengthenings(function: ast.FunctionDef) -> Iterator[Change]:
+def strengthenings(function: source.Definition) -> Iterator[Change]:
     """Yield the mutations that strengthen a property by removing one alternative or one quantifier filter."""
     for node in source.statements(function.body):
         if isinstance(node, ast.Return) and node.value is not None:

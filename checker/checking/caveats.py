@@ -11,11 +11,12 @@ from checker.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
 from checker.explore.exploration import Exploration
 from checker.explore.stuttering import hidden_deadlocks
 from checker.frontend.declarations import Declaration, declare
+from checker.frontend.process_view import ProcessView
 from checker.lang.model import Model
 from checker.library.discovery import is_broken
 from checker.lint import lint
 from checker.result.places import locate
-from checker.result.result import PropertyResult, Result
+from checker.result.result import ActionResult, PropertyResult, Result
 
 NO_SOMETIMES = (
     "no `sometimes` property was checked, so nothing shows that the model does anything of interest."
@@ -68,7 +69,7 @@ def search_warnings(
             "violation or an error in the spec; --engine python walks every behaviour to its end."
         )
         warnings.append(Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text))
-    warnings += all_with_code(WarningCode.ACTION_NOT_TAKEN, _never_taken(exploration))
+    warnings += all_with_code(WarningCode.ACTION_NOT_TAKEN, _never_taken(exploration, declaration))
     if not results:
         text = "no property was checked at all: this run only counted states."
         warnings.append(Diagnostic(WarningCode.NO_PROPERTIES, text))
@@ -87,9 +88,32 @@ def _declares_progress(declaration: Declaration) -> bool:
     return bool(declaration.temporal) or any(prop.kind == "sometimes" for prop in declaration.properties)
 
 
-def _never_taken(exploration: Exploration) -> list[str]:
+def action_coverage(exploration: Exploration, declaration: Declaration) -> tuple[ActionResult, ...]:
+    """Return the coverage of each action. An await that was inlined in several places needs to be passed in only one."""
+    view, counts = ProcessView(declaration), exploration.actions
+    starts = {name: step.start for name, step in view.steps.items() if step.start and not step.outcome}
+    passed = {
+        (point.at, point.kind) for name, point in starts.items() if name in counts and counts[name].taken
+    }
+    missed = {name for name, point in view.expected_awaits().items() if (point.at, point.kind) not in passed}
+    return tuple(
+        ActionResult(name, count.taken, count.added)
+        if name not in view.steps
+        else ActionResult(
+            name,
+            count.taken,
+            count.added,
+            f"{view.steps[name].process.name}: {view.label(name)}",
+            name not in missed,
+        )
+        for name, count in counts.items()
+    )
+
+
+def _never_taken(exploration: Exploration, declaration: Declaration) -> list[str]:
     """Return a warning about the actions that were never taken, worded for how the search ended."""
-    never = ", ".join(f"`{name}`" for name, count in exploration.actions.items() if count.taken == 0)
+    missed = [one for one in action_coverage(exploration, declaration) if not (one.taken or one.optional)]
+    never = ", ".join(dict.fromkeys(action.title or f"`{action.name}`" for action in missed))
     if not never or (exploration.violations and not exploration.complete):
         return []
     unchecked = "Their effects have not been checked."

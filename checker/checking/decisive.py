@@ -4,6 +4,9 @@ A variant subclasses a correct protocol. Each step of the counterexample is trie
 same state. The decisive step is the last one that the correct protocol cannot take, or takes with a different
 result: all later steps are correct, and still lead to the violation.
 
+With processes the frames of the two differ, so only the shared state is compared. The decisive step is the last
+change to it that the correct protocol makes in none of its states, if those are few enough to enumerate.
+
 There is no decisive step if the correct protocol takes every step, if it does not declare the violated
 property, or if there is no correct protocol.
 """
@@ -15,16 +18,22 @@ from collections.abc import Sequence
 from checker.display.changes import ABSENT, Change, changes
 from checker.display.show import show
 from checker.explore.exploration import Move
+from checker.explore.reference.projection import Graph, shared_fields, view_of
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import OutOfBudget
 from checker.frontend.constants import with_shared_constants
-from checker.frontend.declarations import Declaration, declare
+from checker.frontend.declarations import Action, Declaration, declare, written_types
+from checker.frontend.lowering.lowered import lowering_of
+from checker.lang.freezing import thaw
 from checker.lang.model import constants_of, identify
 from checker.library.discovery import is_broken, is_concrete
 from checker.result.trace import Decisive
 
 MAX_VALUE_LENGTH = 100
 """Maximum length of a value in a message, in characters."""
+
+MAX_STATES = 300
+"""Maximum number of states of a correct protocol with processes to enumerate."""
 
 
 def decisive_step(declaration: Declaration, behaviour: Sequence[Move], violated: str) -> Decisive | None:
@@ -33,6 +42,8 @@ def decisive_step(declaration: Declaration, behaviour: Sequence[Move], violated:
         correct = _correct(declaration)
         if correct is None or violated not in {prop.name for prop in correct.properties}:
             return None
+        if lowering_of(declaration.model) is not None:
+            return _last_foreign_change(declaration, correct, behaviour)
         return _last_refused(declaration, correct, behaviour)
     except Exception:  # the correct protocol raises on a state of the variant, so there is nothing to compare
         return None
@@ -52,7 +63,25 @@ def _correct(declaration: Declaration) -> Declaration | None:
     else:
         return None
     correct = declare(with_shared_constants(base, constants_of(declaration.model)))
-    return correct if correct.state == declaration.state else None
+    if lowering_of(cls) is not None:  # each model with processes has its own state class
+        return correct if shared_fields(correct) == shared_fields(declaration) else None
+    return correct if written_types(correct.model)[0] == written_types(declaration.model)[0] else None
+
+
+def _last_foreign_change(
+    declaration: Declaration, correct: Declaration, behaviour: Sequence[Move]
+) -> Decisive | None:
+    view, graph = view_of(shared_fields(correct)), Graph(correct, MAX_STATES)
+    allowed = {(view(state), view(move.state)) for state in graph.states() for move in graph.moves(state)}
+    reached = set(map(view, graph.states()))
+    name = identify(type(correct.model))
+    for number in range(len(behaviour) - 1, 0, -1):
+        before, after = view(behaviour[number - 1].state), view(behaviour[number].state)
+        if before != after and (before, after) not in allowed:
+            if before not in reached:  # what the correct protocol would do there is unknown
+                return None
+            return Decisive(number, name, f"the correct {name} never makes this change to the shared state")
+    return None
 
 
 def _last_refused(
@@ -67,14 +96,25 @@ def _last_refused(
         index = indices.get(declaration.actions[move.action].name)
         if index is None:
             return Decisive(number, name, f"the correct {name} has no such action")
-        after = system.apply(index, before, move.arguments)
-        if after is None or move.arguments not in system.available(index, before):
+        start, end = (correct.freeze(declaration.thaw(state)) for state in (before, move.state))
+        given = _thawed(declaration.actions[move.action], move.arguments)
+        same = (
+            one for one in system.available(index, start) if _thawed(correct.actions[index], one) == given
+        )
+        arguments = next(same, None)
+        after = None if arguments is None else system.apply(index, start, arguments)
+        if after is None:
             return Decisive(number, name, f"the correct {name} cannot take this step")
-        if after != move.state:
-            return Decisive(
-                number, name, f"in the correct {name}, {_difference(changes(move.state, after)[0])}"
-            )
+        if after != end:
+            return Decisive(number, name, f"in the correct {name}, {_difference(changes(end, after)[0])}")
     return None
+
+
+def _thawed(action: Action, arguments: Sequence[object]) -> list[object]:
+    """Return the Python values of an action's arguments. Their frozen forms depend on each model's guesses."""
+    return [
+        thaw(parameter.type, value) for parameter, value in zip(action.parameters, arguments, strict=True)
+    ]
 
 
 def _difference(change: Change) -> str:

@@ -18,6 +18,7 @@ from checker.explore.exploration import Move
 from checker.explore.reference.faults import describe_exception
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration
+from checker.frontend.process_view import ProcessView
 from checker.lang.model import Label, Model
 from checker.result.trace import Event, LaneState, Step, Trace
 
@@ -26,7 +27,7 @@ R = TypeVar("R")
 
 def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> Trace:
     """Convert a behaviour to a trace for reports, even if the model's drawing hooks fail."""
-    model = declaration.model
+    model, view = declaration.drawing, ProcessView(declaration)
     names = [tuple(parameter.name for parameter in action.parameters) for action in declaration.actions]
     types = [tuple(parameter.type for parameter in action.parameters) for action in declaration.actions]
     hints = _DrawingHints()
@@ -35,16 +36,22 @@ def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> 
     steps = []
     for number, move in enumerate(behaviour):
         held = hints.hint("lane_state", number, lambda: _held(model, lanes, move.state)) or ()  # noqa: B023
+        shown = view.visible(move.state) if declaration.plain else None
         if move.action is None:
-            steps.append(Step(None, (), move.state, lanes=held))
+            steps.append(Step(None, (), move.state, lanes=held, shown=shown))
             continue
         name = declaration.actions[move.action].name
         arguments = tuple(zip(names[move.action], move.arguments, strict=True))
         sent = journeys.after(number, move.arguments, move.state)
         event = hints.hint("lane_event", number, lambda: _event(model, name, dict(arguments), move.state))  # noqa: B023
         event = event and evolve(event, sent=sent)
-        steps.append(Step(name, arguments, move.state, event, types[move.action], held))
-    return Trace(kind, tuple(steps), declaration.state, lanes, undrawn=hints.undrawn)
+        steps.append(Step(name, arguments, move.state, event, types[move.action], held, shown))
+    trace = Trace(kind, tuple(steps), declaration.state, lanes, undrawn=hints.undrawn)
+    if view.lowering is None:
+        return trace
+    from checker.checking.process_lanes import add_process_lanes  # it imports asyncio, which is slow
+
+    return add_process_lanes(declaration, view, behaviour, trace)
 
 
 def _event(model: Model[Any], name: str, arguments: dict[str, Any], after: Any) -> Event | None:

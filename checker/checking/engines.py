@@ -8,6 +8,8 @@ uses unsupported Python, the reference engine runs instead and the result says w
 from __future__ import annotations
 
 import sys
+from collections.abc import Callable
+from contextvars import ContextVar
 
 from attrs import evolve
 
@@ -28,6 +30,10 @@ TRIAL_S = 1.5
 
 TRIAL_STEPS = 50_000
 """With `auto`, a simulation with at most this many steps in total runs in CPython."""
+
+
+on_obstacles: ContextVar[Callable[[SpecError], None] | None] = ContextVar("on_obstacles", default=None)
+"""Is told what keeps a spec from the native engine, before the slower search starts."""
 
 
 def explore(task: Task) -> Explored:
@@ -88,6 +94,8 @@ def _search_natively_if_possible(task: Task) -> Explored:
         if not error.problem.code.startswith(("native/", "subset/")):
             raise
         why = _why_not_native(error)
+        if isinstance(error, SpecError) and (announce := on_obstacles.get()) is not None:
+            announce(error)
     try:
         explored = search_by_python(task)
     except OutOfBudget as spent:
@@ -97,11 +105,13 @@ def _search_natively_if_possible(task: Task) -> Explored:
 
 
 def _why_not_native(error: SpecError | CallError) -> Diagnostic:
-    """Return a one-line note on why the native engine could not run."""
-    problem = error.problem
-    at = f" ({problem.at})" if problem.at else ""
-    text = f"the native engine cannot run this{at}: {problem.what}. {problem.instead}".strip()
-    return Diagnostic(NoteCode.NATIVE_UNAVAILABLE, text, problem.at)
+    """Return a one-line note that lists every reason why the native engine could not run."""
+    reasons = [
+        f"{f' ({problem.at})' if problem.at else ''}: {problem.what}. {problem.instead}".rstrip()
+        for problem in error.problems
+    ]
+    text = "the native engine cannot run this" + " Nor this".join(reasons)
+    return Diagnostic(NoteCode.NATIVE_UNAVAILABLE, text, error.problem.at)
 
 
 def _ended(so_far: Explored, reason: Diagnostic, not_native: Diagnostic | None) -> Explored:

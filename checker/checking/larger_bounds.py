@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Collection, Iterator
+from contextlib import suppress
 from math import inf
 from typing import Any, cast
 
@@ -25,7 +26,7 @@ from checker.diagnostics import NoteCode
 from checker.explore.budget import Budget, ProgressSink
 from checker.explore.options import CheckOptions, processors
 from checker.frontend.bounding import written_constants
-from checker.frontend.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare, written_types
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang.bounds import SizeOf
 from checker.lang.errors import CallError, SpecError
@@ -88,15 +89,16 @@ def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
     """
     cls = type(model)
     marks = relaxed_constants(cls)
-    types, written = _types(declare(model)), written_constants(cls)
+    types, written = written_types(model), written_constants(cls)
     bounds = {}
     for name in free:
         value = getattr(model, name)
         if type(value) is not int or _is_size(cls, name) or name in (*marks, *written):
             continue
-        larger = _declared(_raised(model, ((name, value + 1),)))
-        if larger is not None and _types(larger) != types:
-            bounds[name] = value
+        larger = _raised(model, ((name, value + 1),))
+        with suppress(CallError):  # the constant is outside its type
+            if larger is not None and written_types(larger) != types:
+                bounds[name] = value
     return bounds
 
 
@@ -120,12 +122,6 @@ def _first_round(model: Model[Any], bounds: dict[str, int]) -> list[Larger]:
     each = [((name, value + 1),) for name, value in bounds.items()]
     together = tuple((name, value + 1) for name, value in bounds.items())
     return list(dict.fromkeys([*_manifest_constants(model, bounds), *each, together]))
-
-
-def _types(declaration: Declaration) -> tuple[object, ...]:
-    """Return the types that bounds can limit: those of the state and of all parameters."""
-    steps = (*declaration.initial, *declaration.actions)
-    return declaration.state, *(parameter.type for step in steps for parameter in step.parameters)
 
 
 def _raised(model: Model[Any], larger: Larger) -> Model[Any] | None:

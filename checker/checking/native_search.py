@@ -57,10 +57,13 @@ def search_by_native_code(task: Task) -> Explored:
     try:
         with _search(task, model, system, checks, reduction) as search:
             exploration = search.run()
+            if exploration.abandoned and (adapter := task.declaration.adapter) and adapter.guesses:
+                search.replay_escapes()
+                adapter.saturate()
             if task.liveness is not None and (exploration.complete or exploration.stopped):
                 symmetry = None if reduction is None else NativeSymmetry(model, reduction)
                 fresh_system = ReferenceSystem(task.declaration, poll=task.meter.poll)
-                source = Source(fresh_system, task.liveness.letters, (), symmetry, task.meter.poll)
+                graph_source = Source(fresh_system, task.liveness.letters, (), symmetry, task.meter.poll)
                 graph: AbstractContextManager[StateGraph]
                 if search.has_all_states():
                     graph = native_graph(_finished(task, search))
@@ -68,7 +71,7 @@ def search_by_native_code(task: Task) -> Explored:
                     graph = _NoGraph(
                         exploration.distinct, "without --ray" if task.options.ray else "with more --memory"
                     )
-                exploration = check_liveness(exploration, task.liveness, source, graph)
+                exploration = check_liveness(exploration, task.liveness, graph_source, graph)
             exploration = search.finalise(exploration)
     except CannotStart:
         raise SpecError(

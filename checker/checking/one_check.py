@@ -7,6 +7,9 @@ Follow-up checks, such as those with larger bounds, are the caller's job.
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from functools import cache
+from itertools import count
 from typing import Any
 
 from attrs import evolve
@@ -18,9 +21,12 @@ from checker.checking.selection import NOT_ASKED, Selection, only_safety, select
 from checker.checking.task import Task
 from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, WarningCode
+from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
 from checker.explore.symmetry.named_members import order_dependent_choices
-from checker.frontend.declarations import Declaration, declare
+from checker.explore.twin.replay import replay_samples
+from checker.frontend.declarations import Declaration, declare, redeclare
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
 from checker.result.result import Result
 from checker.temporal.check import liveness_of
@@ -33,10 +39,23 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
 
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
-    declaration = model if isinstance(model, Declaration) else declare(model)
+    start_meter = cache(options.start_meter)  # all attempts share one budget
+    attempts = count()
+
+    @restart_if_outgrown
+    def attempt() -> Result:
+        is_restart = next(attempts) > 0
+        disk = evolve(options.disk, resume=False) if is_restart and options.disk else options.disk
+        declaration = redeclare(model) if isinstance(model, Declaration) else declare(model)
+        return _check(declaration, evolve(options, disk=disk), start_meter)
+
+    return attempt()
+
+
+def _check(declaration: Declaration, options: CheckOptions, start_meter: Callable[[], Meter]) -> Result:
     warnings = (*lint_warnings(declaration), *map(_order_warning, order_dependent_choices(declaration)))
     chosen = _select_checkable(declaration, options)
-    meter = options.start_meter()
+    meter = start_meter()
     refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
     declaration = refined.declaration
     abstract_fairness = fairness_of(refined.mappings) if options.temporal and not options.compact_bits else ()
@@ -51,6 +70,7 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
         liveness=liveness_of(declaration, temporal, symmetry=options.symmetry, cut_loops=options.cut_loops),
     )
     with attach_error_trace(declaration, meter):
+        replay_samples(declaration, meter.poll)
         explored = explore(task)
     return build_result(
         declaration,

@@ -15,7 +15,9 @@ from checker.checking.selection import Selection, only_safety, select
 from checker.checking.task import Explored, Task
 from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, NoteCode
+from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
+from checker.explore.twin.replay import replay_samples
 from checker.frontend.declarations import declare
 from checker.lang.model import Model, identify
 from checker.result.result import Result
@@ -32,9 +34,9 @@ class RandomBehaviours:
     warnings: tuple[Diagnostic, ...]
 
     @classmethod
-    def of(cls, model: Model[Any], options: CheckOptions) -> RandomBehaviours:
+    def of(cls, model: Model[Any], options: CheckOptions, meter: Meter | None = None) -> RandomBehaviours:
         """Prepare a simulation. Raises SpecError for an error in the spec and CallError for invalid arguments."""
-        meter = options.start_meter()
+        meter = meter or options.start_meter()
         declaration = declare(model)
         warnings = lint_warnings(declaration)
         chosen = only_safety(
@@ -43,6 +45,7 @@ class RandomBehaviours:
             "a finite random behaviour cannot refute it",
         )
         refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
+        replay_samples(declaration, meter.poll)
         task = Task(
             declaration=refined.declaration,
             properties=chosen.properties,

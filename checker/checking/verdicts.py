@@ -15,19 +15,19 @@ from typing import Literal
 
 from attrs import evolve
 
-from checker.checking.caveats import declaration_warnings, search_notes, search_warnings
+from checker.checking.caveats import action_coverage, declaration_warnings, search_notes, search_warnings
 from checker.checking.decisive import decisive_step
 from checker.checking.drawn_trace import format_label as format_label
 from checker.checking.drawn_trace import trace_of as trace_of
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.behaviour import gc_paused
-from checker.explore.exploration import Exploration, TemporalOutcome, Violation
+from checker.explore.exploration import BoundReached, Exploration, TemporalOutcome, Violation
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, Property, Temporal
+from checker.frontend.process_view import ProcessView
 from checker.lang.errors import counted
 from checker.result.places import locate, places_of
 from checker.result.result import (
-    ActionResult,
     Counts,
     Evidence,
     PropertyKind,
@@ -102,8 +102,8 @@ def build_result(
         states=_counts(exploration),
         seconds=exploration.seconds,
         properties=tuple(results),
-        actions=tuple(ActionResult(n, c.taken, c.added) for n, c in exploration.actions.items()),
-        bounds_reached=exploration.bounds,
+        actions=action_coverage(exploration, declaration),
+        bounds_reached=tuple(_reword_bound(bound, declaration) for bound in exploration.bounds),
         stopped=exploration.stopped,
         notes=(*notes, *warnings),
         warnings=warnings,
@@ -115,6 +115,12 @@ def build_result(
         places=places,
         abandoned=exploration.abandoned,
     )
+
+
+def _reword_bound(bound: BoundReached, declaration: Declaration) -> BoundReached:
+    """Name a bound that was reached inside the frame of a process after the user's local."""
+    path = ProcessView(declaration).describe_path(bound.path)
+    return evolve(bound, bound=path + bound.bound.removeprefix(bound.path))
 
 
 def _counts(exploration: Exploration) -> Counts:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from checker.cli.output import Destination
-from checker.cli.streams import wants_colour, width_of
+from checker.cli.streams import announcing_obstacles, wants_colour, width_of
 from checker.display.escaping import escape
 from checker.lang.errors import CallError, QuorateError
 from checker.library.dependencies import Dependencies, recording
@@ -140,7 +140,7 @@ def _load_and_check(
     if cache is not None and (cached := cache.find()) is not None:
         return cached, False
     began = time.monotonic()
-    with watching() as watch:
+    with watching() as watch, announcing_obstacles():
         result = check(
             model,
             properties=list(options["properties"]) or None,

@@ -19,10 +19,11 @@ if TYPE_CHECKING:
 @click.option(
     "--show",
     "what",
-    type=click.Choice(["summary", "ir", "c"]),
+    type=click.Choice(["summary", "ir", "c", "python"]),
     default="summary",
     show_default=True,
-    help="Print the typed IR, the generated C, or a summary: how states are packed, and the path of the library.",
+    help="Print the typed IR, the generated C, the Python that processes are lowered to, or a summary: how states "
+    "are packed, and the path of the library.",
 )
 @click.option("--plain", is_flag=True, help="With --show ir: print the IR before optimisation.")
 @click.option("--no-symmetry", is_flag=True, help="Generate C for a search without symmetry.")
@@ -38,7 +39,7 @@ def run(
     *,
     spec: str,
     constants: tuple[str, ...],
-    what: Literal["summary", "ir", "c"],
+    what: Literal["summary", "ir", "c", "python"],
     plain: bool,
     no_symmetry: bool,
 ) -> None:
@@ -48,12 +49,20 @@ def run(
     from checker.compiler.ir.passes.pipeline import optimise
     from checker.compiler.ir.printer import format_program
     from checker.frontend.declarations import declare
+    from checker.frontend.lowering.lowered import lowering_of
     from checker.library.constants import instantiate
     from checker.library.discovery import find
 
     if plain and what != "ir":
         raise click.UsageError("--plain requires --show ir")
     declaration = declare(instantiate(find(spec), constants))
+    if what == "python":
+        if (lowering := lowering_of(declaration.model)) is None:
+            raise click.UsageError(
+                f"--show python requires a model with processes, and {declaration.name} has none"
+            )
+        Destination().echo(lowering.source)
+        return
     program = compile_model(declaration if what == "ir" else declaration.without_lemmas())
     if not plain:
         program = optimise(program)

@@ -12,6 +12,7 @@ from checker.cli.streams import Command, reports
 if TYPE_CHECKING:
     from checker.frontend.declarations import Action, Declaration, Refinement, Temporal
     from checker.frontend.parameters import Parameter
+    from checker.lang.types import FiniteType
     from checker.report.text import Section
 
 
@@ -62,18 +63,25 @@ def run(*, spec: str, constants: tuple[str, ...], graph: str | None) -> None:
 
 def draw(declaration: Declaration, file: str) -> None:
     """Write the state graph to an SVG file. Raises UsageError if the model has too many states."""
+    from attrs import evolve
+
     from checker.cli.report_files import write_file
+    from checker.frontend.declarations import redeclare
+    from checker.frontend.process_view import ProcessView
+    from checker.lang.guesses import restart_if_outgrown
     from checker.report.state_graph import render
     from checker.surveys.state_graph import MAX_STATES, state_graph
 
-    graph = state_graph(declaration)
+    graph = restart_if_outgrown(lambda: state_graph(redeclare(declaration)))()
     if graph is None:
         constants = ", ".join(f"{constant.name}={constant.value}" for constant in declaration.constants)
         raise click.UsageError(
             f"--graph draws at most {MAX_STATES} states, and {declaration.name} has more with {constants}: "
             "choose smaller constants with -c"
         )
-    write_file(file, render(graph))
+    view = ProcessView(redeclare(declaration))
+    nodes = tuple(evolve(node, state=view.visible(node.state)) for node in graph.nodes)
+    write_file(file, render(evolve(graph, nodes=nodes)))
     click.echo(f"{len(graph.nodes)} states and {len(graph.steps)} steps are in {file}", err=True)
 
 
@@ -81,13 +89,25 @@ def build_sections(declaration: Declaration) -> list[Section]:
     """Group a model's declarations into sections, omitting empty ones."""
     from checker.display.show import show
     from checker.frontend.declarations import describe
+    from checker.frontend.process_view import ProcessView
     from checker.report.text import Section
 
+    view = ProcessView(declaration)
+    actions = [action for action in declaration.actions if action.name not in view.steps]
+    steps = [(view.names_of(a.name)[0], a.name) for a in declaration.actions if a.name in view.steps]
     rows = {
         "constants": [(f"{c.name} = {show(c.value)}", describe(c.type)) for c in declaration.constants],
-        f"state: {declaration.state}": [(name, describe(kind)) for name, kind in declaration.state.fields],
+        f"state: {declaration.state}": [(name, _format_type(kind)) for name, kind in view.state_type.fields],
         "initial states": [(_format_signature(a), a.doc) for a in declaration.initial],
-        "actions": [(_format_signature(a), a.doc) for a in declaration.actions],
+        "actions": [(_format_signature(a), a.doc) for a in actions],
+        **{
+            f"process {process.name}{f'({process.identity})' if process.identity else ''}": list(
+                dict.fromkeys(
+                    (short, view.label(name)) for short, name in steps if view.steps[name].process == process
+                )
+            )
+            for process in (view.lowering.processes if view.lowering else ())
+        },
         "always": [(p.name, p.doc) for p in declaration.properties if p.kind == "always"],
         "always, for every step": [(p.name, p.doc) for p in declaration.properties if p.kind == "step"],
         "sometimes": [(p.name, p.doc) for p in declaration.properties if p.kind == "sometimes"],
@@ -99,6 +119,21 @@ def build_sections(declaration: Declaration) -> list[Section]:
         "refines": [(_format_refinement(r), r.doc) for r in declaration.refinements],
     }
     return [Section(title, tuple(entries)) for title, entries in rows.items() if entries]
+
+
+def _format_type(kind: FiniteType) -> str:
+    """Format a type. A plain collection is written as in an annotation."""
+    from checker.frontend.declarations import describe
+    from checker.lang import freezing
+    from checker.lang.plain import is_guessed, is_plain
+    from checker.lang.types import MapType, SeqType, SetType
+    from checker.result.codec import entry_type
+
+    if isinstance(kind, MapType) and is_plain(kind):
+        return f"{describe(kind)}[{_format_type(kind.key)}, {_format_type(entry_type(kind))}]"
+    if isinstance(kind, SeqType | SetType) and is_plain(kind):
+        return f"{describe(kind)}[{_format_type(kind.item)}]"
+    return freezing.describe(kind) if is_guessed(kind) else describe(kind)
 
 
 def _format_signature(declared: Action | Temporal) -> str:
@@ -123,7 +158,9 @@ def _format_refinement(refinement: Refinement) -> str:
 
 def _format_parameter(parameter: Parameter) -> str:
     """Format a parameter with its domain: `rm: RM`, `m in sent`, `q subset of nodes`."""
+    from checker.lang.plain import is_plain
+
     if parameter.over_type:
-        return f"{parameter.name}: {parameter.type}"
+        return f"{parameter.name}: {_format_type(parameter.type) if is_plain(parameter.type) else parameter.type}"
     domain = parameter.field or f"{getattr(parameter.function, '__name__', '...')}()"
     return f"{parameter.name} {'subset of' if parameter.subsets else 'in'} {domain}"

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Literal
 import click
 
 from checker.cli import options
+from checker.cli.streams import announcing_obstacles
 
 if TYPE_CHECKING:
     from checker.cli.output import Destination
@@ -114,7 +115,7 @@ def run(
             walks=Walks(behaviours, depth),
         )
         return destination.write(_on_cluster(ray, spec, constants, remote))
-    with watching() as watch:
+    with watching() as watch, announcing_obstacles():
         result = simulate(
             model,
             behaviours=behaviours,

@@ -154,3 +154,26 @@ def _cannot_write(why: str) -> Exception:
     from checker.lang.errors import CallError
 
     return CallError("call/cannot-write", unwritable(why))
+
+
+@contextmanager
+def announcing_obstacles() -> Iterator[None]:
+    """Print on standard error why the native engine cannot take a spec, once and as soon as that is known."""
+    from checker.checking.engines import on_obstacles
+    from checker.lang.errors import SpecError
+    from checker.report.errors import render_obstacles
+
+    announced: set[str] = set()
+
+    def announce(error: SpecError) -> None:
+        colour = wants_colour(sys.stderr)
+        text = render_obstacles(error, colour=colour, width=width_of(sys.stderr))
+        if text not in announced:  # a search may start again, with larger bounds
+            announced.add(text)
+            click.echo(text, err=True, color=colour)
+
+    token = on_obstacles.set(announce)
+    try:
+        yield
+    finally:
+        on_obstacles.reset(token)

@@ -2,6 +2,9 @@
 
 Each statement handler receives a `Flow`, whose `rest` compiles the following code in the scope that the
 statement leaves. The handlers are in `checker.compiler.statements`, `loops` and `patterns`.
+
+A statement that is refused does not end the compilation. Its error is recorded, and the variables that it assigns
+are marked as unknown, so that the statements which read them are skipped without further errors.
 """
 
 from __future__ import annotations
@@ -14,14 +17,17 @@ from attrs import evolve, frozen
 
 from checker.compiler import build
 from checker.compiler.context import Context
-from checker.compiler.errors import subset_error
-from checker.compiler.ir.nodes import Expr, Literal, Local, Stuck
-from checker.compiler.ir.typing import is_open, is_subtype
-from checker.compiler.scope import Scope
-from checker.lang.errors import Location
-from checker.lang.types import NOTHING, NoneType
+from checker.compiler.control_flow import assigned_names, blocks_of, can_fall_through, used_names
+from checker.compiler.errors import Hoist, Skipped, TooLong, Unreachable, subset_error
+from checker.compiler.hoisting import split_statement
+from checker.compiler.ir.nodes import Expr, Local
+from checker.compiler.scope import UNKNOWN, Scope
+from checker.lang.errors import Location, SpecError
 
 Continuation = Callable[[Scope], Expr]
+
+MAX_STATEMENTS = 5000
+"""Maximum number of statements compiled for one function. Loops, branches and inlining compile some repeatedly."""
 
 
 @frozen
@@ -38,6 +44,15 @@ class Flow:
     following: tuple[ast.stmt, ...] = ()
     live_out: frozenset[str] = frozenset()
 
+    @property
+    def live(self) -> frozenset[str]:
+        """The names that the code after the block may read."""
+        return self.live_out | used_names(self.following)
+
+    def then(self, ctx: Context, statements: Sequence[ast.stmt], scope: Scope) -> Expr:
+        """Compile some statements, followed by this continuation."""
+        return compile_block(ctx, statements, scope, self)
+
 
 StatementHandler = Callable[[Context, Any, Scope, Flow], Expr]
 
@@ -46,35 +61,84 @@ def compile_block(ctx: Context, statements: Sequence[ast.stmt], scope: Scope, fl
     """Compile a list of statements, followed by their continuation, to one expression."""
     if not statements:
         return flow.rest(scope)
+    if next(ctx.statement_count) > MAX_STATEMENTS:
+        raise TooLong
     first, *others = statements
-    walrus: list[tuple[str, Local, Expr]] = []
     after = evolve(
         flow,
-        rest=lambda scope: compile_block(ctx, others, scope.with_walrus(walrus), flow),
+        rest=lambda scope: compile_block(ctx, others, scope.commit_walrus(), flow),
         following=(*others, *flow.following),
     )
-    handler = ctx.unit.statements.get(type(first))
-    if handler is None:
-        raise _unsupported_statement(first, ctx.at(first))
-    result = handler(ctx, first, scope.allow_walrus(walrus), after)
+    hoist: Hoist | None = None
+    try:
+        while True:
+            walrus: list[tuple[str, Local, Expr]] = []
+            target = None if hoist is None else _target_of(first, hoist.node)
+            if hoist is not None and target is None:
+                return compile_block(ctx, split_statement(ctx, first, hoist.node, scope), scope, after)
+            try:
+                if hoist is not None and target is not None:
+                    result = hoist.perform(scope.allow_walrus(walrus), after, target)
+                else:
+                    result = _handler(ctx, first)(ctx, first, scope.allow_walrus(walrus), after)
+                break
+            except Hoist as request:
+                hoist = request
+    except Unreachable:
+        return ctx.stuck("this statement has no possible outcome", first)
+    except (SpecError, Skipped) as error:
+        if isinstance(error, SpecError):
+            if ctx.lacks_operand(first, error):
+                return ctx.stuck("an operand has no suitable value", first)
+            error.problem = evolve(error.problem, at=error.problem.at or ctx.at(first))
+            ctx.errors.append(error)
+        return _skip(ctx, first, scope, after)
     for _, local, value in reversed(walrus):
         result = build.let(local.name, value, result)
     return result
 
 
-def _unsupported_statement(node: ast.stmt, at: Location) -> Exception:
+def _target_of(statement: ast.stmt, value: ast.expr) -> str | None:
+    """Return the variable that gets `value`, if a statement does nothing else."""
+    match statement:
+        case ast.Expr() if statement.value is value:
+            return "%unused"
+        case ast.Assign(targets=[ast.Name(id=name)]) if statement.value is value:
+            return name
+    return None
+
+
+def _skip(ctx: Context, node: ast.stmt, scope: Scope, flow: Flow) -> Expr:
+    """Look for more errors inside and after a statement that cannot be compiled."""
+    stuck = ctx.stuck("this statement is not compiled", node)
+    for name in assigned_names([node]):
+        scope = scope.bind(name, UNKNOWN)
+    nowhere = Flow(lambda _: stuck, lambda *_: stuck, lambda _: stuck, lambda _: stuck, live_out=flow.live)
+    for block in blocks_of(node):
+        compile_block(ctx, block, scope, nowhere)
+    return flow.rest(scope) if can_fall_through([node]) else stuck
+
+
+def _handler(ctx: Context, node: ast.stmt) -> StatementHandler:
+    handler = ctx.unit.statements.get(type(node))
+    if handler is None:
+        raise unsupported_statement(node, ctx.at(node))
+    return handler
+
+
+def unsupported_statement(node: ast.stmt, at: Location) -> Exception:
+    """Return the error for a statement, or a form of it, that the compiler does not support."""
     noun, instead = _UNSUPPORTED.get(type(node), (type(node).__name__.lower(), "See docs/python-subset.md."))
     return subset_error(
         "subset/statement",
-        f"`{noun}` is outside the supported Python subset",
-        "A function in a spec must compute a value in a bounded number of steps.",
+        f"{'this ' * isinstance(node, ast.FunctionDef | ast.Delete)}`{noun}` is outside the supported Python subset",
+        "The compiler supports a fixed list of statements.",
         instead,
         evolve(at, end=at.column + len(noun.split()[0])) if at.column else at,
     )
 
 
 _UNSUPPORTED: dict[type[ast.stmt], tuple[str, str]] = {
-    ast.While: ("while", "Use a `for` loop over a sufficiently long range, and exit it with `break`."),
     ast.Try: ("try", "Check with `if` whether the operation is possible."),
     ast.With: ("with", "Remove it: a spec has no resources."),
     ast.FunctionDef: ("def", "Define the function at the top level, or as a method of the model."),
@@ -82,22 +146,6 @@ _UNSUPPORTED: dict[type[ast.stmt], tuple[str, str]] = {
     ast.Import: ("import", "Import at the top of the module."),
     ast.ImportFrom: ("from", "Import at the top of the module."),
     ast.Global: ("global", "Store the value in the model's state instead."),
-    ast.Nonlocal: ("nonlocal", "Store the value in the model's state instead."),
-    ast.Delete: ("del", "Remove it: values are never changed in place."),
+    ast.Nonlocal: ("nonlocal", "Return the new value from the inner function instead."),
+    ast.Delete: ("del", "Remove it: only an item of a list or dict can be deleted."),
 }
-
-
-def compile_return_value(ctx: Context, scope: Scope, node: ast.Return | None) -> Expr:
-    """Compile the value of a `return` statement, or the implicit None at the end of a function."""
-    if node is not None and node.value is not None:
-        if ctx.result is None:
-            return ctx.expr(node.value, scope)
-        return ctx.compile_as(node.value, scope, ctx.result)
-    none = Literal(None, type=NoneType(), at=ctx.at(node) if node is not None else None)
-    if ctx.result is None:
-        return none
-    if not is_subtype(none.type, ctx.result):
-        location = ctx.at(node) if node is not None else ctx.at(ctx.source.node)
-        type_ = NOTHING if is_open(ctx.result) else ctx.result
-        return Stuck(f"`{ctx.source.title}` ends without a result", type=type_, at=location)
-    return build.coerce(none, ctx.result)

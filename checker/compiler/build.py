@@ -6,23 +6,30 @@ source location, reports the error.
 
 from __future__ import annotations
 
+import typing
 from collections.abc import Callable, Iterable
-from typing import cast
 
 from attrs import evolve
 
-from checker.compiler.flavours import join_flavoured
+from checker.compiler.flavours import DICT, flavour, join_flavoured
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
     And,
+    As,
     Coerce,
     Comprehension,
     Constant,
+    CountOf,
     Equal,
     Expr,
     Field,
+    Fill,
+    Fold,
+    For,
+    Get,
     If,
+    Index,
     Is,
     Item,
     Length,
@@ -37,7 +44,11 @@ from checker.compiler.ir.nodes import (
     MapComprehension,
     Not,
     Or,
+    Put,
+    Quantifier,
+    Range,
     Stuck,
+    Where,
 )
 from checker.compiler.ir.typing import (
     close_map_type,
@@ -46,13 +57,18 @@ from checker.compiler.ir.typing import (
     join,
     option_for,
     options,
+    same_class,
     same_type,
+    strings_of,
 )
 from checker.lang.errors import Location
+from checker.lang.plain import ABSENT, Absent, is_partial, is_text
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     NOTHING,
     BagType,
     BoolType,
+    EnumType,
     FiniteType,
     IntType,
     MapType,
@@ -93,6 +109,21 @@ def let(name: str, value: Expr, body: Expr) -> Expr:
     if isinstance(body, Local) and body.name == name:
         return evolve(value, type=body.type)  # the types differ when a list is returned as a tuple
     return Let(name, value, body, type=body.type, at=value.at)
+
+
+def make_tuple(items: list[Expr]) -> Expr:
+    """Build a fixed-length tuple."""
+    return MakeTuple(tuple(items), type=TupleType(tuple(item.type for item in items)))
+
+
+def tuple_item(value: Expr, index: int) -> Expr:
+    """Build the item of a fixed-length tuple at a constant index."""
+    if isinstance(value, MakeTuple):
+        return value.items[index]
+    assert isinstance(value.type, TupleType)
+    if isinstance(value, Literal):
+        return Literal(value.value[index], type=value.type.items[index], at=value.at)
+    return Item(value, index, type=value.type.items[index], at=value.at)
 
 
 def conditional(test: Expr, then: Expr, other: Expr, at: Location | None = None) -> Expr:
@@ -162,8 +193,18 @@ def equal(left: Expr, right: Expr, at: Location | None = None) -> Expr:
 
 
 def truthiness(value: Expr, at: Location | None = None) -> Expr | None:
-    """Build Python's truthiness test for a bool, integer or collection. Return None for other types."""
+    """Build Python's truthiness test for a bool, integer, string or collection. Return None for other types."""
     match value.type:
+        case EnumType(cls=cls) if (is_text(value.type) or issubclass(cls, str)) and "" in strings_of(
+            value.type
+        ):
+            return negation(Equal(value, Literal(cls(""), type=value.type), type=BOOL, at=at), at)
+        case MapType(key=key, value=slot) if is_partial(value.type):
+            table, member = Local("converted", type=value.type), Local("key", type=key)
+            test = Quantifier(
+                "any", (For("key", table),), is_present(Get(table, member, type=slot)), type=BOOL
+            )
+            return Let(table.name, value, test, type=BOOL, at=at)
         case BoolType():
             return value
         case IntType():
@@ -198,6 +239,8 @@ def try_coerce(value: Expr, type_: FiniteType) -> Expr | None:
         return Stuck("this expression has no possible value", type=type_, at=value.at)
     if not is_subtype(value.type, type_):
         return None
+    if _changes_values(value.type, type_):
+        return _convert(value, type_)
     push_down = _COERCIONS.get(type(value))
     if push_down is not None:
         return push_down(value, type_)
@@ -232,22 +275,22 @@ def _literal(value: Expr, type_: FiniteType) -> Expr:
 
 
 def _let(value: Expr, type_: FiniteType) -> Expr:
-    node = cast(Let, value)
+    node = typing.cast(Let, value)
     return evolve(node, body=coerce(node.body, type_), type=type_)
 
 
 def _if(value: Expr, type_: FiniteType) -> Expr:
-    node = cast(If, value)
+    node = typing.cast(If, value)
     return evolve(node, then=coerce(node.then, type_), other=coerce(node.other, type_), type=type_)
 
 
 def _coerce(value: Expr, type_: FiniteType) -> Expr:
-    inner = cast(Coerce, value).value
+    inner = typing.cast(Coerce, value).value
     return coerce(inner, type_) if is_subtype(inner.type, type_) else Coerce(value, type=type_, at=value.at)
 
 
 def _tuple(value: Expr, type_: FiniteType) -> Expr:
-    items = cast(MakeTuple, value).items
+    items = typing.cast(MakeTuple, value).items
     if isinstance(type_, SeqType):
         return sequence(items, type_, value.at)
     assert isinstance(type_, TupleType)
@@ -262,13 +305,13 @@ def sequence(items: Iterable[Expr], type_: SeqType, at: Location | None) -> Expr
 
 
 def _items(value: Expr, type_: FiniteType) -> Expr:
-    node = cast(MakeSeq | MakeSet, value)
+    node = typing.cast(MakeSeq | MakeSet, value)
     assert isinstance(type_, SeqType | SetType)
     return evolve(node, items=tuple(coerce(item, type_.item) for item in node.items), type=type_)
 
 
 def _record(value: Expr, type_: FiniteType) -> Expr:
-    node = cast(MakeRecord, value)
+    node = typing.cast(MakeRecord, value)
     assert isinstance(type_, RecordType)
     values = tuple(
         coerce(item, field_type) for item, (_, field_type) in zip(node.values, type_.fields, strict=True)
@@ -277,13 +320,13 @@ def _record(value: Expr, type_: FiniteType) -> Expr:
 
 
 def _comprehension(value: Expr, type_: FiniteType) -> Expr:
-    node = cast(Comprehension, value)
+    node = typing.cast(Comprehension, value)
     assert isinstance(type_, SeqType | SetType | BagType)
     return evolve(node, element=coerce(node.element, type_.item), type=type_)
 
 
 def _map_comprehension(value: Expr, type_: FiniteType) -> Expr:
-    node = cast(MapComprehension, value)
+    node = typing.cast(MapComprehension, value)
     assert isinstance(type_, MapType)
     return evolve(node, key=coerce(node.key, type_.key), value=coerce(node.value, type_.value), type=type_)
 
@@ -301,6 +344,218 @@ _COERCIONS: dict[type[object], Coercion] = {
     Comprehension: _as_option(_comprehension),
     MapComprehension: _as_option(_map_comprehension),
 }
+
+
+# -- checked conversions --------------------------------------------------------------------------
+#
+# The expressions built here mention no variables but their own inside a binder, so those can have fixed names.
+
+
+def cast(value: Expr, type_: FiniteType) -> Expr | None:
+    """Convert a value to a type, and be stuck if it does not fit. Return None if no value can fit."""
+    return try_coerce(value, type_) or _convert(value, type_)
+
+
+def _cast_or_stuck(value: Expr, type_: FiniteType) -> Expr:
+    return cast(value, type_) or _misfit(type_, value.at)
+
+
+def _misfit(type_: FiniteType, at: Location | None) -> Expr:
+    return Stuck("the value does not fit its type", type=type_, at=at)
+
+
+def _changes_values(source: FiniteType, target: FiniteType) -> bool:
+    """True if a subtype needs more than a `Coerce`, because the frozen form of a string or dict depends on its type."""
+    if source is target or same_type(source, target):
+        return False
+    if isinstance(source, UnionType) or isinstance(target, UnionType):
+        return any(_changes_values(old, option_for(old, target) or old) for old in options(source))
+    if (
+        isinstance(source, MapType)
+        and isinstance(target, MapType)
+        and target.mutable
+        and source.key != target.key
+    ):
+        return True
+    new = direct_parts(target) * (len(direct_parts(source)) if isinstance(target, SeqType) else 1)
+    return is_text(source) or any(map(_changes_values, direct_parts(source), new))
+
+
+def _once(value: Expr, use: Callable[[Expr], Expr | None]) -> Expr | None:
+    if is_simple(value):
+        return use(value)
+    body = use(Local("converted", type=value.type, at=value.at))
+    return None if body is None else Let("converted", value, body, type=body.type, at=value.at)
+
+
+def _convert(value: Expr, target: FiniteType) -> Expr | None:
+    source = value.type
+    if isinstance(value, Coerce):
+        return cast(value.value, target)
+    if isinstance(value, If):
+        then, other = cast(value.then, target), cast(value.other, target)
+        misfit = _misfit(target, value.at)
+        return (then or other) and If(value.test, then or misfit, other or misfit, type=target, at=value.at)
+    if isinstance(source, UnionType):
+        return _once(value, lambda union: _convert_union(union, target))
+    if isinstance(target, UnionType):
+        classes = MapType if flavour(source) == DICT else ()
+        matches = (
+            cast(value, new) for new in target.options if same_class(source, new) or isinstance(new, classes)
+        )
+        option = next(filter(None, matches), None)
+        return option and coerce(option, target)
+    if isinstance(source, EnumType) and isinstance(target, EnumType) and is_text(source) and is_text(target):
+        return _once(value, lambda text: _convert_text(text, source, target))
+    if isinstance(target, MapType) and (isinstance(source, MapType) or flavour(source) == DICT):
+        return _convert_map(entries(value) if isinstance(source, MapType) else value, target)
+    if not same_class(source, target):
+        return None
+    if isinstance(target, RecordType | TupleType):
+        return (
+            _convert_parts(value, target)
+            if isinstance(value, MakeTuple)
+            else _once(value, lambda whole: _convert_parts(whole, target))
+        )
+    return _convert_items(value, target) if isinstance(target, SeqType | SetType | BagType) else None
+
+
+def _convert_union(value: Expr, target: FiniteType) -> Expr | None:
+    cases = [(old, cast(As(value, type=old, at=value.at), target)) for old in options(value.type)]
+    result = None
+    for old, converted in reversed(cases):
+        if converted is not None:  # the last one needs no test, because its downcast is checked
+            test = Is(value, old, type=BOOL, at=value.at)
+            result = converted if result is None else If(test, converted, result, type=target, at=value.at)
+    return result
+
+
+def _convert_text(value: Expr, source: EnumType, target: EnumType) -> Expr | None:
+    candidates = {value.value.value} if isinstance(value, Literal) else strings_of(source)
+    common = sorted(candidates & strings_of(target))
+    if not common:
+        return None
+    fits_always = len(common) == len(candidates)
+    result = Literal(target.cls(common.pop()), type=target) if fits_always else _misfit(target, value.at)
+    for text in reversed(common):
+        test = Equal(value, Literal(source.cls(text), type=source), type=BOOL, at=value.at)
+        result = If(test, Literal(target.cls(text), type=target), result, type=target, at=value.at)
+    return result
+
+
+def _convert_parts(value: Expr, target: RecordType | TupleType) -> Expr | None:
+    source, types, test = value.type, direct_parts(target), TRUE
+    if isinstance(source, RecordType):
+        parts: list[Expr] = [Field(value, name, type=type_) for name, type_ in source.fields]
+    elif isinstance(source, TupleType):
+        parts = [tuple_item(value, index) for index in range(len(source.items))]
+    else:
+        parts = [Index(value, number(index), type=direct_parts(source)[0]) for index in range(len(types))]
+        test = equal(Length(value, type=INT), number(len(types)))
+    converted = tuple(filter(None, map(cast, parts, types)))
+    if not len(parts) == len(converted) == len(types):
+        return None
+    make = MakeRecord if isinstance(target, RecordType) else MakeTuple
+    return conditional(test, make(converted, type=target, at=value.at), _misfit(target, value.at))
+
+
+def _convert_items(value: Expr, target: SeqType | SetType | BagType) -> Expr | None:
+    at, source = value.at, value.type
+    if isinstance(source, TupleType):
+        assert isinstance(target, SeqType)
+
+        def gather(whole: Expr) -> Expr | None:
+            items = [cast(tuple_item(whole, index), target.item) for index in range(len(source.items))]
+            return None if None in items else sequence(filter(None, items), target, at)
+
+        return gather(value) if isinstance(value, MakeTuple) else _once(value, gather)
+    item = Local("member", type=direct_parts(source)[0], at=at)
+    element = _misfit(NOTHING, at) if target.item == NOTHING else cast(item, target.item)
+    if element is None:
+        return None
+    if isinstance(value, MakeSeq | MakeSet):
+        return evolve(
+            value, items=tuple(_cast_or_stuck(part, target.item) for part in value.items), type=target
+        )
+    if isinstance(value, Comprehension):
+        return evolve(value, element=_cast_or_stuck(value.element, target.item), type=target)
+    if isinstance(source, BagType):
+        bag = Local("converted", type=source)
+        copies = Range(number(0), CountOf(bag, item, type=INT), type=SeqType(INT, None))
+        members = Comprehension((For(item.name, bag), For("copy", copies)), element, type=target, at=at)
+        return Let(bag.name, value, members, type=target, at=at)
+    return Comprehension((For(item.name, value),), element, type=target, at=at)
+
+
+def _convert_map(pairs: Expr, target: MapType) -> Expr:
+    if is_partial(target):
+        return put_all(Fill(absent(target), type=target, at=pairs.at), pairs)
+    key, value = _converted_entry(pairs, target)
+    return MapComprehension((For("entry", pairs),), key, value, type=target, at=pairs.at)
+
+
+def _converted_entry(pairs: Expr, target: MapType) -> tuple[Expr, Expr]:
+    entry = Local("entry", type=direct_parts(pairs.type)[0], at=pairs.at)
+    if entry.type == NOTHING:
+        return _misfit(target.key, pairs.at), _misfit(target.value, pairs.at)
+    return _cast_or_stuck(tuple_item(entry, 0), target.key), _cast_or_stuck(
+        tuple_item(entry, 1), target.value
+    )
+
+
+# -- maps that represent dicts --------------------------------------------------------------------
+
+_ABSENT_TYPE = EnumType(Absent)
+
+
+def absent(type_: MapType) -> Expr:
+    """Build the value for a missing key. It is stuck if the dict must have every key."""
+    return Literal(ABSENT, type=type_.value) if is_partial(type_) else _misfit(type_.value, None)
+
+
+def present_type(type_: MapType) -> FiniteType:
+    """Return the type of the values for the keys that a dict has."""
+    others = tuple(option for option in options(type_.value) if option != _ABSENT_TYPE)
+    return type_.value if not is_partial(type_) else others[0] if len(others) == 1 else UnionType(others)
+
+
+def is_present(slot: Expr) -> Expr:
+    """Build the test that an entry of a map is not ABSENT. The entry may go unevaluated."""
+    return (
+        negation(option_test(slot, [_ABSENT_TYPE], slot.at)) if _ABSENT_TYPE in options(slot.type) else TRUE
+    )
+
+
+def present_value(slot: Expr, type_: MapType) -> Expr:
+    """Downcast an entry of a map to the value of the dict, and be stuck if it is ABSENT."""
+    present = present_type(type_)
+    if present in options(type_.value) and is_partial(type_):
+        return As(slot, type=present, at=slot.at)
+    return _cast_or_stuck(slot, present)
+
+
+def entries(table: Expr) -> Expr:
+    """Build the sequence of the pairs of a map, without those that are ABSENT."""
+    type_ = table.type
+    assert isinstance(type_, MapType)
+    owner, key = Local("converted", type=type_), Local("key", type=type_.key)
+    slot = Get(owner, key, type=type_.value, at=table.at)
+    pair = make_tuple([key, present_value(slot, type_)])
+    clauses = (For(key.name, owner), Where(is_present(slot)))
+    return let(owner.name, table, Comprehension(clauses, pair, type=SeqType(pair.type, None), at=table.at))
+
+
+def put_all(table: Expr, pairs: Expr) -> Expr:
+    """Build a map with each of a sequence of pairs stored in it."""
+    type_ = table.type
+    assert isinstance(type_, MapType)
+    if isinstance(pairs, Literal) and not pairs.value:
+        return table
+    step = make_tuple([Put(Local("entries", type=type_), *_converted_entry(pairs, type_), type=type_)])
+    return Item(Fold(("entries",), (table,), "entry", pairs, None, step, type=step.type), 0, type=type_)
+
+
+# -- comparing types ------------------------------------------------------------------------------
 
 
 def mixes_bool_and_int(left: FiniteType, right: FiniteType) -> bool:
@@ -348,10 +603,12 @@ def _options_overlap(left: FiniteType, right: FiniteType) -> bool:
             return len(a) == len(b) and all(overlap(x, y) for x, y in zip(a, b, strict=True))
         case RecordType(), RecordType():
             return left.cls is right.cls
+        case EnumType(), EnumType():
+            return is_text(left) and is_text(right) and not strings_of(left).isdisjoint(strings_of(right))
         case (SeqType() | SetType() | BagType(), _) | (_, SeqType() | SetType() | BagType()):
             tuples = isinstance(left, SeqType | TupleType) and isinstance(right, SeqType | TupleType)
             return tuples or type(left) is type(right)
         case MapType(), MapType():
-            return overlap(left.value, right.value)
+            return overlap(left.value, right.value) or is_partial(left)
         case _:
             return False

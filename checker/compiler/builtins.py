@@ -3,16 +3,30 @@
 from __future__ import annotations
 
 import ast
+import copy
+import dataclasses
+import itertools
 from typing import Any, assert_never, cast
 
 import attrs
 
-from checker.compiler import build
+from checker.compiler import build, strings
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context, Handler
 from checker.compiler.displays import as_mutable, item_hint
 from checker.compiler.errors import subset_error
-from checker.compiler.flavours import ITERATOR, REITERABLE, flavour_error, require_flavour
+from checker.compiler.flavours import (
+    ITEMS,
+    ITERATOR,
+    REITERABLE,
+    VIEW,
+    changeable_classes,
+    flavour,
+    flavour_error,
+    is_unordered,
+    require_flavour,
+)
+from checker.compiler.heap import ANY, SEALED
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -34,10 +48,27 @@ from checker.compiler.ir.nodes import (
     Subsets,
     Support,
 )
-from checker.compiler.ir.typing import is_ordered
-from checker.compiler.iteration import collect, compile_clauses, compile_domain, domain_of, is_lazy
-from checker.compiler.maps import compile_all_maps, compile_bag, compile_fill, compile_map, compile_of_counts
-from checker.compiler.records import compile_evolve, compile_extend, compile_kept
+from checker.compiler.ir.typing import is_ordered, is_string
+from checker.compiler.iteration import (
+    collect,
+    compile_clauses,
+    compile_collection,
+    compile_domain,
+    domain_of,
+    is_lazy,
+)
+from checker.compiler.iterators import ITERATORS
+from checker.compiler.maps import (
+    compile_all_maps,
+    compile_bag,
+    compile_dict_call,
+    compile_fill,
+    compile_from_keys,
+    compile_map,
+    compile_of_counts,
+)
+from checker.compiler.ordering import build_extreme, build_sorted
+from checker.compiler.records import compile_evolve, compile_extend, compile_kept, compile_replace
 from checker.compiler.scope import Scope
 from checker.compiler.sequences import (
     as_immutable,
@@ -49,7 +80,12 @@ from checker.compiler.sequences import (
     compile_tuple,
     compile_zip,
 )
-from checker.lang import collections, protocol, records
+from checker.compiler.sharing import may_hold_twice, sources_of
+from checker.compiler.targets import as_tuple
+from checker.frontend.lowering.support import bare_exception
+from checker.lang import collections, processes, protocol, records
+from checker.lang.plain import is_plain, record_class
+from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -70,6 +106,13 @@ def _quantifier(kind: Any) -> Handler:
         check_arguments(ctx, node, 1, 1)
         argument = node.args[0]
         if isinstance(argument, ast.GeneratorExp):
+            if (ordered := _with_permutations(ctx, argument, scope)) is not None:
+                result = handler(
+                    ctx, ast.copy_location(ast.Call(node.func, [ordered], []), node), scope, expected
+                )
+                return ctx.template(
+                    "True if r else stuck" if kind == "all" else "stuck if r else False", node, r=result
+                )
             qualifiers, inner, _ = compile_clauses(ctx, argument.generators, scope)
             test = compile_condition(ctx, argument.elt, inner.forbid_walrus()).value
         else:
@@ -80,8 +123,34 @@ def _quantifier(kind: Any) -> Handler:
     return handler
 
 
+def _with_permutations(ctx: Context, node: ast.GeneratorExp, scope: Scope) -> ast.GeneratorExp | None:
+    """Rewrite a generator over the `combinations` of a set to one over its `permutations`, or return None.
+
+    Python picks one permutation for each combination. So if all of them agree, its order does not matter.
+    """
+    first, *others = node.generators
+    call = first.iter
+    if (
+        not isinstance(call, ast.Call)
+        or ctx.source.static(call.func, scope.names) is not itertools.combinations
+    ):
+        return None
+    if len(call.args) != 2 or not is_unordered(
+        compile_collection(ctx, call.args[0], scope.forbid_walrus()).type
+    ):
+        return None
+    function = ast.copy_location(ast.Constant(itertools.permutations), call)  # type: ignore[arg-type]
+    clause = ast.comprehension(
+        first.target, ast.copy_location(ast.Call(function, call.args, []), call), first.ifs, 0
+    )
+    return ast.copy_location(ast.GeneratorExp(node.elt, [clause, *others]), node)
+
+
 def _sum(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    check_arguments(ctx, node, 1, 1)
+    check_arguments(ctx, node, 1, 2)
+    if len(node.args) == 2:
+        total = _sum(ctx, ast.copy_location(ast.Call(node.func, node.args[:1], []), node), scope, expected)
+        return Arithmetic("+", ctx.integer(node.args[1], scope), total, type=INT, at=ctx.at(node))
     iteration = compile_domain(ctx, node.args[0], scope, expected=INT)
     item = ctx.as_integer(iteration.item, scope, node.args[0])
     if item == build.number(1):
@@ -91,15 +160,30 @@ def _sum(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None
 
 def _extreme(which: Any) -> Handler:
     def handler(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-        keywords = check_arguments(ctx, node, 1, 99, "default")
+        keywords = check_arguments(ctx, node, 1, 99, "key", *["default"] * (len(node.args) == 1))
         at = ctx.at(node)
+
+        def by_key() -> Expr:
+            items = (
+                node.args[0]
+                if len(node.args) == 1
+                else ast.copy_location(ast.List(node.args, ast.Load()), node)
+            )
+            return build_extreme(ctx, which, compile_collection(ctx, items, scope), keywords, scope, node)
+
+        if "key" in keywords:
+            return by_key()
         if len(node.args) > 1:
-            values = [scope.narrow(ctx.expr(argument, scope, expected)) for argument in node.args]
+            values = [ctx.downcast(ctx.expr(argument, scope, expected), scope) for argument in node.args]
+            if not all(is_ordered(value.type) or value.type == NOTHING for value in values):
+                return by_key()
             type_ = _ordered_type(ctx, values, node)
             if isinstance(type_, IntType):
                 values = [ctx.as_integer(value, scope, node) for value in values]
             return Extreme(which, tuple(build.coerce(value, type_) for value in values), type=type_, at=at)
         iteration = compile_domain(ctx, node.args[0], scope, expected=expected)
+        if not is_ordered(iteration.item.type):
+            return by_key()
         default = (
             scope.narrow(ctx.expr(keywords["default"], scope, iteration.item.type))
             if "default" in keywords
@@ -131,7 +215,7 @@ def _extreme_or_default(ctx: Context, which: Any, numbers: Expr, default: Expr, 
 
 
 def _is_number(value: Expr) -> bool:
-    return isinstance(value.type, IntType | TupleType)
+    return is_ordered(value.type)
 
 
 def _ordered_type(ctx: Context, values: list[Expr], node: ast.Call) -> FiniteType:
@@ -154,11 +238,15 @@ def _length(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | N
     if is_lazy(ctx, node.args[0], scope) and not _is_iterator(node.args[0]):
         iteration = compile_domain(ctx, node.args[0], scope)
         return Aggregate("count", iteration.qualifiers, None, type=INT, at=ctx.at(node))
-    value = scope.narrow(ctx.expr(node.args[0], scope))
+    value = as_tuple(ctx, ctx.downcast(ctx.expr(node.args[0], scope), scope))
     require_flavour(value.type, ctx.at(node), *REITERABLE)
+    if is_string(value.type):
+        return strings.tabulate(ctx, [value], len, node)
     if isinstance(value.type, TupleType):
         return ctx.share(value, "value", lambda _: build.number(len(value.type.items), ctx.at(node)))  # type: ignore[union-attr]
-    domain_of(ctx, value, scope, node.args[0])
+    iteration = domain_of(ctx, value, scope, node.args[0])
+    if value.type == NOTHING or (isinstance(value.type, MapType) and value.type.mutable):
+        return Aggregate("count", iteration.qualifiers, None, type=INT, at=ctx.at(node))
     return Length(value, type=INT, at=ctx.at(node))
 
 
@@ -206,11 +294,11 @@ def compile_as_set(ctx: Context, node: ast.expr, scope: Scope, hint: FiniteType 
     match value.type:
         case SetType():
             return as_immutable(value)
-        case MapType(key=key):
+        case MapType(key=key, mutable=False):
             return Keys(value, type=SetType(key), at=ctx.at(at))
         case BagType(item=item):
             return Support(value, type=SetType(item), at=ctx.at(at))
-    if isinstance(value, Literal) and isinstance(value.type, TupleType):
+    if isinstance(value, Literal) and isinstance(value.type, TupleType) and not is_plain(value.type):
         type_ = ctx.join(list(value.type.items), ctx.at(at))
         return Literal(frozenset(value.value), type=SetType(type_), at=ctx.at(at))
     iteration = domain_of(ctx, value, scope, node)
@@ -258,8 +346,9 @@ def compile_next(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteTyp
     )
     default = scope.narrow(ctx.expr(node.args[1], scope, expected)) if len(node.args) > 1 else None
     if ctx.unit.types.is_empty(iteration.item.type):
-        return default or Stuck("the iterable is empty", type=NOTHING, at=ctx.at(node))
-    ctx.require_immutable(iteration.item, ctx.at(node))
+        nothing = collect(ctx, iteration, SeqType, node)
+        return ctx.share(nothing, "unused", lambda _: default or ctx.stuck("the iterable is empty", node))
+    ctx.require_reusable(iteration.item, ctx.at(node))
     items = collect(ctx, iteration, SeqType if iteration.ordered else SetType, node)
     choose = _first if iteration.ordered else _only_member
     if default is None:
@@ -334,7 +423,45 @@ def _bool(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | Non
 
 def _int(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     check_arguments(ctx, node, 1, 1)
-    return ctx.integer(node.args[0], scope)
+    value = ctx.expr(node.args[0], scope)
+    if strings.has_strings(value):
+        return strings.tabulate(ctx, [value], int, node)
+    return ctx.as_integer(value, scope, node.args[0])
+
+
+def _str(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    check_arguments(ctx, node, 0, 1)
+    return strings.tabulate(ctx, [ctx.expr(argument, scope) for argument in node.args], str, node)
+
+
+def _divmod(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    check_arguments(ctx, node, 2, 2)
+    return ctx.template(
+        "a // b, a % b", node, a=ctx.integer(node.args[0], scope), b=ctx.integer(node.args[1], scope)
+    )
+
+
+def _sorted(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    keywords = check_arguments(ctx, node, 1, 1, "key", "reverse")
+    return build_sorted(ctx, compile_collection(ctx, node.args[0], scope), keywords, scope, node)
+
+
+def _deep_copy(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `copy.deepcopy(x)` to `x`. The copy shares nothing with the original, but keeps its inner sharing."""
+    check_arguments(ctx, node, 1, 1)
+    value = ctx.expr(node.args[0], scope, expected)
+    for part in all_parts(value.type) if changeable_classes(value.type) else ():
+        if flavour(part) in (VIEW, ITEMS):
+            raise flavour_error(part, ctx.at(node))
+    ctx.built[node] = [((ANY,), None)] if may_hold_twice(ctx, node.args[0], scope) else []
+    if SEALED in scope.heap.partners(sources_of(ctx, node.args[0], scope)):
+        ctx.sealed.add(node)
+    return ctx.require_reusable(value, ctx.at(node))
+
+
+def _exception(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `bare_exception(cls)`, which generated steps call, to a record without fields."""
+    return ctx.unit.make_record(record_class(ctx.source.static(node.args[0], scope.names)), [], ctx.at(node))
 
 
 def _isinstance(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
@@ -371,6 +498,16 @@ BUILTINS: dict[Any, Handler] = {
     set: _set,
     bool: _bool,
     int: _int,
+    str: _str,
+    divmod: _divmod,
+    sorted: _sorted,
+    dict: compile_dict_call,
+    dict.fromkeys: compile_from_keys,
+    copy.deepcopy: _deep_copy,
+    processes.snapshot: _deep_copy,
+    bare_exception: _exception,
+    dataclasses.replace: compile_replace,
+    **ITERATORS,
     isinstance: _isinstance,
     cast: _cast,
     assert_never: _unreachable,

@@ -3,14 +3,27 @@
 from __future__ import annotations
 
 import ast
+import operator
 from itertools import product
 from typing import Any
 
-from checker.compiler import build
+from checker.compiler import build, dicts, strings
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context
-from checker.compiler.errors import subset_error, type_mismatch
-from checker.compiler.flavours import DICT, ITEMS, MIXED, MUTABLE, PLAIN, RANGE, flavour, require_flavour
+from checker.compiler.errors import order_error, subset_error, type_mismatch
+from checker.compiler.flavours import (
+    DICT,
+    ITEMS,
+    MIXED,
+    MUTABLE,
+    PLAIN,
+    RANGE,
+    UNORDERED,
+    cached_by_identity,
+    disorder,
+    flavour,
+    flavour_error,
+)
 from checker.compiler.ir.nodes import (
     BOOL,
     As,
@@ -26,12 +39,16 @@ from checker.compiler.ir.nodes import (
     Subset,
 )
 from checker.compiler.ir.scopes import item_type_of
-from checker.compiler.ir.typing import is_ordered, is_subtype, options
-from checker.compiler.iteration import compile_collection, compile_domain, is_lazy
+from checker.compiler.ir.typing import is_named_tuple, is_ordered, is_string, is_subtype, options, same_class
+from checker.compiler.iteration import compile_domain, is_lazy
+from checker.compiler.ordering import sort_key
 from checker.compiler.scope import Scope
 from checker.compiler.sources import MISSING
-from checker.compiler.targets import as_sequence
+from checker.compiler.targets import as_sequence, as_tuple
 from checker.lang.errors import Location
+from checker.lang.plain import is_text, python_class
+from checker.lang.shared import Shared
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -39,7 +56,9 @@ from checker.lang.types import (
     EnumType,
     FiniteType,
     IntType,
+    MapType,
     NoneType,
+    RecordType,
     SeqType,
     SetType,
     SortType,
@@ -83,6 +102,12 @@ def _compare(
     second = ctx.expr(right, scope, first.type)
     if isinstance(op, ast.Is | ast.IsNot):
         _check_identity_test(first, second, at)
+        if strings.has_strings(first) and not build.overlap(
+            first.type, second.type
+        ):  # equal, but not identical
+            return ctx.share_all(
+                [first, second], lambda _: build.FALSE if isinstance(op, ast.Is) else build.TRUE
+            )
     if isinstance(op, ast.Eq | ast.Is):
         return build_equality(ctx, first, second, scope, node)
     if isinstance(op, ast.NotEq | ast.IsNot):
@@ -95,7 +120,8 @@ def _compare(
 def _check_identity_test(left: Expr, right: Expr, at: Location) -> None:
     """Reject `is` unless one side has a singleton type, for which identity and equality coincide."""
     if not any(
-        all(isinstance(type_, _SINGLETON_TYPES) for type_ in options(side.type)) for side in (left, right)
+        all(isinstance(type_, _SINGLETON_TYPES) and not is_text(type_) for type_ in options(side.type))
+        for side in (left, right)
     ):
         raise subset_error(
             "subset/operator",
@@ -114,11 +140,29 @@ def build_equality(ctx: Context, left: Expr, right: Expr, scope: Scope, node: An
     """Build an equality test. If the types are disjoint, evaluate both sides and yield False."""
     at = ctx.at(node)
     left, right = _items_as_set(ctx, left), _items_as_set(ctx, right)
-    for side in (left, right):
-        for option in options(side.type):
-            if isinstance(option, SeqType) and flavour(option) in (DICT, ITEMS, MIXED):
-                require_flavour(option, at)
-    _check_same_flavour(left.type, right.type, at)
+    if flavour(left.type) == flavour(right.type) == DICT and not (
+        isinstance(left.type, MapType) and left.type == right.type
+    ):
+        return dicts.equal(ctx, left, right, node)
+    if (
+        strings.has_strings(left)
+        and strings.has_strings(right)
+        and len(
+            {
+                k.cls
+                for side in (left, right)
+                for k in options(side.type)
+                if isinstance(k, EnumType) and is_string(k)
+            }
+        )
+        > 1
+    ):
+        left, right = strings.as_text(ctx, left, node), strings.as_text(ctx, right, node)
+    if not same_class(left.type, right.type) and not any(
+        isinstance(side.type, UnionType) for side in (left, right)
+    ):
+        left, right = as_tuple(ctx, left), as_tuple(ctx, right)
+    check_comparable(left.type, right.type, at)
     _check_bool_vs_int(ctx, left, right, node)
     if build.overlap(left.type, right.type):
         return build.equal(left, right, at)
@@ -133,17 +177,60 @@ def _items_as_set(ctx: Context, value: Expr) -> Expr:
     return Comprehension((For(item.name, value),), item, type=SetType(item.type), at=value.at)
 
 
+def check_comparable(left: FiniteType, right: FiniteType, at: Location) -> None:
+    """Reject a comparison for which Python's `==` may differ from the equality of frozen values."""
+    if not (_is_special(left) or _is_special(right)):
+        return
+    for a, b in product(options(left), options(right)):
+        for one in (a, b):
+            if flavour(one) in (ITEMS, MIXED) and isinstance(one, SeqType):
+                raise flavour_error(one, at)
+        is_sequence = [isinstance(one, SeqType | TupleType) or is_named_tuple(one) for one in (a, b)]
+        if (all(is_sequence) or DICT in (flavour(a), flavour(b))) and all(map(direct_parts, (a, b))) | all(
+            is_sequence
+        ):
+            _check_same_flavour(a, b, at)
+        lengths = {len(direct_parts(one)) for one in (a, b) if not isinstance(one, SeqType)}
+        is_confusable = (is_string(a) and is_string(b)) or (all(is_sequence) and len(lengths) < 2)
+        if is_confusable and not same_class(a, b):
+            raise subset_error("subset/type", f"a `{a}` may be compared with a `{b}` here", "Python may take values of these two classes for equal.",
+                               "Convert one to the other, or use frozen dataclasses for NamedTuples.", at)  # fmt: skip
+        if same_class(a, b):
+            if isinstance(a, RecordType) and not _compares_fields(a):
+                raise subset_error("subset/record", f"`{a}` is not compared field by field", "Objects of a plain class are equal only to themselves.",
+                                   "Compare a field, or make the class a dataclass.", at)  # fmt: skip
+            pairs = product if SeqType in (type(a), type(b)) else zip
+            for x, y in pairs(direct_parts(a), direct_parts(b)):
+                check_comparable(x, y, at)
+
+
+@cached_by_identity
+def _is_special(type_: FiniteType) -> bool:
+    is_plain_record = isinstance(type_, RecordType) and python_class(type_.cls) is not type_.cls
+    is_marked = flavour(type_) != PLAIN or disorder(type_) == UNORDERED
+    return is_marked or is_plain_record or is_string(type_) or any(map(_is_special, direct_parts(type_)))
+
+
 def _check_same_flavour(left: FiniteType, right: FiniteType, at: Location) -> None:
-    """Reject `==` between different Python sequence classes (list and tuple, say), or on views and iterators."""
-    sequences = [
-        [option for option in options(side) if isinstance(option, SeqType | TupleType)]
-        for side in (left, right)
-    ]
-    if all(sequences) and len({flavour(option) for side in sequences for option in side} | {PLAIN}) > 1:
-        for option, other in product(*sequences):
-            if flavour(option) != flavour(other) or flavour(option) not in (MUTABLE, RANGE):
-                require_flavour(option, at)
-                require_flavour(other, at)
+    """Reject `==` between different Python collection classes (list and tuple, say), or on views and iterators."""
+    for one in (left, right):
+        if disorder(one) == UNORDERED:
+            raise order_error(at)
+        is_same = flavour(left) == flavour(right) and type(left) is type(right)
+        is_exact = flavour(one) in (MUTABLE, RANGE) or isinstance(one, MapType)
+        if flavour(one) != PLAIN and not (is_same and is_exact):
+            raise flavour_error(one, at)
+
+
+def _compares_fields(type_: RecordType) -> bool:
+    cls = python_class(type_.cls)
+    owner = next(base for base in cls.__mro__ if "__eq__" in vars(base))
+    if cls is type_.cls or owner in (Shared, tuple):
+        return True
+    fields = vars(owner).get("__dataclass_fields__", {})
+    return {name for name in fields if fields[name].compare} >= dict(
+        type_.fields
+    ).keys() and owner is not object
 
 
 def _check_bool_vs_int(ctx: Context, left: Expr, right: Expr, node: Any) -> None:
@@ -160,11 +247,12 @@ def _check_bool_vs_int(ctx: Context, left: Expr, right: Expr, node: Any) -> None
 
 def _build_ordering(ctx: Context, left: Expr, right: Expr, strict: bool, scope: Scope, node: Any) -> Expr:
     at = ctx.at(node)
-    left, right = scope.narrow(left), scope.narrow(right)
+    left, right = ctx.downcast(left, scope), ctx.downcast(right, scope)
     if isinstance(left.type, BoolType | IntType) and isinstance(right.type, BoolType | IntType):
         first, second = ctx.as_integer(left, scope, node), ctx.as_integer(right, scope, node)
         return Less(first, second, strict, type=BOOL, at=at)
     if isinstance(left.type, SetType) and isinstance(right.type, SetType):
+        check_comparable(left.type, right.type, at)
         first, second = unify_operands(ctx, left, right, node)
         return Subset(first, second, strict, type=BOOL, at=at)
     if isinstance(left.type, BagType) and isinstance(right.type, BagType) and not strict:
@@ -174,10 +262,24 @@ def _build_ordering(ctx: Context, left: Expr, right: Expr, strict: bool, scope: 
         first, second = unify_operands(ctx, left, right, node)
         if isinstance(first.type, TupleType):
             return Less(first, second, strict, type=BOOL, at=at)
-    raise subset_error(
+    elif not build.mixes_bool_and_int(left.type, right.type):
+        left, right = (strings.as_text(ctx, as_tuple(ctx, side), node) for side in (left, right))
+
+        def compare(values: list[Expr]) -> Expr:
+            (first, is_complete), (second, _) = (sort_key(ctx, value, node) for value in values)
+            if first is None or second is None or not is_complete or isinstance(values[0].type, UnionType):
+                raise _no_order_error(left, right, at)
+            return Less(*unify_operands(ctx, first, second, node), strict, type=BOOL, at=at)
+
+        return ctx.share_all(unify_operands(ctx, left, right, node), compare)
+    raise _no_order_error(left, right, at)
+
+
+def _no_order_error(left: Expr, right: Expr, at: Location) -> Exception:
+    return subset_error(
         "subset/operator",
         f"`{left.type}` and `{right.type}` have no order",
-        "Integers, tuples of them, sets and bags can be compared with `<` and `<=`; identities and "
+        "Integers, strings, tuples of them, sets and bags can be compared with `<` and `<=`; identities and "
         "members of an Enum cannot.",
         "Compare numbers, or test for equality.",
         at,
@@ -211,20 +313,31 @@ def _compile_membership(ctx: Context, left: ast.expr, right: ast.expr, scope: Sc
             raise type_mismatch(value.type, iteration.item.type, ctx.at(left))  # Python raises here
         test = build_equality(ctx, value, iteration.item, scope, node)
         return Quantifier("any", iteration.qualifiers, test, type=BOOL, at=ctx.at(node))
-    return build_membership(ctx, value, compile_collection(ctx, right, scope), scope, node)
+    collection = ctx.downcast(ctx.expr(right, scope), scope)
+    if flavour(collection.type) == DICT:
+        return dicts.contains(ctx, collection, value, node)
+    if is_string(collection.type):
+        return strings.tabulate(ctx, [collection, value], operator.contains, node)
+    return build_membership(ctx, value, as_tuple(ctx, collection), scope, node)
 
 
 def build_membership(ctx: Context, value: Expr, collection: Expr, scope: Scope, node: Any) -> Expr:
     """Build a membership test for a compiled value and collection."""
     at = ctx.at(node)
-    ctx.require_immutable(value, at)
     collection = as_sequence(scope.narrow(collection))
+    (ctx.require_reusable if isinstance(collection.type, SeqType) else ctx.require_immutable)(value, at)
     type_ = item_type_of(collection.type)
     if type_ is None:
         raise subset_error("subset/type", f"`{collection.type}` is not a collection",
                       "`in` works on sets, sequences, bags and the keys of maps.", "Use one of these collection types.", at)  # fmt: skip
     if type_ == NOTHING:
-        return ctx.share(value, "value", lambda _: build.FALSE)
+        return ctx.share_all([value, collection], lambda _: build.FALSE)
+    is_direct = is_subtype(value.type, type_) and flavour(value.type) != DICT
+    if not is_direct and (_is_special(value.type) or _is_special(type_)):
+        return ctx.share(
+            value, "value", lambda shared: _build_search(ctx, shared, collection, type_, scope, node)
+        )
+    check_comparable(value.type, type_, at)
     if build.mixes_bool_and_int(value.type, type_):
         _check_bool_vs_int(ctx, value, Local("item", type=type_), node)
     if is_subtype(value.type, type_):

@@ -1,20 +1,23 @@
 """The compiler's entry point, and its tables of handlers for Python syntax.
 
 `compile_model` compiles a model's initial states, actions and properties, and every function they call. Code
-outside the supported Python subset raises a `SpecError` with a source location and a `subset/...` code.
+outside the supported Python subset raises one `SpecError` that lists every obstacle, each with a source location
+and a `subset/...` code.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Mapping
-from typing import Any
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, TypeVar
 
 import attrs
 
+from checker.compiler import build
 from checker.compiler.blocks import StatementHandler
 from checker.compiler.calls import compile_call
 from checker.compiler.comparisons import compile_comparison
+from checker.compiler.constants import build_frozen
 from checker.compiler.context import Context, Handler
 from checker.compiler.displays import (
     compile_list_comprehension,
@@ -33,25 +36,34 @@ from checker.compiler.expressions import (
     compile_subscript,
     compile_walrus,
 )
-from checker.compiler.functions import Callee, call_values, compile_function_body
+from checker.compiler.functions import Callee, call_values, compile_function_body, entry_scope
 from checker.compiler.ir.nodes import BOOL, Expr, Field, Local
 from checker.compiler.ir.passes.dead_functions import drop_unused
 from checker.compiler.ir.program import Choice, Predicate, Program, Transition
 from checker.compiler.ir.scopes import item_type_of
 from checker.compiler.ir.typing import is_subtype
-from checker.compiler.loops import compile_for
+from checker.compiler.iteration import collect, domain_of
+from checker.compiler.loops import compile_for, compile_while
 from checker.compiler.maps import compile_dict
 from checker.compiler.operators import compile_binary, compile_unary
 from checker.compiler.patterns import compile_match
+from checker.compiler.results import StepRules
 from checker.compiler.scope import SELF, Binding, Scope
 from checker.compiler.sources import Source
 from checker.compiler.statements import BASIC_STATEMENTS
+from checker.compiler.strings import compile_formatted
 from checker.compiler.temporal_atoms import LabelCompiler, Labels
 from checker.compiler.unit import Unit
 from checker.frontend.declarations import Action, Declaration, Property
 from checker.frontend.parameters import Parameter
 from checker.lang import source as locations
-from checker.lang.types import FiniteType, NoneType, RecordType, SetType, UnionType
+from checker.lang.errors import Errors
+from checker.lang.type_parts import all_parts
+from checker.lang.types import FiniteType, NoneType, RecordType, SeqType, SetType, UnionType
+from checker.lang.wrappers import as_written
+
+T = TypeVar("T")
+R = TypeVar("R")
 
 EXPRESSIONS: Mapping[type[ast.expr], Handler] = {
     ast.Constant: compile_constant,
@@ -73,11 +85,13 @@ EXPRESSIONS: Mapping[type[ast.expr], Handler] = {
     ast.SetComp: compile_set_comprehension,
     ast.GeneratorExp: reject_generator,
     ast.Call: compile_call,
+    ast.JoinedStr: compile_formatted,
 }
 
 STATEMENTS: Mapping[type[ast.stmt], StatementHandler] = {
     **BASIC_STATEMENTS,
     ast.For: compile_for,
+    ast.While: compile_while,
     ast.Match: compile_match,
 }
 
@@ -96,6 +110,11 @@ class ModelCompiler:
     def __init__(self, declaration: Declaration):
         self.declaration = declaration
         self.unit = Unit(declaration, EXPRESSIONS, STATEMENTS)
+        errors = Errors()
+        for part in all_parts(declaration.state):
+            with errors.collect():
+                self.unit.types.check_class(part)
+        errors.raise_all()
         state = self.unit.types.intern(declaration.state)
         assert isinstance(state, RecordType)
         self.state = state
@@ -107,27 +126,37 @@ class ModelCompiler:
     def program(self, letters: Labels | None) -> Program:
         """Compile the whole model. `letters` holds the state and step labels that temporal properties use."""
         declared = self.declaration
+        errors = Errors()
+
+        def each(methods: Iterable[T], compile_one: Callable[[T], R]) -> tuple[R, ...]:
+            results = []
+            for method in methods:
+                with errors.collect():
+                    results.append(compile_one(method))
+            return tuple(results)
+
         program = Program(
             name=declared.name,
             constants=tuple((c.name, c.type, c.value) for c in declared.constants),
             state=self.declaration.state,  # not interned, so that each bound keeps its source text
-            initial=tuple(self._transition(method, initial=True) for method in declared.initial),
-            actions=tuple(self._transition(method, initial=False) for method in declared.actions),
-            properties=tuple(
-                self._predicate(method, method.kind) for method in (*declared.properties, *declared.lemmas)
-            ),
-            final=tuple(self._predicate(method, "final") for method in declared.final),
-            boundary=tuple(self._predicate(method, "boundary") for method in declared.boundary),
+            initial=each(declared.initial, lambda method: self._transition(method, initial=True)),
+            actions=each(declared.actions, lambda method: self._transition(method, initial=False)),
+            properties=each((*declared.properties, *declared.lemmas), lambda p: self._predicate(p, p.kind)),
+            final=each(declared.final, lambda method: self._predicate(method, "final")),
+            boundary=each(declared.boundary, lambda method: self._predicate(method, "boundary")),
             functions=(),
         )
-        if letters is not None:
-            program = LabelCompiler(self.unit, program, self.state).add_labels(letters)
+        if letters is not None and len(program.actions) == len(declared.actions):
+            with errors.collect():
+                program = LabelCompiler(self.unit, program, self.state).add_labels(letters)
+        errors.raise_all()
         functions = tuple(self.unit.functions)
         return drop_unused(attrs.evolve(program, functions=functions, sources=tuple(self.unit.files)))
 
     def _source(self, function: Callable[..., Any]) -> Source:
         mro = type(self.declaration.model).__mro__
-        owner = next(owner for owner in mro if function in vars(owner).values())
+        function = as_written(function)
+        owner = next((owner for owner in mro if function in vars(owner).values()), None)
         return self.unit.source(function, owner, locations.at_function(function))
 
     def begin_method(self, function: Callable[..., Any], result: FiniteType) -> tuple[Context, list[str]]:
@@ -144,17 +173,34 @@ class ModelCompiler:
 
     def _transition(self, action: Action, *, initial: bool) -> Transition:
         result = UnionType((self.state, NoneType()))
-        ctx, names = self.begin_method(action.function, result)
+        adapter, function = self.declaration.adapter, as_written(action.function)
+        at = locations.at_function(function)
+        ctx, names = self.begin_method(function, result)
         bindings: dict[str, Binding] = {names[0]: SELF}
         state = None if initial else names[1]
-        if state is not None:
-            bindings[state] = Local(state, type=self.state)
+        if not initial or action.draft:
+            bindings[names[1]] = Local(names[1], type=self.state)
         choices = []
+        errors = Errors()
         for parameter in action.parameters:
-            choices.append(self._choice(ctx, parameter, bindings, state))
-            bindings[parameter.name] = Local(parameter.name, type=choices[-1].type)
-        at = locations.at_function(action.function)
-        value = self.unit.finish_body(compile_function_body(ctx, Scope(bindings), at), names[1:])
+            with errors.collect():
+                choices.append(self._choice(ctx, parameter, bindings, state))
+            bindings[parameter.name] = Local(parameter.name, type=self.unit.types.intern(parameter.type))
+        if self.unit.plain:
+            is_draft = action.draft and not (initial and locations.returns_value(function))
+            ctx = attrs.evolve(
+                ctx, rules=StepRules(initial, is_draft, locations.is_generated(ctx.source.file))
+            )
+        with errors.collect():
+            scope = entry_scope(
+                bindings, names[1] if self.unit.plain and (action.draft or not initial) else None
+            )
+            body = compile_function_body(ctx, scope, at)
+        errors.raise_all()
+        if initial and action.draft:
+            assert adapter is not None
+            body = build.let(names[1], build_frozen(adapter.default_state, self.state), body)
+        value = self.unit.finish_body(body, names[2 if initial and action.draft else 1 :])
         return Transition(action.name, state, tuple(choices), value, action.doc, at, fault=action.fault)
 
     def _choice(
@@ -168,9 +214,17 @@ class ModelCompiler:
             domain = Field(Local(state, type=self.state), parameter.field, type=field_type)
         elif parameter.function is not None:
             values = [bindings[state or ""] if name == "" else bindings[name] for name in parameter.arguments]
-            domain = self._domain(ctx, parameter.function, values)
-        item_type = None if domain is None else item_type_of(domain.type)
+            domain = self._domain(ctx, as_written(parameter.function), values)
         expected = type_.item if parameter.subsets and isinstance(type_, SetType) else type_
+        if domain is not None and self.unit.guessed:
+            members = domain_of(ctx, domain, Scope({}), ctx.source.node)
+            item = build.cast(members.item, expected) or build.coerce(
+                ctx.stuck("it does not fit", ctx.source.node), expected
+            )
+            cls = SetType if isinstance(domain.type, SetType) else SeqType
+            domain = collect(ctx, attrs.evolve(members, item=item), cls, ctx.source.node)
+            domain = self.unit.finish_body(domain, bindings)
+        item_type = None if domain is None else item_type_of(domain.type)
         if item_type is not None and not is_subtype(item_type, expected):
             raise type_mismatch(
                 item_type, expected, locations.at_parameter(ctx.source.function, parameter.name)
@@ -193,5 +247,5 @@ class ModelCompiler:
         for name in names[1:]:
             bindings[name] = Local(name, type=self.state)
         at = locations.at_function(declared.function)
-        value = self.unit.finish_body(compile_function_body(ctx, Scope(bindings), at), names[1:])
+        value = self.unit.finish_body(compile_function_body(ctx, entry_scope(bindings), at), names[1:])
         return Predicate(declared.name, kind, tuple(names[1:]), value, declared.doc, at)

@@ -39,6 +39,7 @@ from checker.compiler.scope import (
     is_contradictory,
 )
 from checker.compiler.sources import MISSING
+from checker.lang.plain import is_text, python_class
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -260,6 +261,8 @@ _FLAVOUR_CLASSES: dict[tuple[type[Any], str], type[Any]] = {
     (SeqType, RANGE): range,
     (SeqType, VIEW): type({}.values()),
     (SeqType, DICT): dict,
+    (MapType, DICT): dict,
+    (SetType, VIEW): type({}.keys()),
     (SeqType, ITEMS): type({}.items()),
 }
 
@@ -267,7 +270,7 @@ _FLAVOUR_CLASSES: dict[tuple[type[Any], str], type[Any]] = {
 def is_instance_type(type_: FiniteType, cls: type[Any]) -> bool:
     """True if the values of a non-union type are instances of a Python class."""
     if isinstance(type_, RecordType | EnumType | SortType):
-        return issubclass(type_.cls, cls)
+        return issubclass(str if is_text(type_) else python_class(type_.cls), cls)
     if flavour(type_) != PLAIN:
         return issubclass(_FLAVOUR_CLASSES.get((type(type_), flavour(type_)), object), cls)
     return issubclass(_PYTHON_CLASSES[type(type_)], cls)

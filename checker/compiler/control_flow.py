@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Sequence
+from functools import lru_cache
 
 
 def can_fall_through(statements: Sequence[ast.stmt]) -> bool:
@@ -27,34 +28,31 @@ def _can_fall_through(node: ast.stmt) -> bool:
             return True
 
 
+def blocks_of(node: ast.stmt) -> list[list[ast.stmt]]:
+    """Return the blocks directly inside a statement, other than the body of a nested function or class."""
+    if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+        return []
+    clauses = [*getattr(node, "handlers", ()), *getattr(node, "cases", ())]
+    own = [getattr(node, name, []) for name in ("body", "orelse", "finalbody")]
+    return [block for block in (*own, *(clause.body for clause in clauses)) if block]
+
+
 def can_exit_early(statements: Sequence[ast.stmt]) -> bool:
     """True if a block may exit early through `return`, `continue` or `break`."""
-    return any(_can_exit_early(statement, in_loop=False) for statement in statements)
+    return has_return(statements) or has_jump(statements, ast.Break) or has_jump(statements, ast.Continue)
 
 
-def _can_exit_early(node: ast.AST, *, in_loop: bool) -> bool:
-    if isinstance(node, ast.Return):
-        return True
-    if isinstance(node, ast.Continue | ast.Break):
-        return not in_loop
-    if isinstance(node, ast.expr):
-        return False
-    nested = in_loop or isinstance(node, ast.For)
-    return any(_can_exit_early(child, in_loop=nested) for child in ast.iter_child_nodes(node))
+def has_return(statements: Sequence[ast.stmt]) -> bool:
+    """True if a block contains a `return`."""
+    return any(isinstance(node, ast.Return) or any(map(has_return, blocks_of(node))) for node in statements)
 
 
-def has_break(statements: list[ast.stmt]) -> bool:
-    """True if a loop body contains a `break` that is not inside a nested loop."""
-    for statement in statements:
-        if isinstance(statement, ast.Break):
+def has_jump(statements: Sequence[ast.stmt], jump: type[ast.Break | ast.Continue]) -> bool:
+    """True if a loop body contains a `break`, or a `continue`, that does not belong to a nested loop."""
+    for node in statements:
+        blocks = [node.orelse] if isinstance(node, ast.For | ast.While) else blocks_of(node)
+        if isinstance(node, jump) or any(has_jump(block, jump) for block in blocks):
             return True
-        if not isinstance(statement, ast.For):
-            children = [n for n in ast.iter_child_nodes(statement) if isinstance(n, ast.stmt)]
-            cases = [
-                s for n in ast.iter_child_nodes(statement) if isinstance(n, ast.match_case) for s in n.body
-            ]
-            if has_break([*children, *cases]):
-                return True
     return False
 
 
@@ -65,11 +63,46 @@ def assigned_names(nodes: Iterable[ast.AST]) -> list[str]:
         for inner in ast.walk(node):
             if isinstance(inner, ast.Name) and isinstance(inner.ctx, ast.Store):
                 names[inner.id] = None
-            elif isinstance(inner, ast.MatchAs | ast.MatchStar) and inner.name is not None:
+            elif isinstance(inner, _NAMING_NODES) and inner.name is not None:
                 names[inner.name] = None
+            elif isinstance(inner, ast.alias):
+                names[inner.asname or inner.name.partition(".")[0]] = None
     return list(names)
+
+
+_NAMING_NODES = (ast.MatchAs, ast.MatchStar, ast.FunctionDef, ast.ClassDef, ast.ExceptHandler)
+
+
+def local_names(function: ast.FunctionDef) -> frozenset[str]:
+    """Return the names that a function assigns, other than the variables of comprehensions and nested functions."""
+    names: set[str] = set()
+    pending: list[ast.AST] = list(function.body)
+    for node in pending:
+        if isinstance(node, ast.comprehension):
+            pending += [node.iter, *node.ifs]
+        elif isinstance(node, ast.FunctionDef | ast.ClassDef):
+            names.add(node.name)
+        elif isinstance(node, ast.Name | ast.alias | ast.pattern):
+            names.update(assigned_names([node]))
+        else:
+            pending += ast.iter_child_nodes(node)
+    return frozenset(names)
+
+
+def captured_names(function: ast.FunctionDef) -> frozenset[str]:
+    """Return the names that nested functions and named lambdas mention. They are read wherever these are called."""
+    nodes = [node for statement in function.body for node in ast.walk(statement)]
+    lambdas = [
+        node.value for node in nodes if isinstance(node, ast.Assign) and isinstance(node.value, ast.Lambda)
+    ]
+    return frozenset(used_names([*lambdas, *(node for node in nodes if isinstance(node, ast.FunctionDef))]))
 
 
 def used_names(nodes: Iterable[ast.AST]) -> set[str]:
     """Return every name that the statements mention, which over-approximates the names they read."""
-    return {n.id for node in nodes for n in ast.walk(node) if isinstance(n, ast.Name)}
+    return {name for node in nodes for name in _names_in(node)}
+
+
+@lru_cache(maxsize=4096)
+def _names_in(node: ast.AST) -> frozenset[str]:
+    return frozenset(inner.id for inner in ast.walk(node) if isinstance(inner, ast.Name))

@@ -1,7 +1,6 @@
 """Compiles tuple, list and set displays (literals such as `[a, b]`) and comprehensions.
 
-Values are never mutated, so a list becomes an ordinary sequence whose type is tagged MUTABLE (see
-`flavours`).
+A list becomes an ordinary sequence whose type is tagged MUTABLE (see `flavours`).
 """
 
 from __future__ import annotations
@@ -13,10 +12,18 @@ from attrs import evolve
 from checker.compiler import build
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error
-from checker.compiler.flavours import MUTABLE, with_flavour
+from checker.compiler.flavours import DICT, MUTABLE, changeable_classes, disorder, flavour, with_flavour
 from checker.compiler.ir.nodes import Comprehension, Expr, Literal, MakeSet, MakeTuple
 from checker.compiler.ir.typing import options
-from checker.compiler.iteration import collect, compile_clauses, compile_domain, is_lazy
+from checker.compiler.iteration import (
+    Domain,
+    apply_hint,
+    collect,
+    compile_clauses,
+    compile_domain,
+    disorder_mark,
+    is_lazy,
+)
 from checker.compiler.operators import build_set_operation, concatenate
 from checker.compiler.scope import Scope
 from checker.compiler.targets import as_sequence
@@ -45,7 +52,7 @@ def compile_sequence_display(
         return _with_stars(ctx, node, scope, item_hint(expected, SeqType))
     hints = _item_hints(len(node.elts), expected)
     items = tuple(
-        ctx.require_immutable(scope.narrow(ctx.expr(part, scope, hint)), ctx.at(part))
+        ctx.require_reusable(ctx.expr(part, scope, hint), ctx.at(part))
         for part, hint in zip(node.elts, hints, strict=True)
     )
     type_ = TupleType(tuple(value.type for value in items))
@@ -56,12 +63,12 @@ def compile_sequence_display(
 
 
 def _list(ctx: Context, node: ast.List, scope: Scope, expected: FiniteType | None) -> Expr:
-    """Compile a list literal to a sequence that is tagged as mutable, so it cannot be stored in another value."""
+    """Compile a list literal to a sequence that is tagged as mutable."""
     hint = item_hint(expected, SeqType)
     if any(isinstance(part, ast.Starred) for part in node.elts):
         result = as_sequence(_with_stars(ctx, node, scope, hint))
     else:
-        items = [scope.narrow(ctx.expr(part, scope, hint)) for part in node.elts]
+        items = [ctx.require_reusable(ctx.expr(part, scope, hint), ctx.at(part)) for part in node.elts]
         type_ = SeqType(ctx.join([value.type for value in items], ctx.at(node)), None)
         result = build.sequence(items, type_, ctx.at(node))
     return as_mutable(result)
@@ -94,13 +101,17 @@ def _with_stars(ctx: Context, node: ast.Tuple | ast.List, scope: Scope, hint: Fi
 
     for part in node.elts:
         if not isinstance(part, ast.Starred):
-            pending.append(ctx.expr(part, scope, hint))
+            pending.append(ctx.require_reusable(ctx.expr(part, scope, hint), ctx.at(part)))
             continue
         flush()
         expected = None if hint is None else SeqType(hint, None)
         parts.append(_starred(ctx, part.value, scope, expected))
     flush()
-    if hint is not None:
+    if (
+        hint is not None
+        and not ctx.unit.guessed
+        and not any(disorder(part.type) or changeable_classes(hint) for part in parts)
+    ):
         fitting = [build.try_coerce(part, SeqType(hint, None)) for part in parts]
         if all(candidate is not None for candidate in fitting):
             parts = [candidate for candidate in fitting if candidate is not None]
@@ -110,7 +121,7 @@ def _with_stars(ctx: Context, node: ast.Tuple | ast.List, scope: Scope, hint: Fi
 def _starred(ctx: Context, node: ast.expr, scope: Scope, expected: FiniteType | None) -> Expr:
     if not is_lazy(ctx, node, scope):
         value = scope.narrow(ctx.expr(node, scope, expected))
-        if isinstance(value.type, TupleType | SeqType):
+        if isinstance(value.type, TupleType | SeqType) and flavour(value.type) != DICT:
             return value
     return collect(ctx, compile_domain(ctx, node, scope), SeqType, node)
 
@@ -130,7 +141,9 @@ def compile_set_display(ctx: Context, node: ast.Set, scope: Scope, expected: Fin
         result = _set(members, SetType(type_), ctx, node)
     for part in node.elts:
         if isinstance(part, ast.Starred):
-            unpacked = collect(ctx, compile_domain(ctx, part.value, scope), SetType, part)
+            unpacked = ctx.require_immutable(
+                collect(ctx, compile_domain(ctx, part.value, scope), SetType, part), ctx.at(part)
+            )
             result = unpacked if result is None else build_set_operation(ctx, "|", result, unpacked, node)
     assert result is not None
     return as_mutable(result)
@@ -164,13 +177,15 @@ def _comprehension(
     hint: FiniteType | None,
     cls: type[SeqType] | type[SetType],
 ) -> Expr:
-    qualifiers, inner, _ = compile_clauses(ctx, node.generators, scope)
+    qualifiers, inner, ordered = compile_clauses(ctx, node.generators, scope)
     element = inner.narrow(ctx.expr(node.elt, inner.forbid_walrus(), hint))
-    element = element if hint is None else build.try_coerce(element, hint) or element
+    element = apply_hint(ctx.require_reusable(element, ctx.at(node.elt)), hint)
     if cls is SetType:
         ctx.require_immutable(element, ctx.at(node.elt))
     result_type = (
-        SeqType(element.type, None, MUTABLE) if cls is SeqType else SetType(element.type, None, MUTABLE)
+        SeqType(element.type, None, MUTABLE + disorder_mark(ctx, Domain(qualifiers, element, ordered)))
+        if cls is SeqType
+        else SetType(element.type, None, MUTABLE)
     )
     return Comprehension(qualifiers, element, type=result_type, at=ctx.at(node))
 

@@ -6,12 +6,53 @@ codes are documented in docs/errors.md.
 
 from __future__ import annotations
 
+import ast
+from collections.abc import Callable
 from difflib import get_close_matches
+from typing import Any
 
+from checker.compiler.ir.nodes import Expr
 from checker.lang.errors import Location, SpecError, nearest, suggestion
 from checker.lang.types import FiniteType
 
 FALLBACK_NOTE = "With --engine auto or python the reference engine runs the spec, more slowly."
+
+
+class Signal(Exception):
+    """The base class of the exceptions with which one part of the compiler redirects another."""
+
+
+class Hoist(Signal):
+    """An expression must be compiled as a statement of its own, because it changes or names an object.
+
+    `perform` compiles that statement. It takes the scope, the `Flow`, and the variable for the result.
+    """
+
+    def __init__(self, node: ast.expr, perform: Callable[[Any, Any, str], Expr]) -> None:
+        self.node, self.perform = node, perform
+
+
+class ChangesCaller(Signal):
+    """A function changes an object that it was given, so it must be inlined into its caller."""
+
+    def __init__(self, at: Location) -> None:
+        self.at = at
+
+
+class Unreachable(Signal):
+    """A statement needs a value that cannot exist, so it is stuck."""
+
+
+class Skipped(Signal):
+    """A statement reads a variable whose assignment was refused."""
+
+
+class TooLong(Signal):
+    """A function takes too much work to compile."""
+
+
+class Restart(Signal):
+    """A function must be compiled again, with what has been learnt about its variables."""
 
 
 def subset_error(code: str, what: str, why: str, instead: str, at: Location | None) -> SpecError:
@@ -75,12 +116,12 @@ def unknown_name(name: str, candidates: list[str], at: Location | None) -> SpecE
 
 
 def unassigned_error(name: str, at: Location | None) -> SpecError:
-    """Return the error for a local variable that is unassigned on some path to its use."""
+    """Return the error for a local variable that is unassigned on every path to its use."""
     return subset_error(
         "subset/unassigned",
-        f"`{name}` may be unassigned here",
-        "It is assigned on only some of the paths that lead here.",
-        f"Give `{name}` a value before the branch or the loop.",
+        f"`{name}` is read before it is assigned",
+        "The function assigns it further down, so it is a local variable everywhere in the function.",
+        f"Give `{name}` a value first.",
         at,
     )
 
@@ -92,5 +133,28 @@ def unknown_method(name: str, type_: FiniteType, candidates: list[str], at: Loca
         f"`{type_}` has no method `{name}` in the supported Python subset",
         "The compiler supports a fixed list of methods on built-in values.",
         f"Known methods: {nearest(name, candidates)}",
+        at,
+    )
+
+
+def order_error(at: Location | None) -> SpecError:
+    """Return the error for an operation whose result would show the order of a set or dict."""
+    return subset_error(
+        "subset/order",
+        "the items of this collection have no order",
+        "Sets and the keys of a map or of a dict in the state are unordered, so a spec must not depend on their "
+        "positions.",
+        "Write sorted(...) around the collection, use a sequence, or quantify over the members.",
+        at,
+    )
+
+
+def aliasing_error(what: str, at: Location | None) -> SpecError:
+    """Return the error for code that the compiler cannot translate, because an object may have two names."""
+    return subset_error(
+        "subset/aliasing",
+        what,
+        "The compiler follows an object only through variables, fields, keys and indices.",
+        "Change the object through its key or index, as in s.nodes[n].term = 1, or store a copy.deepcopy(...) of it.",
         at,
     )

@@ -5,33 +5,41 @@ from __future__ import annotations
 import ast
 from typing import Any
 
-from checker.compiler import build
+from attrs import evolve
+
+from checker.compiler import build, strings
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context
-from checker.compiler.errors import subset_error, type_mismatch, unknown_field
-from checker.compiler.flavours import MUTABLE, RANGE, require_flavour
+from checker.compiler.errors import Hoist, subset_error, unknown_field
+from checker.compiler.flavours import (
+    MUTABLE,
+    RANGE,
+    changeable_classes,
+    flavour,
+    require_flavour,
+    with_flavour,
+)
 from checker.compiler.functions import call_method, call_record
+from checker.compiler.heap import Ref
 from checker.compiler.ir.nodes import (
     BOOL,
-    INT,
     Constant,
-    CountOf,
     Equal,
     Expr,
-    Get,
-    Index,
     Literal,
     MakeTuple,
     Slice,
     Stuck,
 )
 from checker.compiler.ir.traversal import NODES
-from checker.compiler.ir.typing import is_subtype
-from checker.compiler.records import build_field_access, class_attribute
-from checker.compiler.scope import Scope, Self
+from checker.compiler.ir.typing import is_string
+from checker.compiler.reads import build_field_access, not_subscriptable, read_reference, read_step
+from checker.compiler.records import class_attribute
+from checker.compiler.scope import Closure, Keywords, Scope, Self
 from checker.compiler.sources import MISSING
-from checker.compiler.targets import as_sequence, tuple_item
+from checker.compiler.targets import as_sequence, as_tuple
 from checker.lang.errors import suggestion
+from checker.lang.plain import is_text
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -41,27 +49,22 @@ from checker.lang.types import (
     RecordType,
     SeqType,
     TupleType,
-    UnionType,
 )
 
 # -- constants and names --------------------------------------------------------------------------
 
 
 def compile_constant(ctx: Context, node: ast.Constant, scope: Scope, expected: FiniteType | None) -> Expr:
-    """Compile an integer, bool or None constant. Reject all others, such as strings and floats."""
-    if isinstance(node.value, bool | int) or node.value is None:
+    """Compile an integer, bool, string or None constant. Reject all others, such as floats."""
+    if isinstance(node.value, bool | int | str) or node.value is None:
         return ctx.literal(node.value, node)
-    noun = {str: "string", bytes: "bytes", float: "float", complex: "complex number"}
-    advice = {
-        str: "Use an Enum with a member for each string.",
-        float: "Use integers, in a unit of your choice.",
-    }
-    type_ = type(node.value)
     raise subset_error(
         "subset/expression",
-        f"a {noun.get(type_, type_.__name__)} is not a value in the spec language",
-        "Values are bool, int, Enum, Sort, None, frozen records, tuples, frozenset, Map and Bag.",
-        advice.get(type_, "Use an integer or an Enum."),
+        f"a value of the type `{type(node.value).__name__}` is not a value in the spec language",
+        "Values are bool, int, str, None, Enum, Sort, records, tuples, lists, sets, dicts, Map and Bag.",
+        "Use integers, in a unit of your choice."
+        if isinstance(node.value, float)
+        else "Use an integer or a string.",
         ctx.at(node),
     )
 
@@ -71,6 +74,11 @@ def compile_name(ctx: Context, node: ast.Name, scope: Scope, expected: FiniteTyp
     target = ctx.resolve_name(node, scope)
     if isinstance(target, NODES):
         return target  # type: ignore[no-any-return]
+    if isinstance(target, Ref):
+        return read_reference(ctx, target, scope, node)
+    if isinstance(target, Keywords):
+        raise subset_error("subset/expression", f"`{node.id}` can only be passed on", "Its values have different types.",
+                           f"Write f(**{node.id}), or name the parameters.", ctx.at(node))  # fmt: skip
     if isinstance(target, Self):
         raise subset_error(
             "subset/expression",
@@ -84,7 +92,7 @@ def compile_name(ctx: Context, node: ast.Name, scope: Scope, expected: FiniteTyp
 
 def _static_value(ctx: Context, target: Any, node: ast.expr) -> Expr:
     """Compile a Python object known at compile time to a literal. Reject functions and classes."""
-    if isinstance(target, type) or callable(target):
+    if isinstance(target, type | Closure) or callable(target):
         raise subset_error(
             "subset/expression",
             f"`{ast.unparse(node)}` is not a value in the spec language",
@@ -106,6 +114,15 @@ def compile_walrus(ctx: Context, node: ast.NamedExpr, scope: Scope, expected: Fi
             ctx.at(node),
         )
     value = ctx.expr(node.value, scope, expected)
+    if changeable_classes(value.type) or isinstance(scope.lookup(node.target.id), Ref):
+
+        def perform(scope: Scope, flow: Any, variable: str) -> Expr:
+            assignment = ast.copy_location(
+                ast.Assign([ctx.name(variable, node, ast.Store()), node.target], node.value), node
+            )
+            return flow.then(ctx, [assignment], scope)  # type: ignore[no-any-return]
+
+        raise Hoist(node, perform)
     local = build.local(ctx.names.fresh(node.target.id), value)
     scope.walrus.append((node.target.id, local, value))
     return local
@@ -136,7 +153,10 @@ def _suggest_member(owner: type[Any], name: str) -> str:
 def _value_attribute(ctx: Context, value: Expr, node: ast.Attribute, scope: Scope) -> Expr:
     """Compile an attribute access on a value: a record's field, property or class constant, or an Enum's `value`."""
     types = scope.possible_options(value)
-    if any(isinstance(type_, EnumType) for type_ in types) and node.attr == "value":
+    if any(isinstance(type_, EnumType) and not is_text(type_) for type_ in types) and node.attr in (
+        "name",
+        "value",
+    ):
         return ctx.each_option(value, scope, lambda option: _member_value(ctx, option, node))
     properties = [
         type_
@@ -146,6 +166,7 @@ def _value_attribute(ctx: Context, value: Expr, node: ast.Attribute, scope: Scop
     if not properties:
         constants = [k for k in types if isinstance(k, RecordType) and _is_class_constant(k, node.attr)]
         if constants and len(constants) == len(types) == 1:
+            ctx.borrowing[node] = None
             return ctx.literal(class_attribute(constants[0].cls, node.attr), node)
         return build_field_access(ctx, value, node.attr, scope, node)
 
@@ -153,7 +174,7 @@ def _value_attribute(ctx: Context, value: Expr, node: ast.Attribute, scope: Scop
         if isinstance(option.type, RecordType):
             descriptor = class_attribute(option.type.cls, node.attr)
             if isinstance(descriptor, property):
-                return call_record(ctx, option, descriptor.fget, node, scope)
+                return call_record(ctx, option, node.value, descriptor.fget, node, scope)
         return build_field_access(ctx, option, node.attr, scope, node)
 
     return ctx.each_option(value, scope, read_attribute)
@@ -161,12 +182,12 @@ def _value_attribute(ctx: Context, value: Expr, node: ast.Attribute, scope: Scop
 
 def _member_value(ctx: Context, member: Expr, node: ast.Attribute) -> Expr:
     """Compile `member.value` to a case split over the members of the Enum."""
-    if not isinstance(member.type, EnumType):
+    if not isinstance(member.type, EnumType) or is_text(member.type):
         return Stuck(
             "`.value` is read from something that is not an Enum member", type=NOTHING, at=ctx.at(node)
         )
     members = list(member.type.cls)
-    values = [ctx.literal(candidate.value, node) for candidate in members]
+    values = [ctx.literal(getattr(candidate, node.attr), node) for candidate in members]
 
     def select_value(reference: Expr) -> Expr:
         result = values[-1]
@@ -175,6 +196,7 @@ def _member_value(ctx: Context, member: Expr, node: ast.Attribute) -> Expr:
             result = build.conditional(test, value, result, ctx.at(node))
         return result
 
+    ctx.borrowing[node] = None  # the value may be a list
     return ctx.share(member, "member", select_value)
 
 
@@ -203,80 +225,32 @@ def _model_attribute(ctx: Context, node: ast.Attribute, scope: Scope) -> Expr:
 
 def compile_subscript(ctx: Context, node: ast.Subscript, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile `x[i]`: a map lookup, a sequence index or slice, or the number of copies in a bag."""
-    value = scope.narrow(ctx.expr(node.value, scope))
-    if isinstance(value.type, UnionType) and value.type != NOTHING:
-        types = tuple(
-            k for k in scope.possible_options(value) if isinstance(k, MapType | SeqType | TupleType | BagType)
+    value = ctx.expr(node.value, scope)
+    if is_string(ctx.downcast(value, scope).type):
+        is_slice = isinstance(node.slice, ast.Slice)
+        parts = (
+            [getattr(node.slice, name) for name in ("lower", "upper", "step")] if is_slice else [node.slice]
         )
-        if not types:
-            raise _not_subscriptable(ctx, node, value)
-        return ctx.share(
-            value,
-            "value",
-            lambda reference: ctx.split_cases(
-                reference, types, lambda option: _subscript_value(ctx, option, node, scope)
-            ),
+        operands = [value, *(build.NONE if part is None else ctx.expr(part, scope) for part in parts)]
+        return strings.tabulate(
+            ctx, operands, lambda text, *key: text[slice(*key) if is_slice else key[0]], node
         )
-    return _subscript_value(ctx, value, node, scope)
-
-
-def _not_subscriptable(ctx: Context, node: ast.Subscript, value: Expr) -> Exception:
-    return subset_error(
-        "subset/type",
-        f"`{value.type}` cannot be indexed with [...]",
-        "A map is indexed by key, a sequence by position, and a bag by member.",
-        "Use record.field to read a field, or narrow the union first.",
-        ctx.at(node),
-    )
-
-
-def _subscript_value(ctx: Context, value: Expr, node: ast.Subscript, scope: Scope) -> Expr:
-    at = ctx.at(node)
-    match value.type:
-        case MapType(key=key, value=type_):
-            return Get(value, compile_key(ctx, node.slice, key, scope), type=type_, at=at)
-        case BagType(item=type_):
-            return CountOf(value, ctx.compile_as(node.slice, scope, type_), type=INT, at=at)
-        case TupleType() | SeqType():
-            require_flavour(value.type, at, MUTABLE, RANGE)
-            if isinstance(node.slice, ast.Slice):
-                return _slice(ctx, value, node.slice, scope, at)
-            return _index(ctx, value, node.slice, scope, at)
-    if value.type == NOTHING:
-        return value
-    raise _not_subscriptable(ctx, node, value)
-
-
-def compile_key(ctx: Context, node: ast.expr, type_: FiniteType, scope: Scope) -> Expr:
-    """Compile the key in `m[key]`. A key of a union type is downcast, which fails at run time if it does not fit."""
-    key = ctx.expr(node, scope, type_)
-    coerced = build.try_coerce(key, type_)
-    if coerced is not None:
-        return coerced
-    fitting = tuple(option for option in scope.possible_options(key) if is_subtype(option, type_))
-    if not fitting or not isinstance(key.type, UnionType):
-        raise type_mismatch(key.type, type_, ctx.at(node))
-    return ctx.share(
-        key, "key", lambda k: ctx.split_cases(k, fitting, lambda narrowed: build.coerce(narrowed, type_))
-    )
-
-
-def _index(ctx: Context, value: Expr, node: ast.expr, scope: Scope, at: Any) -> Expr:
-    index = ctx.integer(node, scope)
-    if isinstance(value.type, TupleType):
-        count = len(value.type.items)
-        if isinstance(index, Literal) and -count <= index.value < count:
-            number = index.value % count
-            return ctx.share(value, "items", lambda items: tuple_item(items, number))
-        if not value.type.items or isinstance(index, Literal):
-            raise subset_error("subset/type", f"this tuple has {count} items, so this index is out of range",
-                          "A tuple of fixed length has a known number of items.", "Use an index that is in range.", at)  # fmt: skip
-        value = as_sequence(value)
-    assert isinstance(value.type, SeqType)
-    return Index(value, index, type=value.type.item, at=at)
+    if isinstance(node.slice, ast.Slice):
+        value = as_tuple(ctx, ctx.downcast(value, scope))
+        if not isinstance(value.type, TupleType | SeqType):
+            raise not_subscriptable(ctx, node, value)
+        require_flavour(value.type, ctx.at(node), MUTABLE, RANGE)
+        return _slice(ctx, value, node.slice, scope, ctx.at(node))
+    owner = ctx.downcast(value, scope).type
+    hint = owner.key if isinstance(owner, MapType) else owner.item if isinstance(owner, BagType) else None
+    return read_step(ctx, value, ctx.expr(node.slice, scope, hint), scope, node)
 
 
 def _slice(ctx: Context, value: Expr, node: ast.Slice, scope: Scope, at: Any) -> Expr:
+    if node.lower is None and node.upper is None and node.step is not None and ast.unparse(node.step) == "-1":
+        result = ctx.template("tuple(reversed(xs))", node, xs=value)
+        require_flavour(value.type, at, MUTABLE)
+        return evolve(result, type=with_flavour(result.type, flavour(value.type)))
     if node.step is not None:
         raise subset_error("subset/expression", "a slice with a step is outside the supported Python subset", "Only contiguous slices are supported.",
                       "Write tuple(s[i] for i in range(low, high, step)).", ctx.at(node.step))  # fmt: skip
@@ -288,7 +262,7 @@ def _slice(ctx: Context, value: Expr, node: ast.Slice, scope: Scope, at: Any) ->
         indices = range(len(value.type.items))[slice(*bounds)]
 
         def take_items(reference: Expr) -> Expr:
-            items = tuple(tuple_item(reference, index) for index in indices)
+            items = tuple(build.tuple_item(reference, index) for index in indices)
             return MakeTuple(items, type=TupleType(tuple(element.type for element in items)), at=at)
 
         return ctx.share(value, "items", take_items)  # items outside the slice are still evaluated

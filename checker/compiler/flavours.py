@@ -1,28 +1,47 @@
 """Flavours: the Python collection classes that share one IR type.
 
-Tuples, lists, ranges, map views and iterators are all sequences in the IR, and sets and frozensets are both
-sets. Python treats them differently (a list never equals a tuple), so the compiler must track which one it
-has. The flavour is stored in the `text` of a type, which type equality ignores.
+Tuples, lists, ranges, local dicts, views and iterators are all sequences in the IR, and sets and frozensets are
+both sets. Python treats them differently (a list never equals a tuple), so the compiler must track which one it
+has. The flavour is stored in the `mutable` and `text` of a type, which type equality ignores.
+
+The text of a sequence also says whether its items came from a set, so that their order means nothing.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterator
+from functools import wraps
+from typing import Any, TypeVar
+
 from attrs import evolve
 
-from checker.compiler.errors import subset_error
-from checker.compiler.ir.typing import join, options
+from checker.compiler.errors import order_error, subset_error
+from checker.compiler.ir.typing import join, options, same_class
+from checker.lang import plain
 from checker.lang.errors import Location, SpecError
-from checker.lang.types import FiniteType, SeqType, SetType, TupleType, UnionType
+from checker.lang.type_parts import direct_parts
+from checker.lang.types import (
+    BagType,
+    FiniteType,
+    MapType,
+    RecordType,
+    SeqType,
+    SetType,
+    TupleType,
+    UnionType,
+)
+
+T = TypeVar("T")
 
 PLAIN = ""
-"""A tuple or frozenset. Only these may be stored inside other values."""
+"""A tuple, frozenset or Map."""
 
 MUTABLE = "mutable"
-"""A list or set, which Python could mutate."""
+"""A list or set."""
 
 RANGE = "range"
 VIEW = "view"
-"""The result of `m.values()`, which is equal only to itself."""
+"""The result of `m.values()`, which is equal only to itself, or of `keys()` on a dict."""
 
 ITEMS = "items"
 """The result of `m.items()`, which is equal to the set of its pairs."""
@@ -31,35 +50,88 @@ ITERATOR = "once"
 """A single-use iterator, such as `reversed(...)`, `zip(...)` or `m.pairs()`."""
 
 DICT = "dict"
-"""A dict, represented by its key-value pairs. It can only be used to build or update a map."""
+"""A dict: a map if it comes from a state, and otherwise the sequence of its pairs in insertion order."""
 
 MIXED = "mixed"
 """A value whose Python class depends on the branch taken, such as a tuple in one branch and a list in another."""
 
 _ALL = {MUTABLE, RANGE, VIEW, ITEMS, ITERATOR, DICT, MIXED}
 
-REITERABLE = (MUTABLE, RANGE, VIEW, ITEMS, MIXED)
+UNORDERED = "?"
+"""Marks a sequence whose order is arbitrary. Operations that would show the order are refused."""
+
+UNCHECKED = "~"
+"""Like UNORDERED, in a spec with only immutable values. There it is up to the spec not to index or store it."""
+
+REITERABLE = (MUTABLE, RANGE, VIEW, ITEMS, MIXED, DICT, UNORDERED)
 """The collection classes that can be iterated repeatedly, have a length, and are truthy when not empty."""
 
 
 def flavour(type_: FiniteType) -> str:
-    """Return the flavour of a type: the Python collection class it represents. PLAIN if not a sequence or set."""
-    text = type_.text if isinstance(type_, SeqType | SetType) else PLAIN
+    """Return the flavour of a type: the Python collection class it represents. PLAIN if not a collection."""
+    if isinstance(type_, MapType):
+        return DICT if type_.mutable else PLAIN
+    if not isinstance(type_, SeqType | SetType):
+        return PLAIN
+    text = MUTABLE if type_.mutable else type_.text.rstrip(UNORDERED + UNCHECKED)
     return text if text in _ALL else PLAIN  # for a state field, the text names its bound instead
 
 
-def flavours(type_: FiniteType) -> frozenset[str]:
-    """Return the flavours (Python collection classes), other than PLAIN, of a type or of a union's member types."""
-    return frozenset(map(flavour, options(type_))) - {PLAIN}
+def disorder(type_: FiniteType) -> str:
+    """Return UNORDERED or UNCHECKED for a sequence that is marked so, and otherwise ""."""
+    is_marked = isinstance(type_, SeqType) and type_.text.endswith((UNORDERED, UNCHECKED))
+    return type_.text[-1] if is_marked else ""  # type: ignore[union-attr]
 
 
-def with_flavour(type_: FiniteType, new_flavour: str) -> FiniteType:
-    """Tag a sequence or set type with a flavour (Python collection class). Other types are returned unchanged."""
-    return (
-        evolve(type_, text=new_flavour)
-        if isinstance(type_, SeqType | SetType) and flavour(type_) != new_flavour
-        else type_
-    )
+def with_flavour(type_: FiniteType, new_flavour: str, mark: str | None = None) -> FiniteType:
+    """Tag a sequence or set type with a flavour, and a sequence with a new `mark` of disorder if one is given."""
+    mark = disorder(type_) if mark is None or not isinstance(type_, SeqType) else mark
+    if not isinstance(type_, SeqType | SetType) or (flavour(type_), disorder(type_)) == (new_flavour, mark):
+        return type_
+    return evolve(type_, text=new_flavour + mark, mutable=False)
+
+
+def is_unordered(type_: FiniteType) -> bool:
+    """True for a collection whose iteration order the compiler does not know."""
+    is_dict = isinstance(type_, MapType) and type_.mutable
+    return is_dict or isinstance(type_, SetType | BagType) or bool(disorder(type_))
+
+
+def cached_by_identity(function: Callable[[FiniteType], T]) -> Callable[[FiniteType], T]:
+    """Cache a function of a type. Equal types may differ in their flavours, so the key is the object."""
+    results: dict[int, tuple[FiniteType, T]] = {}
+
+    @wraps(function)
+    def cached(type_: FiniteType) -> T:
+        if id(type_) not in results:
+            if len(results) > 20_000:
+                results.clear()
+            result = function(type_)
+            results[id(type_)] = type_, result
+        return results[id(type_)][1]
+
+    return cached
+
+
+@cached_by_identity
+def flavours(type_: FiniteType) -> tuple[Any, ...]:
+    """Return the flavours of a type and of its parts, for comparing equal types."""
+    return (flavour(type_), disorder(type_), *map(flavours, direct_parts(type_)))
+
+
+def changeable_class(type_: FiniteType) -> object:
+    """Return a key for the class of a value that can change without being assigned to; None for any other."""
+    if isinstance(type_, RecordType):
+        return type_.cls if plain.is_mutable(type_) else None
+    if flavour(type_) == DICT:
+        return dict
+    return type(type_) if flavour(type_) in (MUTABLE, MIXED, VIEW, ITEMS) else None
+
+
+@cached_by_identity
+def changeable_classes(type_: FiniteType) -> frozenset[object]:
+    """Return the `changeable_class` of a type and of its parts. It is empty for a deeply immutable type."""
+    return frozenset({changeable_class(type_)}).union(*map(changeable_classes, direct_parts(type_))) - {None}
 
 
 def join_flavoured(left: FiniteType, right: FiniteType) -> FiniteType:
@@ -67,46 +139,102 @@ def join_flavoured(left: FiniteType, right: FiniteType) -> FiniteType:
     return merge_flavours(join(left, right), left, right)
 
 
-def merge_flavours(type_: FiniteType, left: FiniteType, right: FiniteType) -> FiniteType:
-    """Record which Python collection class results when two branches merge.
+def merge_flavours(type_: FiniteType, *sides: FiniteType) -> FiniteType:
+    """Record which Python collection classes result when values of several types merge.
 
-    `type_` is the common supertype of the branches' types, `left` and `right`. It is tagged with their class
-    if they agree. Otherwise it is MIXED, unless one of them is DICT or ITERATOR, which then wins.
+    `type_` is their common supertype. Each collection in it is tagged with their class if they agree. Otherwise
+    it is MIXED, unless one of them is an ITERATOR.
     """
-    if isinstance(type_, TupleType) and isinstance(left, TupleType) and isinstance(right, TupleType):
-        if not len(type_.items) == len(left.items) == len(right.items):
-            return type_
-        items = tuple(map(merge_flavours, type_.items, left.items, right.items))
-        return type_ if all(a is b for a, b in zip(items, type_.items, strict=True)) else TupleType(items)
-    if isinstance(type_, UnionType):
-        parts = tuple(merge_flavours(option, left, right) for option in type_.options)
-        return type_ if all(a is b for a, b in zip(parts, type_.options, strict=True)) else UnionType(parts)
-    if not isinstance(type_, SeqType | SetType):
+    if all(side is type_ for side in sides):
         return type_
-    classes = (SeqType, TupleType) if isinstance(type_, SeqType) else (SetType,)
-    seen = {
-        flavour(candidate)
-        for side in (left, right)
-        for candidate in options(side)
-        if isinstance(candidate, classes)
-    }
-    if len(seen) <= 1:
-        return with_flavour(type_, seen.pop() if seen else PLAIN)
-    return with_flavour(
-        type_, next((candidate for candidate in (DICT, ITERATOR) if candidate in seen), MIXED)
-    )
+    if isinstance(type_, UnionType):
+        return _with_parts(type_, [merge_flavours(option, *sides) for option in type_.options])
+    alike = [option for side in sides for option in options(side) if same_class(option, type_)]
+    if not alike:
+        return type_
+    columns: list[list[FiniteType]] = [[] for _ in direct_parts(type_)]
+    for side in alike:
+        for index, part in _part_positions(side, type_):
+            columns[index].append(part)
+    parts = [merge_flavours(part, *column) for part, column in zip(direct_parts(type_), columns, strict=True)]
+    type_ = _with_parts(type_, parts)
+    seen = set(map(flavour, alike))
+    if len(seen) > 1 and DICT in seen:
+        raise subset_error(
+            "subset/mutable",
+            "this is a dict on only some code paths",
+            "The compiler must know whether a value is a dict.",
+            "Use a dict on every path, or a separate variable for the other value.",
+            None,
+        )
+    if isinstance(type_, MapType):
+        return type_ if type_.mutable == (DICT in seen) else evolve(type_, mutable=DICT in seen)
+    merged = seen.pop() if len(seen) == 1 else ITERATOR if ITERATOR in seen else MIXED
+    return with_flavour(type_, merged, strongest_mark(*alike))
+
+
+def strongest_mark(*types: FiniteType) -> str:
+    """Return the mark of disorder for a sequence that has items from all these sequences."""
+    return next((mark for mark in (UNORDERED, UNCHECKED) if mark in map(disorder, types)), "")
+
+
+def _part_positions(source: FiniteType, target: FiniteType) -> Iterator[tuple[int, FiniteType]]:
+    """Yield each direct part of `source`, with the index of the part of `target` that it converts to."""
+    parts = direct_parts(source)
+    if isinstance(target, SeqType):
+        yield from ((0, part) for part in parts)
+    elif isinstance(target, MapType) and isinstance(source, SeqType):
+        yield from enumerate(direct_parts(source.item))
+    elif len(parts) == len(direct_parts(target)):
+        yield from enumerate(parts)
+
+
+def _with_parts(type_: FiniteType, parts: list[FiniteType]) -> FiniteType:
+    if all(new is old for new, old in zip(parts, direct_parts(type_), strict=True)):
+        return type_
+    match type_:
+        case UnionType() | TupleType():
+            return type(type_)(tuple(parts))
+        case RecordType(cls=cls, fields=fields):
+            return RecordType(cls, tuple(zip(dict(fields), parts, strict=True)))
+        case MapType():
+            return evolve(type_, key=parts[0], value=parts[1])
+    assert isinstance(type_, SeqType | SetType | BagType)
+    return evolve(type_, item=parts[0])
+
+
+def find_mismatch(source: FiniteType, target: FiniteType) -> tuple[FiniteType, FiniteType] | None:
+    """Return the first part of `source` that has another Python class in `target`, with that part of `target`."""
+    if source is target:
+        return None
+    for old in options(source):
+        for new in options(target):
+            fills_map = flavour(old) == DICT and isinstance(new, MapType)
+            if not (fills_map or same_class(old, new)):
+                continue
+            shows_order = disorder(old) == UNORDERED != disorder(new) and not fills_map
+            if flavour(old) != flavour(new) or shows_order:
+                return old, new
+            for index, part in _part_positions(old, new):
+                if mismatch := find_mismatch(part, direct_parts(new)[index]):
+                    return mismatch
+    return None
 
 
 # -- diagnostics ----------------------------------------------------------------------------------
 
 _DESCRIPTIONS = {
+    (SeqType, PLAIN): ("tuple", "It cannot be changed in place, and is not equal to a list."),
+    (SetType, PLAIN): ("frozenset", "It cannot be changed in place."),
+    (MapType, PLAIN): ("Map", "It cannot be changed in place, and is not equal to a dict."),
     (SeqType, MUTABLE): (
         "list",
         "It can be changed in place, and is not equal to the tuple with the same items.",
     ),
-    (SetType, MUTABLE): ("set", "It is mutable, so it cannot be stored inside another value."),
+    (SetType, MUTABLE): ("set", "It can be changed in place, so it has no hash."),
     (SeqType, RANGE): ("range", "It is not equal to the tuple with the same items."),
     (SeqType, VIEW): ("view of a map's values", "It is equal only to itself, and cannot be indexed."),
+    (SetType, VIEW): ("view of a dict's keys", "It changes along with the dict."),
     (SeqType, ITEMS): (
         "view of a map's items",
         "Python compares it as a set, although it iterates in map order.",
@@ -115,7 +243,7 @@ _DESCRIPTIONS = {
         "iterator",
         "It can be consumed only once, is always truthy, and is equal only to itself.",
     ),
-    (SeqType, DICT): ("dict", "It is mutable, so it cannot be stored inside another value."),
+    (MapType, DICT): ("dict", "It can be changed in place, and is not equal to a Map."),
     (SeqType, MIXED): (
         "tuple on only some code paths",
         "A tuple is never equal to a list or a range.",
@@ -124,10 +252,17 @@ _DESCRIPTIONS = {
 }
 
 
-def flavour_error(type_: FiniteType, at: Location | None) -> SpecError:
-    """Return the error for using a list, range or similar object where an immutable value is needed."""
-    noun, why = _DESCRIPTIONS[type(type_), flavour(type_)]
-    needed = "Map" if flavour(type_) == DICT else "tuple" if isinstance(type_, SeqType) else "frozenset"
+def _describe(type_: FiniteType, kind: str) -> tuple[str, str]:
+    cls = MapType if flavour(type_) == DICT else SeqType if isinstance(type_, TupleType) else type(type_)
+    return _DESCRIPTIONS[cls, kind]
+
+
+def flavour_error(type_: FiniteType, at: Location | None, expected: FiniteType | None = None) -> SpecError:
+    """Return the error for a collection of the wrong class. By default, an immutable one is expected."""
+    if expected is not None and flavour(expected) == flavour(type_):
+        return order_error(at)
+    noun, why = _describe(type_, flavour(type_))
+    needed, _ = _describe(type_, PLAIN) if expected is None else _describe(expected, flavour(expected))
     article = "an" if noun[0] in "aeiou" else "a"
     return subset_error(
         "subset/mutable",
@@ -139,7 +274,25 @@ def flavour_error(type_: FiniteType, at: Location | None) -> SpecError:
 
 
 def require_flavour(type_: FiniteType, at: Location | None, *allowed: str) -> None:
-    """Reject a list, range or other collection that is not a tuple or frozenset, unless `allowed` lists it."""
+    """Reject a collection that is not a tuple, frozenset or Map, or is UNORDERED, unless `allowed` lists that."""
     for option in options(type_):
         if flavour(option) not in (PLAIN, *allowed):
             raise flavour_error(option, at)
+        if disorder(option) == UNORDERED and UNORDERED not in allowed:
+            raise order_error(at)
+
+
+def require_hashable(type_: FiniteType, at: Location | None) -> None:
+    """Reject a type that is, or contains, anything but an immutable value."""
+    require_flavour(type_, at)
+    if isinstance(type_, RecordType) and plain.is_mutable(type_):
+        raise subset_error(
+            "subset/mutable",
+            f"a `{type_}` can be changed in place, and an immutable value is needed here",
+            "The members of a set or bag and the keys of a dict must not change.",
+            f"Make `{type_}` a frozen dataclass, or keep the objects in a list.",
+            at,
+        )
+    if changeable_classes(type_) or not isinstance(type_, RecordType):
+        for part in direct_parts(type_):
+            require_hashable(part, at)

@@ -2,6 +2,9 @@
 
 Functions are monomorphised: each is compiled once per combination of parameter types. A parameter has its
 declared type, or the type of the argument if it has no usable annotation.
+
+A function that changes its arguments is inlined instead, and so is one whose result is a part of an argument and
+is given a name. Its parameters are then references into the caller's cells, so aliases stay exact.
 """
 
 from __future__ import annotations
@@ -10,32 +13,69 @@ import ast
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
-from checker.compiler.blocks import Flow, compile_block, compile_return_value
-from checker.compiler.context import Context
-from checker.compiler.errors import not_understood_error, subset_error, unknown_field
-from checker.compiler.flavours import DICT, REITERABLE, require_flavour
-from checker.compiler.ir.nodes import INT, Call, Expr, Local, Stuck
+from checker.compiler import build
+from checker.compiler.blocks import Flow, compile_block
+from checker.compiler.context import RESULT, Context
+from checker.compiler.control_flow import captured_names, local_names, used_names
+from checker.compiler.edits import Edit
+from checker.compiler.errors import (
+    ChangesCaller,
+    Hoist,
+    Restart,
+    TooLong,
+    aliasing_error,
+    not_understood_error,
+    subset_error,
+    unknown_field,
+)
+from checker.compiler.flavours import changeable_classes
+from checker.compiler.heap import ANY, CONSTANT, DRAFT, Heap, Ref
+from checker.compiler.heap import Place as Position
+from checker.compiler.heap import Source as Origin
+from checker.compiler.ir.nodes import INT, As, Call, Expr, Local
 from checker.compiler.ir.program import Function, Variable
+from checker.compiler.join_points import shared_continuation
 from checker.compiler.records import CallArguments
-from checker.compiler.scope import SELF, Binding, Scope, Self
+from checker.compiler.results import ORIGINAL, compile_return_value
+from checker.compiler.scope import SELF, Binding, Closure, Keywords, Scope, Self
+from checker.compiler.sharing import may_hold_twice
 from checker.compiler.sources import MISSING, Source
 from checker.compiler.unit import Unit
+from checker.frontend.adapter import HANDLERS
 from checker.lang import source as locations
-from checker.lang.errors import InternalError, Location, QuorateError
+from checker.lang.cluster import Cluster
+from checker.lang.errors import Errors, InternalError, Location, QuorateError, SpecError
 from checker.lang.extensions import is_larger_record
 from checker.lang.hints import Place
 from checker.lang.introspection import signature
-from checker.lang.types import NOTHING, FiniteType, IntType
+from checker.lang.plain import python_class
+from checker.lang.types import FiniteType, IntType, UnionType
+
+MAX_DEPTH = 8
+"""The depth to which a recursion is unrolled. A deeper call is stuck."""
 
 
 @frozen
 class Callee:
-    """The target of a call: the function's source and, for a bound method, the value of `self`."""
+    """The target of a call: the function's source and, for a bound method, the value and the syntax of `self`.
+
+    An `isolated` function gets copies of its arguments.
+    """
 
     source: Source
     receiver: Binding | None = None
+    receiver_node: ast.expr | None = None
+    isolated: bool = False
+
+
+@frozen
+class Instance:
+    """A compiled function. `borrows` is true if its result may hold an existing object, or one object twice."""
+
+    function: Function
+    borrows: bool
 
 
 def call_method(
@@ -60,15 +100,23 @@ def call_method(
         elif isinstance(member, classmethod):
             raise subset_error("subset/call", f"`{name}` is a class method", "The compiler does not support class methods on a model.",
                           "Remove @classmethod.", ctx.at(node))  # fmt: skip
-        return _compile_call(ctx, Callee(ctx.unit.source(member, owner, ctx.at(node)), receiver), node, scope)
+        isolated = (
+            ctx.unit.plain and isinstance(ctx.unit.model, Cluster) and name in HANDLERS and after is None
+        )
+        source = ctx.unit.source(member, owner, ctx.at(node))
+        return _compile_call(ctx, Callee(source, receiver, isolated=isolated), node, scope)
     candidates = [n for n in dir(type(ctx.unit.model)) if not n.startswith("_")]
     raise unknown_field(name, type(ctx.unit.model).__name__, candidates, ctx.at(node))
 
 
-def call_record(ctx: Context, record: Expr, function: Any, node: ast.expr, scope: Scope) -> Expr:
-    """Compile a call of a record's method or property."""
-    owner = getattr(record.type, "cls", None)
-    return _compile_call(ctx, Callee(ctx.unit.source(function, owner, ctx.at(node)), record), node, scope)
+def call_record(
+    ctx: Context, record: Expr, owner: ast.expr, function: Any, node: ast.expr, scope: Scope
+) -> Expr:
+    """Compile a call of a method or property of a record, which is the value of the expression `owner`."""
+    cls = python_class(getattr(record.type, "cls", object))
+    defining = next((base for base in cls.__mro__ if function in vars(base).values()), cls)
+    source = ctx.unit.source(function, defining if ctx.unit.guessed else cls, ctx.at(node))
+    return _compile_call(ctx, Callee(source, record, owner), node, scope)
 
 
 def call_function(ctx: Context, function: Callable[..., Any], node: ast.expr, scope: Scope) -> Expr:
@@ -76,10 +124,39 @@ def call_function(ctx: Context, function: Callable[..., Any], node: ast.expr, sc
     return _compile_call(ctx, Callee(ctx.unit.source(function, None, ctx.at(node))), node, scope)
 
 
+Argument = ast.expr | Binding
+"""The syntax of an argument, or the binding for one that has none."""
+
+
 def _compile_call(ctx: Context, target: Callee, node: ast.expr, scope: Scope) -> Expr:
     """Compile a call of `target` with the arguments at the call site `node`."""
-    arguments = CallArguments.of(ctx, node) if isinstance(node, ast.Call) else CallArguments((), {})
-    return _build_call(ctx, target, _bind_arguments(ctx, target, arguments, node, scope), node)
+    supplied = CallArguments.of(ctx, node) if isinstance(node, ast.Call) else CallArguments((), {})
+    matched = _match_arguments(ctx, target, supplied, node)
+    arguments = {
+        name: _argument(ctx, target, name, given, scope) if isinstance(given, ast.expr) else given
+        for name, given in matched.items()
+    }
+    syntax = [given for given in (target.receiver_node, *matched.values()) if isinstance(given, ast.expr)]
+
+    def perform(scope: Scope, flow: Flow, variable: str) -> Expr:
+        return _inline(ctx, target, matched, node, scope, flow, variable)
+
+    try:
+        call, borrows = _build_call(
+            ctx, target, arguments, node, any(may_hold_twice(ctx, n, scope) for n in syntax)
+        )
+    except ChangesCaller:
+        raise Hoist(node, perform) from None
+    if borrows:
+        is_split = (
+            target.receiver_node is not None
+            and len(scope.possible_options(ctx.compiled[target.receiver_node])) > 1
+        )
+        ctx.borrowing[node] = None if target.isolated or is_split else perform
+        ctx.built.pop(node, None)
+    elif node not in ctx.borrowing:
+        ctx.built[node] = []
+    return call
 
 
 def call_values(ctx: Context, target: Callee, values: list[Binding]) -> Expr:
@@ -92,77 +169,72 @@ def call_values(ctx: Context, target: Callee, values: list[Binding]) -> Expr:
         arguments[name] = value
         if isinstance(value, Expr) and type_ is not None:
             arguments[name] = ctx.coerce(value, Scope({}), type_, value.at)
-    return _build_call(ctx, target, arguments, node)
+    try:
+        return _build_call(ctx, target, arguments, node, holds_twice=False)[0]
+    except ChangesCaller as change:
+        raise _changed_argument_error(target.source, change.at) from None
 
 
-def _build_call(ctx: Context, target: Callee, arguments: dict[str, Binding], node: Any) -> Expr:
+def _build_call(
+    ctx: Context, target: Callee, arguments: dict[str, Binding], node: Any, holds_twice: bool
+) -> tuple[Expr, bool]:
+    """Return a call, and whether its result may hold an existing object."""
     values = [value for value in arguments.values() if isinstance(value, Expr)]
     if any(ctx.unit.types.is_empty(value.type) for value in values):
-        return Stuck("an argument of this call has no possible value", type=NOTHING, at=ctx.at(node))
-    function = specialise(ctx.unit, target.source, arguments, ctx.at(node))
-    return Call(function.name, tuple(values), type=function.body.type, at=ctx.at(node))
+        return ctx.stuck("an argument of this call has no possible value", node), False
+    instance = specialise(
+        ctx.unit, target.source, arguments, holds_twice=holds_twice, isolated=target.isolated
+    )
+    if instance is None:
+        return ctx.stuck(f"the recursion is more than {MAX_DEPTH} calls deep", node), False
+    function = instance.function
+    return Call(function.name, tuple(values), type=function.body.type, at=ctx.at(node)), instance.borrows
 
 
-def _bind_arguments(
-    ctx: Context, target: Callee, supplied: CallArguments, node: ast.expr, scope: Scope
-) -> dict[str, Binding]:
-    """Match a call's arguments to the parameters, and compile each at its declared type."""
-    positional, keyword_only, defaults = _parameters(ctx, target.source, node)
-    arguments: dict[str, Binding] = {}
-    if target.receiver is not None and positional:
-        arguments[positional[0]] = target.receiver
-        positional = positional[1:]
-    if len(supplied.positional) > len(positional):
-        raise _argument_error(
-            ctx, target, f"takes {len(positional)} arguments, but {len(supplied.positional)} were given", node
-        )
-    nodes = dict(zip(positional, supplied.positional, strict=False))
-    for name, value in supplied.keywords.items():
-        if name not in (*positional, *keyword_only):
-            raise _argument_error(ctx, target, f"has no parameter `{name}`", value)
-        nodes[name] = value
-    for name in (*positional, *keyword_only):
-        if name in nodes:
-            arguments[name] = _argument(ctx, target, name, nodes[name], scope)
-        elif name in defaults:
-            arguments[name] = ctx.literal(defaults[name], node)
-        else:
-            raise _argument_error(ctx, target, f"is missing an argument for `{name}`", node)
-    return arguments
-
-
-def _parameters(ctx: Context, source: Source, node: ast.expr) -> tuple[list[str], list[str], dict[str, Any]]:
-    """Return a function's positional parameter names, keyword-only parameter names and defaults."""
-    positional: list[str] = []
-    keyword_only: list[str] = []
-    defaults: dict[str, Any] = {}
-    for parameter in signature(source.function).parameters.values():
-        if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD):
-            raise subset_error(
-                "subset/arguments",
-                f"`{source.title}` takes any number of arguments",
-                "Each parameter of a function has one type.",
-                "Pass a tuple or a frozenset.",
-                ctx.at(node),
+def _match_arguments(
+    ctx: Context, target: Callee, supplied: CallArguments, node: ast.expr
+) -> dict[str, Argument]:
+    """Match a call's arguments to the parameters. Each of `**keywords` gets a hidden parameter of its own."""
+    parameters = list(signature(target.source.function).parameters.values())
+    matched: dict[str, Argument] = {}
+    if target.receiver is not None and parameters:
+        matched[parameters.pop(0).name] = target.receiver
+    positional = [p.name for p in parameters if p.kind in (p.POSITIONAL_ONLY, p.POSITIONAL_OR_KEYWORD)]
+    nodes, keywords = dict(zip(positional, supplied.positional, strict=False)), dict(supplied.keywords)
+    extra = list(supplied.positional[len(positional) :])
+    if extra and not any(p.kind is p.VAR_POSITIONAL for p in parameters):
+        what = f"takes {len(positional)} arguments, but {len(supplied.positional)} were given"
+        raise _argument_error(ctx, target, what, node)
+    for p in parameters:
+        if p.name in keywords and p.name not in nodes and p.kind in (p.POSITIONAL_OR_KEYWORD, p.KEYWORD_ONLY):
+            nodes[p.name] = keywords.pop(p.name)
+    for name, value in keywords.items():
+        if name in nodes or not any(p.kind is p.VAR_KEYWORD for p in parameters):
+            raise _argument_error(
+                ctx, target, f"has no {'further ' * (name in nodes)}parameter `{name}`", value
             )
-        (keyword_only if parameter.kind is parameter.KEYWORD_ONLY else positional).append(parameter.name)
-        if parameter.default is not parameter.empty:
-            defaults[parameter.name] = parameter.default
-    return positional, keyword_only, defaults
+    for p in parameters:
+        if p.kind is p.VAR_POSITIONAL:
+            matched[p.name] = ast.copy_location(ast.Tuple(extra, ast.Load()), node)
+        elif p.kind is p.VAR_KEYWORD:
+            matched[p.name] = Keywords({name: f"%{p.name}.{name}" for name in keywords})
+            matched |= {f"%{p.name}.{name}": value for name, value in keywords.items()}
+        elif p.name in nodes:
+            matched[p.name] = nodes[p.name]
+        elif p.default is not p.empty:
+            matched[p.name] = ctx.literal(p.default, node)
+        else:
+            raise _argument_error(ctx, target, f"is missing an argument for `{p.name}`", node)
+    return matched
 
 
 def _argument(ctx: Context, target: Callee, name: str, node: ast.expr, scope: Scope) -> Binding:
     if ctx.is_model(node, scope):
         return SELF
-    type_ = declared_type(ctx.unit, target.source, name)
+    is_variadic = name == getattr(target.source.node.args.vararg, "arg", None)
+    type_ = None if is_variadic else declared_type(ctx.unit, target.source, name)
     if type_ is None:
-        value = scope.narrow(ctx.expr(node, scope))
-        require_flavour(
-            value.type, ctx.at(node), *REITERABLE, DICT
-        )  # an iterator could be exhausted by its first use
-        return value
-    if isinstance(type_, IntType):
-        return ctx.compile_as(node, scope, INT)
+        return ctx.require_reusable(ctx.expr(node, scope), ctx.at(node))
     return ctx.compile_as(node, scope, type_)
 
 
@@ -200,73 +272,296 @@ def _argument_error(ctx: Context, target: Callee, what: str, node: ast.expr) -> 
 # -- specialisation --------------------------------------------------------------------------------
 
 
-def specialise(unit: Unit, source: Source, arguments: Mapping[str, Binding], at: Location | None) -> Function:
-    """Return the specialisation of a function for these argument types, compiling it on first use."""
+def specialise(
+    unit: Unit,
+    source: Source,
+    arguments: Mapping[str, Binding],
+    *,
+    holds_twice: bool = False,
+    isolated: bool = False,
+) -> Instance | None:
+    """Return the specialisation of a function for these arguments, or None if a recursion is too deep.
+
+    `holds_twice` says that an argument may contain one object twice. Raises ChangesCaller if the function changes
+    an argument. That and errors are cached like results.
+    """
     types = {
         name: unit.types.intern(INT if isinstance(value.type, IntType) else value.type)
         for name, value in arguments.items()
-        if not isinstance(value, Self)
+        if isinstance(value, Expr)
     }
-    key = (source.function, source.owner, tuple((name, id(type_)) for name, type_ in types.items()))
+    stack = [caller.function for caller in unit.in_progress]
+    depth = len(stack) + 1 - len(set(stack)) if source.function in stack else 0
+    if depth > MAX_DEPTH:
+        return None
+    key = (
+        source.function,
+        source.owner,
+        depth,
+        holds_twice,
+        isolated,
+        *((n, id(t)) for n, t in types.items()),
+    )
     if key not in unit.instances:
-        if any(other == key for other, _ in unit.in_progress):
-            raise _recursion_error(source, [caller for _, caller in unit.in_progress], at)
-        unit.in_progress.append((key, source))
-        unit.instances[key] = _compile_function(unit, source, arguments, types)
-        unit.in_progress.pop()
-    return unit.instances[key]
+        unit.in_progress.append(source)
+        try:
+            unit.instances[key] = _compile_function(unit, source, arguments, types, holds_twice, isolated)
+        except (SpecError, ChangesCaller) as failure:
+            unit.instances[key] = failure
+        finally:
+            unit.in_progress.pop()
+    outcome: Instance | Exception = unit.instances[key]
+    if isinstance(outcome, Exception):
+        raise outcome
+    return outcome
 
 
 def _compile_function(
-    unit: Unit, source: Source, arguments: Mapping[str, Binding], types: Mapping[str, FiniteType]
-) -> Function:
+    unit: Unit,
+    source: Source,
+    arguments: Mapping[str, Binding],
+    types: Mapping[str, FiniteType],
+    holds_twice: bool,
+    isolated: bool,
+) -> Instance:
     ctx = Context(unit, source, declared_type(unit, source, "return"))
-    names: dict[str, Binding] = {}
-    parameters = []
-    for name, value in arguments.items():
-        if isinstance(value, Self):
-            names[name] = value
-            continue
-        variable = Variable(ctx.names.fresh(name), types[name])
-        parameters.append(variable)
-        names[name] = Local(variable.name, type=variable.type)
+    parameters = {name: Variable(ctx.names.fresh(name), type_) for name, type_ in types.items()}
+    scope = entry_scope({**arguments, **{name: Local(p.name, type=p.type) for name, p in parameters.items()}})
+    heap = scope.heap.with_pairs((Position(cell, (ANY,)),) * 2 for cell in scope.cells() if holds_twice)
+    scope = evolve(scope, heap=evolve(heap, borrowed=frozenset()) if isolated else heap)
     at = locations.at_function(source.function)
-    value = unit.finish_body(
-        compile_function_body(ctx, Scope(names), at), [parameter.name for parameter in parameters]
-    )
+    value = unit.finish_body(_compile_body(ctx, scope, at), [p.name for p in parameters.values()])
     name = unit.fresh_name(source.function.__name__.strip("_<>") or "function", source.owner)
     doc = (ast.get_docstring(source.node) or "").partition("\n")[0]
-    function = Function(name, tuple(parameters), value, source.title, doc, at)
+    function = Function(name, tuple(parameters.values()), value, source.title, doc, at)
     unit.functions.append(function)
-    return function
+    return Instance(function, bool(ctx.shared_results))
+
+
+def entry_scope(arguments: Mapping[str, Binding], draft: str | None = None) -> Scope:
+    """Return the scope at the start of a function. It may change only the argument that is named by `draft`."""
+    scope = Scope(arguments)
+    for name, value in arguments.items():
+        if isinstance(value, Expr) and changeable_classes(value.type):
+            cell = DRAFT if name == draft else scope.unused_cell(name)
+            scope = scope.bind(cell, value).bind(name, Ref(Position(cell)))
+    scope = evolve(scope, heap=Heap(borrowed=scope.cells() - {DRAFT}))
+    return scope if draft is None else scope.bind(ORIGINAL, arguments[draft])
 
 
 def compile_function_body(ctx: Context, scope: Scope, at: Location | None) -> Expr:
-    """Compile the entire body of a function to one expression."""
-    flow = Flow(lambda scope: compile_return_value(ctx, scope, None), lambda scope, value: value)
+    """Compile the body of a function that an engine calls. Raises one SpecError with every problem in it."""
     try:
-        result = compile_block(ctx, ctx.source.node.body, scope, flow)
-    except RecursionError:
-        raise subset_error(
-            "subset/too-long",
-            f"`{ctx.source.title}` is too long or too deeply nested",
-            "The compiler recurses once per statement, and reached Python's recursion limit.",
-            "Split it into several functions.",
-            at,
-        ) from None  # the traceback would be huge and useless
-    except (QuorateError, InternalError):
-        raise
-    except Exception as error:  # a compiler bug must not prevent the fallback to CPython
-        raise not_understood_error(f"`{ctx.source.title}`", at) from error
+        return _compile_body(ctx, scope, at)
+    except ChangesCaller as change:
+        raise _changed_argument_error(ctx.source, change.at) from None
+
+
+def _changed_argument_error(source: Source, at: Location) -> SpecError:
+    return subset_error(
+        "subset/mutable",
+        f"this changes an argument of `{source.title}`",
+        "Only an action or an @initial method may change the state, and no function may change a parameter of an action.",
+        "Change a copy: copy.deepcopy(...).",
+        at,
+    )
+
+
+def _always_live(source: Source, scope: Scope) -> frozenset[str]:
+    """Return the variables that a function may read without mentioning them at that point."""
+    keywords = [bound.variables.values() for bound in scope.names.values() if isinstance(bound, Keywords)]
+    return captured_names(source.node).union(*keywords, {ORIGINAL})
+
+
+def _compile_body(ctx: Context, scope: Scope, at: Location | None) -> Expr:
+    def end(scope: Scope) -> Expr:
+        try:
+            return compile_return_value(ctx, scope, None)
+        except SpecError as error:
+            ctx.errors.append(error)
+            return ctx.stuck("this is not compiled", ctx.source.node)
+
+    flow = Flow(end, lambda scope, value: value, live_out=_always_live(ctx.source, scope))
+    while True:
+        try:
+            result = compile_block(ctx, ctx.source.node.body, scope, flow)
+            break
+        except Restart:
+            ctx.errors.clear()
+            ctx.changed_cells.clear()
+        except (RecursionError, TooLong):
+            raise subset_error(
+                "subset/too-long",
+                f"`{ctx.source.title}` is too long or too deeply nested",
+                "The compiler has a limit on the statements of a function, including the helpers that it inlines.",
+                "Split it into several functions.",
+                at,
+            ) from None  # the traceback would be huge and useless
+        except (QuorateError, InternalError, ChangesCaller):
+            raise
+        except Exception as error:  # a compiler bug must not prevent the fallback to CPython
+            raise not_understood_error(f"`{ctx.source.title}`", at) from error
+    Errors(ctx.errors).raise_all()
     return result if ctx.result is None else ctx.coerce(result, scope, ctx.result, at)
 
 
-def _recursion_error(source: Source, stack: list[Source], at: Location | None) -> Exception:
-    chain = " calls ".join(f"`{caller.title}`" for caller in [*stack[stack.index(source) :], source])
+# -- inlining -------------------------------------------------------------------------------------
+
+
+def _inline(
+    ctx: Context,
+    target: Callee,
+    matched: dict[str, Argument],
+    node: ast.expr,
+    scope: Scope,
+    flow: Flow,
+    variable: str,
+) -> Expr:
+    """Compile `variable = call` by compiling the function's body in place. The caller's variables get a prefix."""
+    if ctx.inlined >= MAX_DEPTH:
+        return ctx.stuck(f"the recursion is more than {MAX_DEPTH} calls deep", node)
+    edit, parameters = Edit(ctx, scope, node, flow.live), {}
+    for name, given in matched.items():
+        if given is target.receiver and isinstance(given, Expr) and target.receiver_node is not None:
+            held = edit.hold(target.receiver_node)
+            if isinstance(edit.value(held).type, UnionType):
+                edit.let("unused", As(edit.value(held), type=given.type))
+            parameters[name] = edit.binding(held)
+        elif isinstance(given, ast.expr) and not ctx.is_model(given, scope):
+            hint = declared_type(ctx.unit, target.source, name)
+            parameters[name] = edit.binding(edit.hold(given, hint, name))
+        elif isinstance(given, Expr) and changeable_classes(given.type):  # a default, which every call shares
+            parameters[name] = edit.new_object(name, given, [Origin((), Position(CONSTANT))])
+        else:
+            parameters[name] = (
+                SELF
+                if isinstance(given, ast.expr)
+                else edit.let(name, given)
+                if isinstance(given, Expr)
+                else given
+            )
+    callee = Context(
+        ctx.unit,
+        target.source,
+        None,
+        ctx.names,
+        ctx.errors,
+        ctx.inlined + 1,
+        changed_cells=ctx.changed_cells,
+        statement_count=ctx.statement_count,
+    )
+
+    def enter(before: Scope) -> Expr:
+        before, live = before.commit_walrus(), flow.live
+        cells = {name: before.names[name] for name in before.cells()}
+        saved = {
+            f"^{n}": bound
+            for n, bound in before.names.items()
+            if n not in cells and (n in live or bound is SELF)
+        }
+        rest = (
+            flow.rest
+            if _has_one_exit(target.source.node)
+            else shared_continuation(ctx, before, flow, [variable])
+        )
+
+        def leave(scope: Scope, result: Binding) -> Expr:
+            names = {
+                n.removeprefix("^"): bound for n, bound in scope.names.items() if n.startswith(("^", "#"))
+            }
+            return rest(evolve(scope.commit_walrus(), names={**names, variable: result}))
+
+        def on_return(scope: Scope, _: Expr) -> Expr:
+            result = scope.names[RESULT]
+            if isinstance(result, Ref) and result.partial:  # it has come out of a loop
+                after = Edit(ctx, scope, node, ())
+                value = after.read(result)
+                binding = (
+                    evolve(result, partial=False)
+                    if changeable_classes(value.type)
+                    else after.let(variable, value)
+                )
+                return after.finish(lambda scope: leave(scope, binding))
+            return leave(scope, result)
+
+        inner = evolve(before, names={**cells, **saved, **parameters})
+        live_out = _always_live(target.source, inner) | saved.keys()
+        body = Flow(
+            lambda scope: leave(scope, build.NONE), on_return, following=flow.following, live_out=live_out
+        )
+        return compile_block(callee, target.source.node.body, inner, body)
+
+    return edit.finish(enter)
+
+
+def _has_one_exit(function: ast.FunctionDef) -> bool:
+    return not any(isinstance(node, ast.If | ast.Match | ast.For | ast.While) for node in ast.walk(function))
+
+
+# -- nested functions -----------------------------------------------------------------------------
+
+
+def call_closure(ctx: Context, closure: Closure, node: ast.Call, scope: Scope) -> Expr:
+    """Compile a call of a lambda or a nested function, in place. It cannot change the objects that it is given."""
+    definition, supplied = closure.node, CallArguments.of(ctx, node)
+    listed = definition.args
+    names = [parameter.arg for parameter in (*listed.posonlyargs, *listed.args)]
+    has_more = listed.vararg or listed.kwarg or listed.kwonlyargs or listed.defaults
+    if definition in ctx.unit.open_closures:
+        raise _nested_recursion_error("this lambda calls itself", ctx.at(node))
+    if has_more or supplied.keywords or len(names) != len(supplied.positional):
+        raise subset_error(
+            "subset/call",
+            "this call of a nested function is outside the supported Python subset",
+            "A nested function or lambda takes one positional argument for each parameter.",
+            "Define the function at the top level, or as a method of the model.",
+            ctx.at(node),
+        )
+    values = [ctx.require_reusable(ctx.expr(part, scope), ctx.at(part)) for part in supplied.positional]
+    outer = scope.forbid_walrus().nested()
+    if definition is not node.func:  # a named function sees the variables of the function that defines it
+        outer = evolve(outer.commit_walrus(), names=outer.enclosing)
+
+    def call(shared: list[Expr]) -> Expr:
+        inner = evolve(
+            outer.commit_walrus(),
+            names={**outer.commit_walrus().names, **dict(zip(names, shared, strict=True))},
+        )
+        if isinstance(definition, ast.Lambda):
+            return ctx.expr(definition.body, inner)
+        return _nested_body(ctx, definition, inner.without(local_names(definition) - {*names}), names)
+
+    ctx.unit.open_closures.append(definition)
+    try:
+        result = ctx.share_all(values, call)
+    finally:
+        ctx.unit.open_closures.pop()
+    if definition is not node.func and changeable_classes(result.type):
+        raise aliasing_error("a nested function returns a mutable object here", ctx.at(node))
+    return result
+
+
+def _nested_body(ctx: Context, definition: ast.FunctionDef, scope: Scope, parameters: list[str]) -> Expr:
+    for name in parameters:
+        value = scope.names[name]
+        if isinstance(value, Expr) and changeable_classes(value.type):
+            cell = scope.unused_cell(name)
+            scope = scope.bind(cell, value).bind(name, Ref(Position(cell)))
+    others = [name for name, bound in scope.names.items() if isinstance(bound, Closure)]
+    scope = evolve(scope.without(others), heap=evolve(scope.heap, borrowed=scope.cells()), enclosing={})
+    if used := used_names(definition.body) & set(others):
+        raise _nested_recursion_error(
+            f"this nested function calls the nested function `{min(used)}`", ctx.at(definition)
+        )
+    inner = Context(ctx.unit, evolve(ctx.source, node=definition), None, ctx.names)
+    return compile_function_body(inner, scope, ctx.at(definition))
+
+
+def _nested_recursion_error(what: str, at: Location) -> SpecError:
     return subset_error(
         "subset/recursion",
-        f"`{source.title}` calls itself",
-        f"{chain}. The depth of a recursion cannot be bounded at compile time.",
-        "Use a `for` loop over a sufficiently long range.",
+        what,
+        "Nested functions are compiled in place, so they cannot call themselves or each other.",
+        "Define the function at the top level, or as a method of the model.",
         at,
     )

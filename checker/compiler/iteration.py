@@ -11,12 +11,23 @@ import ast
 from collections.abc import Callable
 from enum import Enum
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.compiler import build
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error
+from checker.compiler.flavours import (
+    DICT,
+    PLAIN,
+    UNCHECKED,
+    UNORDERED,
+    disorder,
+    find_mismatch,
+    flavour,
+    is_unordered,
+    with_flavour,
+)
 from checker.compiler.ir.nodes import (
     INT,
     Comprehension,
@@ -35,8 +46,10 @@ from checker.compiler.ir.nodes import (
 from checker.compiler.ir.scopes import item_type_of
 from checker.compiler.scope import Scope
 from checker.compiler.sources import MISSING
-from checker.compiler.targets import as_sequence, destructure
+from checker.compiler.targets import as_sequence, as_tuple, destructure
+from checker.lang.plain import is_partial
 from checker.lang.types import (
+    NOTHING,
     BagType,
     EnumType,
     FiniteType,
@@ -45,6 +58,7 @@ from checker.lang.types import (
     SetType,
     TupleType,
 )
+from checker.lang.values import Bag, Map
 
 
 @frozen
@@ -67,10 +81,14 @@ def compile_domain(
     if members is not None:
         return domain_of(ctx, members, scope, node, name)
     if _is_view(ctx, node, scope):
+        ctx.compiled.pop(node, None)
         assert isinstance(node, ast.Call)
         assert isinstance(node.func, ast.Attribute)
-        owner = scope.narrow(ctx.expr(node.func.value, scope))
-        view = _VIEWS[node.func.attr](ctx, owner, name)
+        owner = ctx.downcast(ctx.expr(node.func.value, scope), scope)
+        if flavour(owner.type) == DICT:
+            view = _dict_domain(ctx, owner, node.func.attr, name)
+        else:
+            view = _VIEWS[node.func.attr](ctx, owner, name)
         if view is not None:
             return view
     return domain_of(ctx, ctx.expr(node, scope), scope, node, name)
@@ -82,7 +100,10 @@ def _is_view(ctx: Context, node: ast.expr, scope: Scope) -> bool:
         return False
     if node.func.attr not in _VIEWS or ctx.is_model(node.func.value, scope):
         return False
-    return ctx.source.static(node.func.value, scope.names) is MISSING
+    owner = ctx.source.static(node.func.value, scope.names)
+    if node.func.attr == "keys":  # those of a Map are a frozenset
+        return flavour(ctx.downcast(ctx.expr(node.func.value, scope), scope).type) == DICT
+    return owner is MISSING or isinstance(owner, dict | Map | Bag)
 
 
 def is_lazy(ctx: Context, node: ast.expr, scope: Scope) -> bool:
@@ -109,12 +130,22 @@ def compile_collection(
     """Compile an iterable to a collection value. Lazy iterables and tuples become sequences."""
     if is_lazy(ctx, node, scope):
         return collect(ctx, compile_domain(ctx, node, scope.forbid_walrus()), SeqType, node)
-    return as_sequence(scope.narrow(ctx.expr(node, scope, expected)))
+    value = as_tuple(ctx, ctx.downcast(ctx.expr(node, scope, expected), scope))
+    return (
+        collect(ctx, domain_of(ctx, value, scope, node), SeqType, node)
+        if flavour(value.type) == DICT
+        else as_sequence(value)
+    )
 
 
-def domain_of(ctx: Context, value: Expr, scope: Scope, node: ast.expr, name: str = "item") -> Domain:
+def domain_of(ctx: Context, value: Expr, scope: Scope, node: ast.AST, name: str = "item") -> Domain:
     """Return the `Domain` (loop clauses and current item) for iterating over a compiled collection."""
-    value = as_sequence(scope.narrow(value))
+    value = ctx.downcast(value, scope)
+    if value.type == NOTHING:
+        value = build.coerce(value, SeqType(NOTHING, None))
+    if flavour(value.type) == DICT and (keys := _dict_domain(ctx, value, "keys", name)) is not None:
+        return keys
+    value = as_sequence(as_tuple(ctx, value))
     item = item_type_of(value.type)
     if item is None:
         raise subset_error(
@@ -125,14 +156,59 @@ def domain_of(ctx: Context, value: Expr, scope: Scope, node: ast.expr, name: str
             ctx.at(node),
         )
     local = Local(ctx.names.fresh(name), type=item, at=ctx.at(node))
-    return Domain((For(local.name, value),), local, isinstance(value.type, SeqType))
+    return Domain(
+        (For(local.name, value),),
+        local,
+        isinstance(value.type, SeqType) and disorder(value.type) != UNORDERED,
+    )
+
+
+def has_no_order(iteration: Domain) -> bool:
+    """True if the compiler does not know the order of a domain. A Map has one: the canonical order of its keys."""
+    return any(isinstance(q, For) and is_unordered(q.domain.type) for q in iteration.qualifiers)
+
+
+def disorder_mark(ctx: Context, iteration: Domain | None = None) -> str:
+    """Return the mark for a sequence that is collected from a domain; by default, from one without an order."""
+    if iteration is not None and not has_no_order(iteration):
+        return ""
+    domains = [q.domain for q in iteration.qualifiers if isinstance(q, For)] if iteration else []
+    return UNORDERED if ctx.unit.plain or any(disorder(d.type) == UNORDERED for d in domains) else UNCHECKED
 
 
 # -- views of maps and bags -----------------------------------------------------------------------
 
 
+def _dict_domain(ctx: Context, owner: Expr, view: str, name: str) -> Domain | None:
+    """Compile iteration over the `keys`, `values` or `items` of a dict."""
+    type_ = owner.type
+    qualifiers: list[Qualifier] = []
+    if isinstance(type_, MapType):
+        if not build.is_simple(owner):
+            qualifiers.append(With(ctx.names.fresh("table"), owner))
+            owner = build.local(qualifiers[0].name, owner)  # type: ignore[union-attr]
+        key: Expr = Local(
+            variable := ctx.names.fresh(name if view == "keys" else "key"), type=type_.key, at=owner.at
+        )
+        slot = Get(owner, key, type=type_.value, at=owner.at)
+        qualifiers += [For(variable, owner), *[Where(build.is_present(slot))] * is_partial(type_)]
+        value = build.present_value(slot, type_)
+    else:
+        assert isinstance(type_, SeqType)
+        key = value = pair = Local(ctx.names.fresh("pair"), type=type_.item, at=owner.at)
+        qualifiers.append(For(pair.name, owner))
+        if pair.type != NOTHING:
+            key, value = build.tuple_item(pair, 0), build.tuple_item(pair, 1)
+    item = {"keys": key, "values": value, "items": build.make_tuple([key, value])}.get(view)
+    return item and Domain(
+        tuple(qualifiers), item, not isinstance(type_, MapType) and disorder(type_) != UNORDERED
+    )
+
+
 def items_domain(ctx: Context, owner: Expr, name: str) -> Domain | None:
     """Compile iteration over `items()` or `pairs()`: (key, value) for a map, (member, count) for a bag."""
+    if flavour(owner.type) == DICT:
+        return _dict_domain(ctx, owner, "items", name)
     if isinstance(owner.type, BagType):
         member = Local(ctx.names.fresh("member"), type=owner.type.item, at=owner.at)
         count: Expr = CountOf(owner, member, type=INT, at=owner.at)
@@ -162,6 +238,7 @@ def _elements(ctx: Context, owner: Expr, name: str) -> Domain | None:
 
 
 _VIEWS: dict[str, Callable[[Context, Expr, str], Domain | None]] = {
+    "keys": lambda ctx, owner, name: None,
     "items": items_domain,
     "pairs": items_domain,
     "values": _values,
@@ -180,7 +257,7 @@ def compile_clauses(
     Return the qualifiers, the scope inside them, and whether the iteration order is defined.
     """
     qualifiers: list[Qualifier] = []
-    ordered = True
+    ordered, scope = True, scope.nested()
     for generator in generators:
         name = generator.target.id if isinstance(generator.target, ast.Name) else "item"
         iteration = compile_domain(ctx, generator.iter, scope.forbid_walrus(), name)
@@ -238,10 +315,20 @@ def collect(
     item: FiniteType | None = None,
 ) -> Expr:
     """Collect the items of a domain into a sequence or set."""
-    value = iteration.item if item is None else build.try_coerce(iteration.item, item) or iteration.item
+    value = apply_hint(iteration.item, item)
     if len(iteration.qualifiers) == 1 and isinstance(only := iteration.qualifiers[0], For):
         iterable = only.domain
         if isinstance(iterable.type, cls) and value == Local(only.name, type=value.type):
-            return iterable
-    result_type = SeqType(value.type, None) if cls is SeqType else SetType(value.type)
+            is_plain = flavour(iterable.type) == PLAIN
+            return iterable if is_plain else evolve(iterable, type=with_flavour(iterable.type, PLAIN))
+    result_type = (
+        SeqType(value.type, None, disorder_mark(ctx, iteration)) if cls is SeqType else SetType(value.type)
+    )
     return Comprehension(iteration.qualifiers, value, type=result_type, at=ctx.at(node))
+
+
+def apply_hint(value: Expr, hint: FiniteType | None) -> Expr:
+    """Coerce a value to the type that its context suggests, if it fits and keeps its Python class."""
+    if hint is None or find_mismatch(value.type, hint) is not None:
+        return value
+    return build.try_coerce(value, hint) or value

@@ -1,216 +1,539 @@
-"""Lowers `for` statements to `Fold` nodes.
+"""Lowers `for` and `while` statements to `Fold` nodes.
 
-The accumulators are the loop-carried variables: those that the loop assigns and that are read in it or after
-it. `break` adds a flag accumulator. `return` adds one that holds None, or the result wrapped in a 1-tuple.
+The accumulators are the loop-carried variables (those that the loop assigns and that are read in it or after it)
+and the cells that it changes. `break` adds a flag accumulator. `return` adds one that holds None, or the result
+wrapped in a 1-tuple. The body is compiled repeatedly, until the accumulators, their types and what they may share
+no longer grow.
 """
 
 from __future__ import annotations
 
 import ast
+from collections.abc import Callable, Sequence
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
-from checker.compiler import build
-from checker.compiler.blocks import Flow, compile_block
-from checker.compiler.context import Context
-from checker.compiler.control_flow import assigned_names, has_break, used_names
+from checker.compiler import build, dicts
+from checker.compiler.blocks import Continuation, Flow, compile_block
+from checker.compiler.commutation import is_order_independent
+from checker.compiler.context import RESULT, Context
+from checker.compiler.control_flow import (
+    assigned_names,
+    can_fall_through,
+    has_jump,
+    has_return,
+    used_names,
+)
+from checker.compiler.edits import Edit
 from checker.compiler.errors import subset_error
-from checker.compiler.flavours import flavours, join_flavoured, merge_flavours
-from checker.compiler.ir.nodes import BOOL, INT, As, Expr, Fold, For, Is, Item, Literal, Local, MakeTuple
+from checker.compiler.flavours import (
+    DICT,
+    ITERATOR,
+    MUTABLE,
+    UNORDERED,
+    changeable_classes,
+    disorder,
+    flavour,
+    flavours,
+    join_flavoured,
+    merge_flavours,
+)
+from checker.compiler.heap import ANY, Heap, Lock, Place, Ref, Source
+from checker.compiler.ir.nodes import (
+    BOOL,
+    INT,
+    As,
+    Comprehension,
+    Equal,
+    Expr,
+    Fold,
+    For,
+    Is,
+    Item,
+    Literal,
+    Local,
+    Range,
+)
 from checker.compiler.ir.typing import is_open, is_subtype, join, same_type
-from checker.compiler.iteration import Domain, collect, compile_domain
-from checker.compiler.scope import Scope
-from checker.compiler.targets import unpack
-from checker.lang.types import FiniteType, IntType, NoneType, SeqType, TupleType, UnionType
+from checker.compiler.iteration import Domain, collect, compile_domain, domain_of, has_no_order
+from checker.compiler.join_points import shared_continuation
+from checker.compiler.ordering import as_list
+from checker.compiler.reads import read_reference
+from checker.compiler.scope import UNKNOWN, Scope
+from checker.compiler.sharing import copied_items, mentions, sources_of
+from checker.compiler.statements import assign_value
+from checker.lang.types import (
+    NOTHING,
+    BagType,
+    FiniteType,
+    IntType,
+    MapType,
+    NoneType,
+    SeqType,
+    TupleType,
+    UnionType,
+)
 
-MAX_WIDENINGS = 8
-"""The maximum number of attempts to reach a fixed point for the types of the accumulators."""
+MAX_WIDENINGS = 12
+"""The maximum number of attempts to reach a fixed point for the accumulators."""
+
+MAX_ITERATIONS = 32
+"""The number of iterations after which a `while` loop is stuck. Proofs unroll that many, so it is small."""
 
 
 @frozen
 class _Loop:
-    """A loop being compiled: its statement, domain and loop-carried variables, and whether it contains `break`."""
+    """A loop being compiled. `enter` binds the loop's target, and then compiles `body`."""
 
-    node: ast.For
-    domain: Domain
-    carried: tuple[str, ...]
-    breaks: bool
-    result: FiniteType | None  # the function's return type, if the loop contains `return`
+    node: ast.For | ast.While
+    element: str
+    iterable: Expr
+    body: Sequence[ast.stmt]
+    enter: Callable[[Scope, Flow], Expr]
+    locks: tuple[Lock, ...] = ()
+    unordered: bool = False
+    reads: frozenset[str] = frozenset()
+
+
+# -- `while` --------------------------------------------------------------------------------------
+
+
+def compile_while(ctx: Context, node: ast.While, scope: Scope, flow: Flow) -> Expr:
+    """Compile a `while` statement and its continuation."""
+    scope = scope.commit_walrus()
+    is_endless = isinstance(node.test, ast.Constant) and bool(node.test.value)
+    if is_endless and not can_fall_through(node.body) and not has_jump(node.body, ast.Continue):
+        leave = shared_continuation(
+            ctx, scope, flow, assigned_names(node.body)
+        )  # a block that `break` leaves
+        return compile_block(ctx, node.body, scope, evolve(flow, on_break=leave))
+    body, after, ended = node.body, [], ctx.hidden_name()
+    if not is_endless:
+        leaving = ctx.statements("ended = True\nbreak" if node.orelse else "break", node, ended=ended)
+        body = [ast.copy_location(ast.If(node.test, node.body, leaving), node)]
+        if node.orelse:
+            scope = scope.bind(ended, build.FALSE)
+            after = [ast.copy_location(ast.If(ctx.name(ended, node), node.orelse, []), node)]
+    fuel = Range(build.number(0), build.number(MAX_ITERATIONS + 1), type=SeqType(INT, None), at=ctx.at(node))
+    loop = _Loop(node, ctx.names.fresh("iteration"), fuel, body, lambda s, inner: inner.then(ctx, body, s))
+
+    def rest(scope: Scope, stopped: Expr) -> Expr:
+        exhausted = ctx.stuck(f"the loop has more than {MAX_ITERATIONS} iterations", node)
+        if stopped == build.FALSE:
+            return exhausted
+        return build.conditional(stopped, flow.then(ctx, after, scope), exhausted, ctx.at(node))
+
+    return _compile_loop(ctx, loop, scope, evolve(flow, following=(*after, *flow.following)), rest)
+
+
+# -- `for` ----------------------------------------------------------------------------------------
 
 
 def compile_for(ctx: Context, node: ast.For, scope: Scope, flow: Flow) -> Expr:
     """Compile a `for` statement and its continuation."""
-    if node.orelse:
-        raise subset_error(
-            "subset/statement",
-            "`else` on a loop is outside the supported Python subset",
-            "It is easily mistaken for the `else` of an `if`.",
-            "Set a variable before `break`, and test it after the loop.",
-            ctx.at(node.orelse[0]),
-        )
     name = node.target.id if isinstance(node.target, ast.Name) else "item"
     iteration = compile_domain(ctx, node.iter, scope, name)
-    scope = scope.commit_walrus()
-    changed = assigned_names([node.target, *node.body])
     if ctx.unit.types.is_empty(iteration.item.type):
-        return flow.rest(scope)
-    used = used_names(flow.following) | used_names(node.body) | flow.live_out
-    carried = tuple(n for n in changed if n in used and isinstance(scope.names.get(n), Expr))
-    returns = any(isinstance(inner, ast.Return) for inner in ast.walk(node))
-    if returns and (ctx.result is None or is_open(ctx.result)):
-        raise subset_error(
-            "subset/needs-type",
-            f"`{ctx.source.title}` returns from inside a loop, but has no concrete return type",
-            "The result is carried between iterations, so its type must be declared.",
-            "Add a return type annotation: def f(...) -> bool.",
-            ctx.at(node),
+        nothing = collect(ctx, iteration, SeqType, node.iter)
+        return ctx.share(nothing, "unused", lambda _: flow.then(ctx, node.orelse, scope.commit_walrus()))
+    edit = Edit(ctx, scope, node, flow.live | used_names([node]))
+    loop = _over_places(edit, node, iteration) or _over_values(edit, node, iteration)
+
+    def rest(scope: Scope, stopped: Expr) -> Expr:
+        if not node.orelse:
+            return flow.rest(scope)
+        flag = ctx.hidden_name()
+        branch = ast.copy_location(ast.If(ctx.name(flag, node), [], node.orelse), node)
+        return flow.then(ctx, [branch], scope.bind(flag, stopped))
+
+    inner = evolve(flow, following=(*node.orelse, *flow.following))
+    return edit.finish(lambda scope: _compile_loop(ctx, loop, scope.commit_walrus(), inner, rest))
+
+
+def _over_places(edit: Edit, node: ast.For, iteration: Domain) -> _Loop | None:
+    """Plan a loop over the keys or indices of a collection, so that its target can be a reference to an item."""
+    ctx = edit.ctx
+    owner, form = node.iter, "item"
+    if isinstance(owner, ast.Call) and not owner.keywords:
+        if isinstance(owner.func, ast.Attribute) and not owner.args:
+            owner, form = owner.func.value, owner.func.attr
+        elif ctx.source.static(owner.func, edit.scope.names) is enumerate and len(owner.args) == 1:
+            owner, form = owner.args[0], "enumerate"
+    if owner not in ctx.compiled or not changeable_classes(ctx.compiled[owner].type):
+        return None
+    type_ = ctx.downcast(ctx.compiled[owner], edit.scope).type
+    if isinstance(type_, MapType) or flavour(type_) == DICT:
+        target = {"item": "k", "keys": "k", "values": "xs[k]", "items": "(k, xs[k])"}.get(form)
+    elif isinstance(type_, SeqType) and flavour(type_) in (MUTABLE, "") and not disorder(type_):
+        target = {"item": "xs[k]" if changeable_classes(type_.item) else None, "enumerate": "(k, xs[k])"}.get(
+            form
         )
-    info = _Loop(node, iteration, carried, has_break(node.body), ctx.result if returns else None)
-    return _compile_after_loop(
-        ctx, info, _fold(ctx, info, scope, flow, changed), scope.without(changed), flow
+    else:
+        target = None
+    if target is None:
+        return None
+    collection, key = edit.hold(owner), ctx.hidden_name()
+    value = ctx.downcast(edit.value(collection), edit.scope)
+    is_table = isinstance(type_, MapType) or flavour(type_) == DICT
+    keys = domain_of(
+        ctx, value if is_table else ctx.template("range(len(xs))", node, xs=value), edit.scope, owner
     )
+    element, iterable, item = _element(ctx, keys, owner)
+    (assignment,) = ctx.statements(f"_ = {target}", owner, xs=collection, k=key)
+    assert isinstance(assignment, ast.Assign)
+    assignment.targets = [node.target]
+    body = [assignment, *node.body]
+    reference = edit.binding(collection)
+    assert isinstance(reference, Ref)
+
+    def enter(scope: Scope, flow: Flow) -> Expr:
+        return ctx.bind(key, item, scope, lambda scope: flow.then(ctx, body, scope))
+
+    lock = Lock(reference.place, key=item if isinstance(item, Local) else None)
+    return _Loop(node, element, iterable, body, enter, (lock,), has_no_order(keys), frozenset({collection}))
 
 
-def _fold(ctx: Context, info: _Loop, scope: Scope, flow: Flow, changed: list[str]) -> Fold:
-    initial = [scope.narrow(value) for n in info.carried if isinstance(value := scope.names[n], Expr)]
-    types: list[FiniteType] = [INT if isinstance(v.type, IntType) else v.type for v in initial]
-    for _ in range(MAX_WIDENINGS):
-        compiled = _compile_loop_body(ctx, info, types, scope.without(changed), flow)
-        widened = [
-            merge_flavours(old if same_type(new, old) or is_subtype(new, old) else join(old, new), old, new)
-            for old, new in zip(types, compiled.types, strict=True)
+def _over_values(edit: Edit, node: ast.For, iteration: Domain) -> _Loop:
+    """Plan a loop over the items of any iterable. If they are mutable, the compiler only knows roughly where."""
+    ctx, scope = edit.ctx, edit.scope
+    element, iterable, item = _element(ctx, iteration, node.iter)
+    value = ctx.compiled.get(node.iter)
+    if value is None or flavour(value.type) == ITERATOR:
+        locks = [
+            Lock(place, deep=True)
+            for place, type_ in mentions(ctx, node.iter, scope)
+            if changeable_classes(type_)
         ]
-        if widened == types and list(map(flavours, widened)) == list(map(flavours, types)):
-            return compiled.fold(ctx, info, initial, types)
-        types = widened
-    raise subset_error(
-        "subset/needs-type",
-        "the type of a variable in this loop grows with every iteration",
-        "Tuples nested to an unbounded depth have no finite type.",
-        "Annotate the variable before the loop.",
-        ctx.at(info.node),
-    )
+        lazy = [part for part in ast.walk(node.iter) if isinstance(part, ast.GeneratorExp | ast.Lambda)]
+        if clash := (used_names(lazy) - set(assigned_names(lazy))) & set(assigned_names(node.body)):
+            raise subset_error(
+                "subset/mutable",
+                f"the loop assigns `{min(clash)}`, which its iterable reads again for each item",
+                "A generator or a lambda is evaluated while the loop runs.",
+                "Write list(...) around the iterable.",
+                ctx.at(node.iter),
+            )
+    else:
+        whole = [source for source in sources_of(ctx, node.iter, scope) if source.place and not source.steps]
+        locks = [Lock(source.place, deep=not source.exact) for source in whole if source.place]
+    origin = None
+    if changeable_classes(item.type):
+        sources = copied_items(ctx, node.iter, scope, changeable_classes(item.type))
+        origin = edit.keep(edit.new_object("items", build.TRUE, sources))
+
+    def enter(scope: Scope, flow: Flow) -> Expr:
+        reference = None if origin is None else scope.names[origin]
+        sources = [Source((), reference.place.at(ANY))] if isinstance(reference, Ref) else []
+        inner = evolve(flow, rest=lambda scope: flow.then(ctx, node.body, scope), following=tuple(node.body))
+        return assign_value(ctx, node.target, item, sources, scope, inner)
+
+    reads = frozenset(filter(None, [origin]))
+    return _Loop(node, element, iterable, node.body, enter, tuple(locks), has_no_order(iteration), reads)
 
 
-@frozen
-class _LoopBody:
-    """A compiled loop body.
-
-    `names` holds the accumulators. `types` holds the types of the loop-carried variables at the end of an
-    iteration.
-    """
-
-    names: tuple[str, ...]
-    types: list[FiniteType]
-    element: str
-    iterable: Expr
-    body: Expr
-
-    def fold(self, ctx: Context, info: _Loop, initial: list[Expr], types: list[FiniteType]) -> Fold:
-        """Build the `Fold` node, given the initial values and types of the loop-carried variables."""
-        first = [build.coerce(value, type_) for value, type_ in zip(initial, types, strict=True)]
-        until: list[Expr] = []
-        if info.breaks:
-            until.append(Local(self.names[len(first)], type=BOOL))
-            first.append(build.FALSE)
-            types = [*types, BOOL]
-        if info.result is not None:
-            option = _result_type(info.result)
-            until.append(Is(Local(self.names[len(first)], type=option), option.options[1], type=BOOL))
-            first.append(Literal(None, type=option))
-            types = [*types, option]
-        tuple_type = TupleType(tuple(types))
-        step = build.coerce(self.body, tuple_type)
-        stop_test = build.disjunction(until) if until else None
-        at = ctx.at(info.node)
-        return Fold(
-            self.names, tuple(first), self.element, self.iterable, stop_test, step, type=tuple_type, at=at
-        )
-
-
-def _result_type(result: FiniteType) -> UnionType:
-    """Return the type of the accumulator that records a `return` inside a loop.
-
-    It holds None until the loop returns, and then `(result,)`. The tuple keeps `return None` distinguishable.
-    """
-    return UnionType((NoneType(), TupleType((result,))))
-
-
-def _compile_loop_body(
-    ctx: Context, info: _Loop, types: list[FiniteType], scope: Scope, flow: Flow
-) -> _LoopBody:
-    names = [ctx.names.fresh(name) for name in info.carried]
-    for name, local, type_ in zip(info.carried, names, types, strict=True):
-        scope = scope.bind(name, Local(local, type=type_, at=ctx.at(info.node)))
-    if info.breaks:
-        names.append(ctx.names.fresh("stopped"))
-    option = None if info.result is None else _result_type(info.result)
-    if option is not None:
-        names.append(ctx.names.fresh("returned"))
-    seen: list[list[FiniteType]] = []
-
-    def end(scope: Scope, *, stopped: bool = False, result: Expr | None = None) -> Expr:
-        scope = scope.commit_walrus()
-        values = [_value_at_end(ctx, info, scope, name) for name in info.carried]
-        seen.append([value.type for value in values])
-        if info.breaks:
-            values.append(build.TRUE if stopped else build.FALSE)
-        if option is not None:
-            wrapped = None if result is None else MakeTuple((result,), type=TupleType((result.type,)))
-            values.append(Literal(None, type=option) if wrapped is None else build.coerce(wrapped, option))
-        return MakeTuple(tuple(values), type=TupleType(tuple(value.type for value in values)))
-
-    inner = Flow(
-        rest=end,
-        on_return=lambda scope, value: end(scope, result=value),
-        on_continue=end,
-        on_break=lambda scope: end(scope, stopped=True),
-        following=(),
-        live_out=flow.live_out | frozenset(info.carried),
-    )
-    element, over, item = _element(ctx, info)
-    step = unpack(ctx, info.node.target, item, scope, lambda s: compile_block(ctx, info.node.body, s, inner))
-    merged = list(types)
-    for exit_types in seen:
-        merged = [join_flavoured(old, new) for old, new in zip(merged, exit_types, strict=True)]
-    return _LoopBody(tuple(names), merged, element, over, step)
-
-
-def _value_at_end(ctx: Context, info: _Loop, scope: Scope, name: str) -> Expr:
-    value = scope.lookup(name)
-    assert isinstance(value, Expr), f"{name} has no value at the end of an iteration"
-    return scope.narrow(value)
-
-
-def _element(ctx: Context, info: _Loop) -> tuple[str, Expr, Expr]:
+def _element(ctx: Context, iteration: Domain, node: ast.expr) -> tuple[str, Expr, Expr]:
     """Return the loop variable's name, the collection to fold over, and the expression for the current item."""
-    iteration = info.domain
     if len(iteration.qualifiers) == 1 and isinstance(only := iteration.qualifiers[0], For):
         return only.name, only.domain, iteration.item
-    items = collect(ctx, iteration, SeqType, info.node.iter)
+    items = collect(ctx, iteration, SeqType, node)
     name = ctx.names.fresh("item")
     return name, items, Local(name, type=iteration.item.type)
 
 
-def _compile_after_loop(ctx: Context, info: _Loop, fold: Fold, scope: Scope, flow: Flow) -> Expr:
-    """Compile the code after a loop, with the loop-carried variables bound to their final values."""
+# -- the fixed point ------------------------------------------------------------------------------
+
+
+@frozen
+class _Carried:
+    """What a loop carries from one iteration to the next.
+
+    `variables` are carried by value, and those in `partial` as None or `(value,)`. Any other variable keeps its
+    binding. `types` is keyed by variable or cell, and `result` is the type that the body returns.
+    """
+
+    variables: tuple[str, ...]
+    partial: frozenset[str]
+    heap: Heap
+    result: FiniteType
+    cells: tuple[str, ...] = ()
+    types: dict[str, FiniteType] = field(factory=dict)
+    unknown: frozenset[str] = frozenset()
+
+    @property
+    def slots(self) -> tuple[str, ...]:
+        return *self.variables, *self.cells
+
+
+class _LoopCompiler:
+    """Compiles the body of one loop for a given `_Carried`, and widens that by what the body does."""
+
+    def __init__(self, ctx: Context, loop: _Loop, scope: Scope, flow: Flow) -> None:
+        self.ctx, self.loop, self.flow = ctx, loop, flow
+        self.breaks, self.returns = has_jump(loop.body, ast.Break), has_return(loop.body)
+        targets = [loop.node.target] if isinstance(loop.node, ast.For) else []
+        self.assigned = assigned_names([*targets, *loop.body]) + [RESULT] * (self.returns and ctx.inlined > 0)
+        self.live = flow.live | used_names(loop.body) | loop.reads | {RESULT}
+        self.before = scope
+        self.homes: dict[str, str] = {}
+        is_value = [isinstance(scope.names.get(name), Expr) for name in self.assigned]
+        partial = {name for name in self.assigned if name not in scope.names and ctx.may_be_unassigned(name)}
+        variables = [n for n, is_set in zip(self.assigned, is_value, strict=True) if is_set or n in partial]
+        declared = None if ctx.result is None or is_open(ctx.result) else ctx.result
+        self.carried = _Carried(
+            tuple(name for name in variables if name in self.live),
+            frozenset(partial),
+            Heap(),
+            declared or NOTHING,
+        )
+
+    def _stable(self, carried: _Carried) -> dict[str, Ref]:
+        """Return the live references that are the same in every iteration."""
+        names = self.before.names.items()
+        return {
+            n: ref
+            for n, ref in names
+            if isinstance(ref, Ref) and n in self.live and n not in carried.variables
+        }
+
+    def _home(self, name: str) -> str:
+        """Return the cell of a carried variable that holds a mutable object."""
+        return self.homes.setdefault(name, self.before.unused_cell(f"{name}@loop"))
+
+    def snapshot(self, carried: _Carried, scope: Scope) -> tuple[list[Expr], Heap]:
+        """Return the values of the accumulators at the start or end of an iteration, and what they may share."""
+        values, heap = [], scope.heap
+        for name in carried.variables:
+            bound, is_partial = scope.names.get(name), name in carried.partial
+            if isinstance(bound, Ref):
+                place = Place(bound.place.cell) if bound.partial else bound.place
+                new = Place(self._home(name) + "'", (build.number(0),) * (is_partial and not bound.partial))
+                heap = heap.share(new, place, exact=True)
+                fresh = evolve(scope, heap=Heap())
+                value = read_reference(
+                    self.ctx, Ref(place) if bound.partial else bound, fresh, self.loop.node
+                )
+                is_partial = is_partial and not bound.partial
+            elif isinstance(bound, Expr):
+                value = scope.narrow(bound)
+            else:
+                value = (
+                    build.NONE if is_partial else self.ctx.stuck("the variable has no value", self.loop.node)
+                )
+                is_partial = False
+            values.append(build.make_tuple([value]) if is_partial else value)
+        values += [scope.cell(cell) for cell in carried.cells]
+        stable = self.before.live_cells(self._stable(carried).keys())
+        heap = heap.restricted([*stable, *(self._home(name) + "'" for name in carried.variables)])
+        known = {near for near, _ in self.before.heap.shared}
+
+        def settle(place: Place) -> Place:
+            steps = (step if isinstance(step, str | Literal) else ANY for step in place.steps)
+            return place if place in known else Place(place.cell.removesuffix("'"), tuple(steps))
+
+        return values, evolve(
+            heap.mapped(settle), stale=frozenset(cell.removesuffix("'") for cell in heap.stale)
+        )
+
+    def bind(self, carried: _Carried, values: Sequence[Expr], rest: Continuation) -> Expr:
+        """Bind the variables and cells to values for the accumulators, and compile `rest`."""
+        stable = self._stable(carried)
+        others = [name for name, bound in self.before.names.items() if isinstance(bound, Ref)]
+        scope = self.before.without(name for name in (*self.assigned, *others) if name not in stable)
+        scope = evolve(scope, heap=evolve(scope.heap, shared=carried.heap.shared, stale=carried.heap.stale))
+        names = list(carried.slots)
+        for index, name in enumerate(carried.variables):
+            if name in carried.partial or changeable_classes(values[index].type):
+                names[index] = self._home(name)
+                place = Place(names[index], (build.number(0),) * (name in carried.partial))
+                scope = scope.bind(name, Ref(place, partial=name in carried.partial))
+
+        def bind_from(index: int, scope: Scope) -> Expr:
+            if index == len(names):
+                return rest(scope)
+            return self.ctx.bind(
+                names[index], values[index], scope, lambda scope: bind_from(index + 1, scope)
+            )
+
+        return bind_from(0, scope)
+
+    def widen(self, carried: _Carried, scope: Scope) -> list[Expr]:
+        """Make `self.carried` cover the scope at the start or end of an iteration. Return the accumulators."""
+        values, heap = self.snapshot(carried, scope)
+        old, stable = self.carried, self._stable(carried)
+        types = dict(old.types)
+        for name, value in zip(carried.slots, values, strict=True):
+            new = INT if isinstance(value.type, IntType) else value.type
+            known = types.setdefault(name, new)
+            wider = known if same_type(new, known) or is_subtype(new, known) else join(known, new)
+            types[name] = merge_flavours(wider, known, new)
+        moved = [
+            name for name, ref in stable.items() if scope.names.get(name) != ref and name not in old.variables
+        ]
+        cells = sorted(self.before.live_cells(stable.keys()) - {*old.cells})
+        changed = [
+            cell for cell in cells if scope.names.get(cell, self.before.cell(cell)) != self.before.cell(cell)
+        ]
+        self.carried = evolve(
+            old,
+            variables=(*old.variables, *moved),
+            partial=old.partial | {name for name in moved if stable[name].partial},
+            cells=(*old.cells, *changed),
+            types=types,
+            heap=Heap(old.heap.shared | heap.shared, old.heap.stale | heap.stale),
+            unknown=old.unknown | {name for name in self.assigned if scope.names.get(name) is UNKNOWN},
+        )
+        return values
+
+    def fold(self) -> Fold:
+        """Compile the loop."""
+        known_errors = len(self.ctx.errors)
+        for _ in range(MAX_WIDENINGS):
+            del self.ctx.errors[known_errors:]
+            initial = self.widen(self.carried, self.before)
+            carried = self.carried
+            accumulators, body = self._compile_body(carried)
+            types = [list(map(flavours, (c.result, *c.types.values()))) for c in (carried, self.carried)]
+            if self.carried == carried and types[0] == types[1]:
+                return self._build(accumulators, initial, body)
+            if self.carried.slots != carried.slots:  # what was shared depends on which cells are carried
+                live = self.before.live_cells(self._stable(self.carried).keys())
+                cells = tuple(cell for cell in self.carried.cells if cell in live)
+                self.carried = evolve(self.carried, cells=cells, heap=Heap())
+        raise subset_error(
+            "subset/needs-type",
+            "the type of a variable in this loop grows with every iteration",
+            "Tuples nested to an unbounded depth have no finite type.",
+            "Annotate the variable before the loop.",
+            self.ctx.at(self.loop.node),
+        )
+
+    def _compile_body(self, carried: _Carried) -> tuple[list[Local], Expr]:
+        ctx, at = self.ctx, self.ctx.at(self.loop.node)
+        accumulators = [
+            Local(ctx.names.fresh(name), type=carried.types[name], at=at) for name in carried.slots
+        ]
+        option = UnionType((NoneType(), TupleType((carried.result,))))  # the tuple keeps `return None` apart
+        accumulators += [Local(ctx.names.fresh("stopped"), type=BOOL)] if self.breaks else []
+        accumulators += [Local(ctx.names.fresh("returned"), type=option)] if self.returns else []
+
+        def end(scope: Scope, *, stopped: bool = False, result: Expr | None = None) -> Expr:
+            goes_on = not stopped and result is None
+            for lock in scope.heap.locks[: None if goes_on else len(self.before.heap.locks)]:
+                if lock.broken_at is not None and lock not in self.before.heap.locks:
+                    raise subset_error(
+                        "subset/mutable",
+                        "this changes a collection that a loop goes on iterating over",
+                        "Python would skip or repeat items, or raise an error.",
+                        "Iterate over a copy: for item in list(...).",
+                        lock.broken_at,
+                    )
+            values = self.widen(carried, scope.commit_walrus())
+            if self.breaks:
+                values.append(build.TRUE if stopped else build.FALSE)
+            if result is not None:
+                self.carried = evolve(self.carried, result=join_flavoured(self.carried.result, result.type))
+                wrapped = build.try_coerce(build.make_tuple([result]), option)
+                if wrapped is None or result.type == NOTHING:
+                    return ctx.stuck("the result has no value", self.loop.node)
+                values.append(wrapped)
+            elif self.returns:
+                values.append(Literal(None, type=option))
+            return build.make_tuple(values)
+
+        inner = Flow(
+            rest=end,
+            on_return=lambda scope, value: end(scope, result=value),
+            on_continue=end,
+            on_break=lambda scope: end(scope, stopped=True),
+            live_out=self.flow.live_out | {*carried.variables, *self._stable(carried)},
+        )
+
+        def enter(scope: Scope) -> Expr:
+            unordered = scope.heap.unordered | (scope.cells() if self.loop.unordered else set())
+            heap = evolve(scope.heap, locks=(*scope.heap.locks, *self.loop.locks), unordered=unordered)
+            return self.loop.enter(evolve(scope, heap=heap), inner)
+
+        return accumulators, self.bind(carried, accumulators, enter)
+
+    def _build(self, accumulators: list[Local], initial: list[Expr], body: Expr) -> Fold:
+        type_ = TupleType(tuple(accumulator.type for accumulator in accumulators))
+        first = [build.coerce(value, part) for value, part in zip(initial, type_.items, strict=False)]
+        until: list[Expr] = []
+        if self.breaks:
+            until.append(accumulators[len(first)])
+            first.append(build.FALSE)
+        if self.returns:
+            until.append(_has_returned(accumulators[-1]))
+            first.append(Literal(None, type=type_.items[-1]))
+        return Fold(
+            tuple(accumulator.name for accumulator in accumulators), tuple(first), self.loop.element,
+            self.loop.iterable, build.disjunction(until) if until else None, build.coerce(body, type_),
+            type=type_, at=self.ctx.at(self.loop.node),
+        )  # fmt: skip
+
+
+def _has_returned(accumulator: Expr) -> Is:
+    assert isinstance(accumulator.type, UnionType)
+    return Is(accumulator, accumulator.type.options[1], type=BOOL, at=accumulator.at)
+
+
+def _compile_loop(
+    ctx: Context, loop: _Loop, scope: Scope, flow: Flow, rest: Callable[[Scope, Expr], Expr]
+) -> Expr:
+    """Compile a loop, and then `rest`, which also receives whether the loop was left by `break`."""
+    compiler = _LoopCompiler(ctx, loop, scope, flow)
+    fold, carried = compiler.fold(), compiler.carried
+    assert isinstance(fold.type, TupleType)
+    local = Local(ctx.names.fresh("after"), type=fold.type, at=fold.at)
+    items = [Item(local, index, type=type_, at=fold.at) for index, type_ in enumerate(fold.type.items)]
+    stopped = items[len(carried.slots)] if compiler.breaks else build.FALSE
+
+    def after(scope: Scope) -> Expr:
+        for name in carried.unknown:
+            scope = scope.bind(name, UNKNOWN)
+        if not compiler.returns or carried.result == NOTHING:
+            return rest(scope, stopped)
+        test = _has_returned(items[-1])
+        result = Item(As(items[-1], type=test.option), 0, type=carried.result, at=fold.at)
+        return build.conditional(test, flow.on_return(scope, result), rest(scope, stopped), fold.at)
+
+    is_checked = loop.unordered and items and (ctx.unit.plain or carried.cells)
+    value = _in_any_order(ctx, fold, loop.node) if is_checked else fold
+    return build.let(local.name, value, compiler.bind(carried, items, after))
+
+
+def _in_any_order(ctx: Context, fold: Fold, node: ast.stmt) -> Expr:
+    """Make a loop over a set or dict stuck if its result depends on the order.
+
+    Like the reference engine, this compares the results for different orders: forwards, backwards and rotated.
+    """
     assert isinstance(fold.type, TupleType)
     types = fold.type.items
-    local = Local(ctx.names.fresh("after"), type=fold.type, at=fold.at)
+    if is_order_independent(fold):
+        return fold
+    order = Local(ctx.names.fresh("order"), type=INT)
+    old, new = (Local(ctx.names.fresh("outcome"), type=fold.type) for _ in range(2))
 
-    def item(index: int) -> Expr:
-        return Item(local, index, type=types[index], at=fold.at)
+    def canonical(outcome: Expr, index: int) -> Expr:
+        value = Item(outcome, index, type=types[index])
+        if disorder(value.type) != UNORDERED or not isinstance(value.type, SeqType):
+            return value
+        item = Local(ctx.names.fresh("item"), type=value.type.item)
+        return Comprehension((For(item.name, value),), item, type=BagType(item.type, None, None))
 
-    def bind_from(index: int, scope: Scope) -> Expr:
-        if index < len(info.carried):
-            return ctx.bind(info.carried[index], item(index), scope, lambda s: bind_from(index + 1, s))
-        if info.result is None:
-            return flow.rest(scope)
-        last = item(len(types) - 1)
-        assert isinstance(last.type, UnionType)
-        wrapped = last.type.options[1]
-        result = Item(As(last, type=wrapped), 0, type=info.result, at=fold.at)
-        has_returned = Is(last, wrapped, type=BOOL, at=fold.at)
-        return build.conditional(has_returned, flow.on_return(scope, result), flow.rest(scope), fold.at)
+    def compare(items: Expr) -> Expr:
+        text = "[xs[i if k == 0 else -1 - i if k == 1 else i - 1] for i in range(len(xs))]"
+        once = evolve(fold, domain=ctx.template(text, node, xs=items, k=order))
+        same = (Equal(canonical(old, n), canonical(new, n), type=BOOL) for n in range(len(types)))
+        agrees = build.disjunction([build.equal(order, build.number(0)), build.conjunction(same)])
+        stuck = ctx.stuck("the result of the loop depends on the order of a set or dict", node)
+        step = build.let(new.name, once, build.conditional(agrees, build.make_tuple([new]), stuck))
+        orders = ctx.template("range(min(len(xs), 3))", node, xs=items)
+        first = evolve(build.make_tuple(list(fold.initial)), type=fold.type)
+        return Item(
+            Fold((old.name,), (first,), order.name, orders, None, step, type=step.type), 0, type=fold.type
+        )
 
-    return build.let(local.name, fold, bind_from(0, evolve(scope)))
+    is_sequence = isinstance(fold.domain.type, SeqType)  # for a dict, the fold ranges over the pairs
+    items = dicts.pairs_of(fold.domain) if is_sequence else as_list(ctx, fold.domain, node)
+    return ctx.share(items, "items", compare)

@@ -10,10 +10,10 @@ import ast
 
 from attrs import evolve
 
-from checker.compiler import build
+from checker.compiler import build, dicts
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error
-from checker.compiler.flavours import DICT, flavour, with_flavour
+from checker.compiler.flavours import DICT, disorder, flavour
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -38,13 +38,16 @@ from checker.compiler.ir.nodes import (
     Put,
     Qualifier,
     Quantifier,
+    Range,
     Where,
 )
 from checker.compiler.ir.typing import options
 from checker.compiler.iteration import (
     Domain,
+    apply_hint,
     collect,
     compile_clauses,
+    compile_collection,
     compile_domain,
     domain_of,
     is_lazy,
@@ -54,8 +57,8 @@ from checker.compiler.map_keys import infer_key_type
 from checker.compiler.operators import concatenate
 from checker.compiler.records import CallArguments
 from checker.compiler.scope import Scope
-from checker.compiler.sequences import as_immutable
-from checker.compiler.targets import tuple_item
+from checker.compiler.sequences import check_arguments
+from checker.compiler.targets import as_tuple
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -87,13 +90,12 @@ def compile_fill(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteTyp
     hint = expected_map_type(expected)
     keys = scope.narrow(ctx.expr(arguments.positional[0], scope))
     value = scope.narrow(ctx.expr(arguments.positional[1], scope, hint.value if hint else None))
-    if hint is not None:
-        value = build.try_coerce(value, hint.value) or value
-    ctx.require_immutable(value, ctx.at(arguments.positional[1]))
+    value = apply_hint(value, hint.value if hint else None)
+    _require_storable(ctx, value, arguments.positional[1])
     iteration = domain_of(ctx, keys, scope, arguments.positional[0], "key")
     type_ = MapType(infer_key_type(ctx, hint, iteration.item, iteration.qualifiers, node), value.type)
     at = ctx.at(node)
-    covers_type = isinstance(keys, Every | Keys) or isinstance(keys.type, MapType)
+    covers_type = isinstance(keys, Every | Keys) or (isinstance(keys.type, MapType) and not keys.type.mutable)
     # Equal types may still differ in the constants that their bounds name, which only their text shows.
     if covers_type and iteration.item.type == type_.key and str(iteration.item.type) == str(type_.key):
         return Fill(value, type=type_, at=at)
@@ -103,6 +105,10 @@ def compile_fill(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteTyp
         return MapComprehension(iteration.qualifiers, key, reference, type=type_, at=at)
 
     return ctx.share(value, "value", build_map)
+
+
+def _require_storable(ctx: Context, value: Expr, node: ast.expr) -> None:
+    (ctx.require_reusable if ctx.unit.plain else ctx.require_immutable)(value, ctx.at(node))
 
 
 def _fill_arguments_error(ctx: Context, node: ast.Call) -> Exception:
@@ -122,7 +128,7 @@ def compile_map(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType
     if changed is not None:
         return changed
     qualifiers, key, value = compile_pairs(ctx, source, scope, hint)
-    ctx.require_immutable(value, ctx.at(node))
+    _require_storable(ctx, value, node)
     type_ = MapType(infer_key_type(ctx, hint, key, qualifiers, node), value.type)
     key = ctx.coerce(key, scope, type_.key, ctx.at(node))
     return MapComprehension(qualifiers, key, value, type=type_, at=ctx.at(node))
@@ -133,7 +139,7 @@ def _compile_map_copy(ctx: Context, node: ast.Dict, scope: Scope, expected: Fini
     if not node.keys or node.keys[0] is not None or None in node.keys[1:]:
         return None
     result = ctx.expr(node.values[0], scope, expected)
-    if not isinstance(result.type, MapType):
+    if not isinstance(result.type, MapType) or result.type.mutable:
         return None
     type_ = result.type.key
     for key, value in zip(node.keys[1:], node.values[1:], strict=True):
@@ -159,20 +165,23 @@ def compile_pairs(
         qualifiers, inner, _ = compile_clauses(ctx, node.generators, scope)
         inner = inner.forbid_walrus()
         key = inner.narrow(ctx.expr(node.key, inner, key_hint))
-        return qualifiers, key, _apply_hint(inner.narrow(ctx.expr(node.value, inner, value_hint)), value_hint)
+        return qualifiers, key, apply_hint(inner.narrow(ctx.expr(node.value, inner, value_hint)), value_hint)
     if isinstance(node, ast.Dict) and None in node.keys:
         return _unpacked_pairs(ctx, node, scope, hint)
     if isinstance(node, ast.Dict) and node.keys:
         return _display_pairs(ctx, node, scope, key_hint, value_hint)
     pair_hint = None if hint is None else TupleType((hint.key, hint.value))
     iteration = _pairs_of_value(ctx, node, scope) or compile_domain(ctx, node, scope, expected=pair_hint)
+    iteration = evolve(iteration, item=as_tuple(ctx, iteration.item))
+    if iteration.item.type == NOTHING:
+        return iteration.qualifiers, iteration.item, iteration.item
     if not isinstance(iteration.item.type, TupleType) or len(iteration.item.type.items) != 2:
         raise subset_error("subset/type", "these items are not (key, value) pairs", "A map is built from (key, value) pairs.",
                       "Write Map({key: value for key in keys}).", ctx.at(node))  # fmt: skip
     return (
         iteration.qualifiers,
-        tuple_item(iteration.item, 0),
-        _apply_hint(tuple_item(iteration.item, 1), value_hint),
+        build.tuple_item(iteration.item, 0),
+        apply_hint(build.tuple_item(iteration.item, 1), value_hint),
     )
 
 
@@ -181,22 +190,81 @@ def _pairs_of_value(ctx: Context, node: ast.expr, scope: Scope) -> Domain | None
     if is_lazy(ctx, node, scope):
         return None
     value = scope.narrow(ctx.expr(node, scope))
-    if isinstance(value.type, MapType):
-        return items_domain(ctx, value, "item")
-    return domain_of(ctx, as_immutable(value), scope, node) if flavour(value.type) == DICT else None
+    return (
+        items_domain(ctx, value, "item")
+        if isinstance(value.type, MapType) or flavour(value.type) == DICT
+        else None
+    )
 
 
 def compile_dict(
     ctx: Context, node: ast.Dict | ast.DictComp, scope: Scope, expected: FiniteType | None
 ) -> Expr:
-    """Compile a standalone dict to its sequence of pairs, which can later build or update a map."""
-    if isinstance(node, ast.Dict) and not node.keys:
-        return Literal((), type=SeqType(NOTHING, None, DICT), at=ctx.at(node))
-    qualifiers, key, value = compile_pairs(ctx, node, scope, expected_map_type(expected))
-    ctx.require_immutable(value, ctx.at(node))
-    pair = MakeTuple((key, value), type=TupleType((key.type, value.type)), at=ctx.at(node))
-    items = collect(ctx, Domain(qualifiers, pair, ordered=True), SeqType, node)
-    return evolve(items, type=with_flavour(items.type, DICT))
+    """Compile a dict display or comprehension. `checker.compiler.dicts` describes the result."""
+    hint = expected_map_type(expected)
+    if isinstance(node, ast.DictComp) or (node.keys and None not in node.keys):
+        return _dict_of(ctx, node, scope, hint)
+    result: Expr = dicts.EMPTY
+    for key, value in zip(node.keys, node.values, strict=True):
+        if key is not None:
+            result = dicts.put(
+                ctx, result, ctx.expr(key, scope), ctx.expr(value, scope, hint and hint.value), node
+            )
+            continue
+        part = None if is_lazy(ctx, value, scope) else ctx.downcast(ctx.expr(value, scope), scope)
+        is_kept = (
+            part is not None
+            and flavour(part.type) == DICT
+            and (part.type == hint or not isinstance(part.type, MapType))
+        )
+        if part is None or not is_kept:
+            part = _dict_of(ctx, value, scope, hint)
+        result = part if result is dicts.EMPTY else dicts.merge(ctx, result, part, node)
+    return result
+
+
+def compile_dict_call(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `dict()`, `dict(other)` or `dict(pairs)`."""
+    check_arguments(ctx, node, 0, 1)
+    return compile_dict(
+        ctx, ast.copy_location(ast.Dict([None] * len(node.args), node.args), node), scope, expected
+    )
+
+
+def compile_from_keys(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `dict.fromkeys(keys, value)`."""
+    check_arguments(ctx, node, 1, 2)
+    value = ctx.expr(node.args[1], scope) if len(node.args) > 1 else build.NONE
+    ctx.require_immutable(value, ctx.at(node))  # every key would have the same object
+    return ctx.template(
+        "{key: value for key in keys}", node, keys=compile_collection(ctx, node.args[0], scope), value=value
+    )
+
+
+def _dict_of(ctx: Context, node: ast.expr, scope: Scope, hint: MapType | None) -> Expr:
+    """Compile a dict, a map or an iterable of pairs to a new dict."""
+    values = None if hint is None else MapType(hint.key, build.present_type(hint))
+    qualifiers, key, value = compile_pairs(ctx, node, scope, values)
+    ctx.require_immutable(key, ctx.at(node))
+    pair = build.make_tuple([key, ctx.require_reusable(value, ctx.at(node))])
+    pairs = collect(ctx, Domain(qualifiers, pair, ordered=True), SeqType, node)
+    loops = [clause for clause in qualifiers if isinstance(clause, For)]
+    if len(loops) == 1 and _has_distinct_keys(loops[0], key):
+        return dicts.from_pairs(pairs, disorder(pairs.type))
+    return dicts.deduplicate(ctx, pairs, node)
+
+
+def _has_distinct_keys(loop: For, key: Expr) -> bool:
+    domain = loop.domain
+    if isinstance(domain, MakeSeq) and isinstance(key, Item):
+        keys = [build.tuple_item(pair, 0) for pair in domain.items if isinstance(pair, MakeTuple | Literal)]
+        literals = {part.value for part in keys if isinstance(part, Literal)}
+        return key == build.tuple_item(Local(loop.name, type=key.tuple.type), 0) and len(domain.items) in (
+            1,
+            len(literals),
+        )
+    is_variable = isinstance(key, Local) and key.name == loop.name
+    return is_variable and (isinstance(domain, Range) or not isinstance(domain.type, SeqType))
 
 
 def _unpacked_pairs(
@@ -210,18 +278,14 @@ def _unpacked_pairs(
         pair = MakeTuple((pair_key, pair_value), type=TupleType((pair_key.type, pair_value.type)))
         parts.append(collect(ctx, Domain(qualifiers, pair, ordered=True), SeqType, value))
     iteration = domain_of(ctx, concatenate(ctx, parts, node), scope, node, "pair")
-    return iteration.qualifiers, tuple_item(iteration.item, 0), tuple_item(iteration.item, 1)
-
-
-def _apply_hint(value: Expr, hint: FiniteType | None) -> Expr:
-    return value if hint is None else build.try_coerce(value, hint) or value
+    return iteration.qualifiers, build.tuple_item(iteration.item, 0), build.tuple_item(iteration.item, 1)
 
 
 def _display_pairs(
     ctx: Context, node: ast.Dict, scope: Scope, key_hint: FiniteType | None, value_hint: FiniteType | None
 ) -> tuple[tuple[Qualifier, ...], Expr, Expr]:
     keys = [scope.narrow(ctx.expr(key, scope, key_hint)) for key in node.keys if key is not None]
-    values = [_apply_hint(scope.narrow(ctx.expr(v, scope, value_hint)), value_hint) for v in node.values]
+    values = [apply_hint(scope.narrow(ctx.expr(v, scope, value_hint)), value_hint) for v in node.values]
     at = ctx.at(node)
     type_ = TupleType((ctx.join([k.type for k in keys], at), ctx.join([v.type for v in values], at)))
     entries = [
@@ -305,7 +369,8 @@ def compile_bag(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType
     )
     hint = matches[0].item if len(matches) == 1 else None
     iteration = compile_domain(ctx, arguments.positional[0], scope, expected=hint)
-    item = _apply_hint(iteration.item, hint)
+    item = apply_hint(iteration.item, hint)
+    _require_storable(ctx, item, node)
     return Comprehension(iteration.qualifiers, item, type=BagType(item.type, None, None), at=at)
 
 

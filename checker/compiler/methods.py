@@ -8,13 +8,24 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.compiler import build
+from checker.compiler import build, dicts
 from checker.compiler.builtins import compile_as_set
 from checker.compiler.comparisons import build_equality
 from checker.compiler.context import Context
-from checker.compiler.errors import subset_error, unknown_method
-from checker.compiler.expressions import compile_key
-from checker.compiler.flavours import ITEMS, ITERATOR, MUTABLE, RANGE, VIEW, require_flavour, with_flavour
+from checker.compiler.errors import order_error, subset_error, unknown_method
+from checker.compiler.flavours import (
+    DICT,
+    ITEMS,
+    ITERATOR,
+    MUTABLE,
+    RANGE,
+    UNORDERED,
+    VIEW,
+    flavour,
+    is_unordered,
+    require_flavour,
+    with_flavour,
+)
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -38,9 +49,12 @@ from checker.compiler.ir.nodes import (
 from checker.compiler.ir.typing import options
 from checker.compiler.iteration import collect, compile_domain
 from checker.compiler.maps import compile_put, compile_update
+from checker.compiler.mutations import MUTATORS, kind_of
 from checker.compiler.operators import build_set_operation
+from checker.compiler.reads import convert_key
 from checker.compiler.scope import Scope
 from checker.compiler.sequences import check_arguments
+from checker.compiler.strings import has_strings
 from checker.compiler.targets import as_sequence
 from checker.lang.types import (
     NOTHING,
@@ -66,12 +80,43 @@ def compile_method(
     """Compile a method call on a built-in collection."""
     if owner.type == NOTHING:
         return owner
-    handler = METHODS.get((type(owner.type), function.attr))
-    require_flavour(owner.type, ctx.at(node), MUTABLE, RANGE)
+    handler = find_method(owner.type, function.attr)
+    require_flavour(
+        owner.type, ctx.at(node), MUTABLE, RANGE, DICT, UNORDERED, *[VIEW] * (function.attr == "isdisjoint")
+    )
     if handler is None:
-        candidates = [name for type_, name in METHODS if any(type(k) is type_ for k in options(owner.type))]
+        classes = [dict if flavour(option) == DICT else type(option) for option in options(owner.type)]
+        candidates = [
+            name for cls, name in (*METHODS, *MUTATORS) if cls in classes or cls is kind_of(owner.type)
+        ]
         raise unknown_method(function.attr, owner.type, candidates, ctx.at(function))
     return handler(ctx, owner, node, scope, expected)
+
+
+def find_method(type_: FiniteType, name: str) -> Method | None:
+    """Return the handler for a method that does not change its collection, or None."""
+    if name == "copy" and isinstance(type_, SeqType) and flavour(type_) not in (MUTABLE, DICT):
+        return None
+    return METHODS.get((dict if flavour(type_) == DICT else type(type_), name))
+
+
+# -- dicts ----------------------------------------------------------------------------------------
+
+
+def _get_or_default(
+    ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None
+) -> Expr:
+    check_arguments(ctx, node, 1, 2)
+    key_type, value_type = dicts.key_and_value_types(owner.type)
+    key = ctx.expr(node.args[0], scope, key_type)
+    default = ctx.expr(node.args[1], scope, value_type) if len(node.args) > 1 else build.NONE
+    return dicts.get(ctx, owner, key, default, node)
+
+
+def _key_view(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    check_arguments(ctx, node, 0, 0)
+    keys = dicts.keys(ctx, owner, node)
+    return evolve(keys, type=with_flavour(keys.type, VIEW))
 
 
 # -- maps -----------------------------------------------------------------------------------------
@@ -90,7 +135,11 @@ def _get(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: Fini
         def lookup(option: Expr) -> Expr:
             coerced = build.try_coerce(option, type_.key)
             if coerced is None:
-                return default
+                return (
+                    ctx.template("m[key] if key in m else default", node, m=map_, key=option, default=default)
+                    if build.overlap(option.type, type_.key) or has_strings(option)
+                    else default
+                )
             is_present = Member(coerced, map_, type=BOOL, at=at)
             return build.conditional(is_present, Get(map_, coerced, type=type_.value, at=at), default, at)
 
@@ -106,7 +155,13 @@ def _get(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: Fini
 def _set(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
     check_arguments(ctx, node, 2, 2)
     assert isinstance(owner.type, MapType)
-    return compile_put(ctx, owner, compile_key(ctx, node.args[0], owner.type.key, scope), node.args[1], scope)
+    return compile_put(
+        ctx,
+        owner,
+        convert_key(ctx, ctx.expr(node.args[0], scope, owner.type.key), owner.type.key, scope, node.args[0]),
+        node.args[1],
+        scope,
+    )
 
 
 def _update(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
@@ -132,7 +187,7 @@ def _map(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: Fini
         hint = (
             next((k.value for k in options(expected) if isinstance(k, MapType)), None) if expected else None
         )
-        inner = scope.forbid_walrus()
+        inner = scope.forbid_walrus().nested()
 
         def apply_lambda(local: Expr) -> Expr:
             lambda_scope = inner.bind(name, local)
@@ -259,6 +314,15 @@ def _count(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: Fi
     return ctx.share(ctx.expr(node.args[0], scope, type_), "value", count_matches)
 
 
+def _index(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `s.index(x)`."""
+    check_arguments(ctx, node, 1, 1)
+    if is_unordered(owner.type):
+        raise order_error(ctx.at(node))
+    value = ctx.expr(node.args[0], scope)
+    return ctx.template("min(i for i, item in enumerate(xs) if item == x)", node, xs=owner, x=value)
+
+
 METHODS: dict[tuple[type[Any], str], Method] = {
     (MapType, "get"): _get,
     (MapType, "set"): _set,
@@ -285,5 +349,13 @@ METHODS: dict[tuple[type[Any], str], Method] = {
     (SetType, "copy"): _copy,
     (SeqType, "count"): _count,
     (TupleType, "count"): _count,
+    (SeqType, "index"): _index,
+    (TupleType, "index"): _index,
+    (SeqType, "copy"): _copy,
+    (dict, "get"): _get_or_default,
+    (dict, "keys"): _key_view,
+    (dict, "values"): _view,
+    (dict, "items"): _view,
+    (dict, "copy"): _copy,
 }
 """The handler for each supported method, keyed by the receiver's type class and the method name."""

@@ -3,17 +3,30 @@
 from __future__ import annotations
 
 import ast
+import operator
 from collections.abc import Callable
 from typing import Any
 
 from attrs import evolve
 
-from checker.compiler import build
-from checker.compiler.comparisons import build_membership, unify_operands
+from checker.compiler import build, dicts, strings
+from checker.compiler.comparisons import build_membership, check_comparable, unify_operands
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error
-from checker.compiler.flavours import MUTABLE, PLAIN, flavour, require_flavour, with_flavour
+from checker.compiler.flavours import (
+    DICT,
+    MUTABLE,
+    PLAIN,
+    UNORDERED,
+    VIEW,
+    changeable_classes,
+    disorder,
+    flavour,
+    require_flavour,
+    strongest_mark,
+    with_flavour,
+)
 from checker.compiler.ir.nodes import (
     INT,
     Arithmetic,
@@ -29,9 +42,9 @@ from checker.compiler.ir.nodes import (
     SetOperation,
     Where,
 )
-from checker.compiler.ir.typing import is_subtype
+from checker.compiler.ir.typing import is_string, is_subtype
 from checker.compiler.scope import Scope
-from checker.compiler.targets import as_sequence, tuple_item
+from checker.compiler.targets import as_sequence, as_tuple
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -62,13 +75,17 @@ _SET_OPERATORS: dict[type[ast.operator], str] = {
 
 def compile_binary(ctx: Context, node: ast.BinOp, scope: Scope, expected: FiniteType | None) -> Expr:
     """Compile a binary operation, dispatching on the operand types."""
-    left = scope.narrow(ctx.expr(node.left, scope, expected))
+    left = as_tuple(ctx, ctx.downcast(ctx.expr(node.left, scope, expected), scope))
     hint = (
         left.type
         if not isinstance(left.type, TupleType | IntType) and not _is_empty_literal(left)
         else expected
     )
-    right = scope.narrow(ctx.expr(node.right, scope, hint))
+    right = as_tuple(ctx, ctx.downcast(ctx.expr(node.right, scope, hint), scope))
+    if is_string(left.type) and is_string(right.type) and isinstance(node.op, ast.Add):
+        return strings.tabulate(ctx, [left, right], operator.add, node)
+    if flavour(left.type) == flavour(right.type) == DICT and isinstance(node.op, ast.BitOr):
+        return dicts.merge(ctx, left, right, node)
     if isinstance(node.op, ast.Mult):
         for sequence, times in ((left, right), (right, left)):
             if isinstance(sequence.type, SeqType | TupleType) and isinstance(times.type, IntType):
@@ -119,11 +136,16 @@ def _arithmetic(ctx: Context, node: ast.BinOp, left: Expr, right: Expr, scope: S
 
 def _sets(ctx: Context, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:
     symbol: Any = _SET_OPERATORS.get(type(node.op))
-    return None if symbol is None else build_set_operation(ctx, symbol, left, right, node)
+    if symbol is None:
+        return None
+    result = build_set_operation(ctx, symbol, left, right, node)
+    has_view = VIEW in (flavour(left.type), flavour(right.type))
+    return evolve(result, type=with_flavour(result.type, MUTABLE)) if has_view else result
 
 
 def build_set_operation(ctx: Context, symbol: Any, left: Expr, right: Expr, node: Any) -> Expr:
     """Build a set operation. An intersection or difference keeps the type of the left operand."""
+    check_comparable(left.type, right.type, ctx.at(node))
     if symbol in ("-", "&"):
         if is_subtype(right.type, left.type):
             return SetOperation(symbol, left, build.coerce(right, left.type), type=left.type, at=ctx.at(node))
@@ -159,7 +181,7 @@ def concatenate(ctx: Context, parts: list[Expr], node: Any) -> Expr:
 
             def append_items(value: Expr) -> Expr:
                 assert isinstance(value.type, TupleType)
-                values = [tuple_item(value, index) for index in range(len(value.type.items))]
+                values = [build.tuple_item(value, index) for index in range(len(value.type.items))]
                 return build_tuple([*done, *values], others)
 
             return (
@@ -170,13 +192,18 @@ def concatenate(ctx: Context, parts: list[Expr], node: Any) -> Expr:
     sequences = [as_sequence(part) for part in parts]
     if isinstance(node, ast.BinOp) and {flavour(part.type) for part in sequences} != {MUTABLE}:
         for part in sequences:
-            ctx.require_immutable(part, at)
+            require_flavour(part.type, at, UNORDERED)
     items = [part.type.item for part in sequences if isinstance(part.type, SeqType)]
     limits = {part.type.limit for part in sequences if isinstance(part.type, SeqType)}
     type_ = SeqType(ctx.join(items, at), limits.pop() if len(limits) == 1 else None)
     result_type = next((p.type for p in sequences if p.type == type_ and flavour(p.type) == PLAIN), type_)
     if isinstance(node, ast.BinOp) and any(flavour(part.type) == MUTABLE for part in sequences):
         result_type = evolve(type_, text=MUTABLE)
+    if changeable_classes(type_.item):
+        result_type = evolve(result_type, item=type_.item)
+    result_type = with_flavour(
+        result_type, flavour(result_type), strongest_mark(*(p.type for p in sequences))
+    )
     return Concat(tuple(build.coerce(part, result_type) for part in sequences), type=result_type, at=at)
 
 
@@ -200,7 +227,7 @@ def _repeat(ctx: Context, node: ast.BinOp, operand: Expr, times: Expr) -> Expr:
         assert isinstance(sequence.type, SeqType)
         element = Local(ctx.names.fresh("item"), type=sequence.type.item, at=at)
         qualifiers = (For(ctx.names.fresh("turn"), repetitions), For(element.name, sequence))
-        type_ = SeqType(element.type, None, flavour(sequence.type))
+        type_ = SeqType(element.type, None, flavour(sequence.type) + disorder(sequence.type))
         return Comprehension(qualifiers, element, type=type_, at=at)
 
     return ctx.share(as_sequence(operand), "part", repeat)

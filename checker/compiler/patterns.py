@@ -6,21 +6,27 @@ import ast
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from checker.compiler import build
 from checker.compiler.blocks import Flow
 from checker.compiler.comparisons import build_equality
 from checker.compiler.conditions import Condition, compile_condition, is_instance_type, narrow_options
 from checker.compiler.context import Context
+from checker.compiler.control_flow import used_names
+from checker.compiler.edits import Edit
 from checker.compiler.errors import subset_error
-from checker.compiler.flavours import MIXED, MUTABLE, RANGE, require_flavour, with_flavour
+from checker.compiler.flavours import MIXED, MUTABLE, RANGE, changeable_classes, require_flavour, with_flavour
+from checker.compiler.heap import Place, Ref, Source, Step
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
+    As,
     Equal,
     Expr,
+    Field,
     Index,
+    Item,
     Length,
     Less,
     Literal,
@@ -29,9 +35,10 @@ from checker.compiler.ir.nodes import (
     Slice,
     Stuck,
 )
-from checker.compiler.ir.typing import options
+from checker.compiler.ir.traversal import operands
+from checker.compiler.ir.typing import is_named_tuple, options
 from checker.compiler.join_points import Branch, compile_branches
-from checker.compiler.records import build_field_access
+from checker.compiler.reads import build_field_access
 from checker.compiler.scope import (
     Facts,
     Scope,
@@ -40,10 +47,11 @@ from checker.compiler.scope import (
     disjoin_facts,
     is_contradictory,
 )
+from checker.compiler.sharing import inner_classes
 from checker.compiler.sources import MISSING
 from checker.compiler.statements import build_branch
-from checker.compiler.targets import as_sequence, tuple_item
-from checker.lang.types import NOTHING, EnumType, NoneType, SeqType, TupleType, UnionType
+from checker.compiler.targets import as_sequence
+from checker.lang.types import NOTHING, EnumType, NoneType, RecordType, SeqType, TupleType, UnionType
 
 
 @frozen
@@ -59,6 +67,12 @@ class CompiledPattern:
 def compile_match(ctx: Context, node: ast.Match, scope: Scope, flow: Flow) -> Expr:
     """Compile a `match` statement and its continuation."""
     subject = ctx.expr(node.subject, scope)
+    if changeable_classes(subject.type):
+        edit = Edit(ctx, scope, node, flow.live | used_names([node]))
+        reference = edit.evaluate(node.subject, subject, "subject")
+        assert isinstance(reference, Ref)
+        value = edit.let("subject", edit.read(reference))
+        return edit.finish(lambda scope: _cases(ctx, node, value, scope.commit_walrus(), flow, reference))
     scope = scope.commit_walrus()
     items = list(subject.items) if isinstance(subject, MakeTuple) else [subject]
     temporaries: list[tuple[str, Expr]] = []
@@ -81,7 +95,47 @@ def compile_match(ctx: Context, node: ast.Match, scope: Scope, flow: Flow) -> Ex
     return result
 
 
-def _cases(ctx: Context, node: ast.Match, subject: Expr, scope: Scope, flow: Flow) -> Expr:
+def _branch(
+    ctx: Context,
+    case: ast.match_case,
+    pattern: CompiledPattern,
+    subject: Expr,
+    reference: Ref | None,
+    scope: Scope,
+) -> Branch:
+    """Return the branch for a case. A name that captures a mutable part of the subject becomes a reference to it."""
+    names = []
+    for name, value in pattern.names:
+        steps = _steps_to(value, subject)
+        if not changeable_classes(value.type):
+            names.append((name, value))
+        elif reference is not None and steps is not None:
+            scope = scope.bind(name, Ref(reference.place.at(*steps), reference.optional and not steps))
+        else:
+            place = Place(scope.unused_cell(name))
+            is_shared = reference is not None and (not isinstance(value, Slice) or inner_classes(value.type))
+            sources = [Source((), reference.place)] if reference is not None and is_shared else []
+            scope = evolve(
+                scope.bind(place.cell, value).bind(name, Ref(place)), heap=scope.heap.fill(place, sources)
+            )
+            names.append((place.cell, value))
+    return Branch(case.body, scope, tuple(names))
+
+
+def _steps_to(part: Expr, subject: Expr) -> tuple[Step, ...] | None:
+    if part == subject:
+        return ()
+    if not isinstance(part, As | Field | Item):
+        return None
+    steps = _steps_to(next(operands(part)), subject)
+    if steps is None or isinstance(part, As):
+        return steps
+    return *steps, part.name if isinstance(part, Field) else build.number(part.position)
+
+
+def _cases(
+    ctx: Context, node: ast.Match, subject: Expr, scope: Scope, flow: Flow, reference: Ref | None = None
+) -> Expr:
     tests: list[Condition] = []
     arms: list[Branch] = []
     remaining = scope
@@ -91,7 +145,7 @@ def _cases(ctx: Context, node: ast.Match, subject: Expr, scope: Scope, flow: Flo
         if case.guard is not None and pattern.test != build.FALSE:
             test = _add_guard(ctx, case.guard, pattern, remaining)
         tests.append(test)
-        arms.append(Branch(case.body, remaining.assume(test.if_true), pattern.names))
+        arms.append(_branch(ctx, case, pattern, subject, reference, remaining.assume(test.if_true)))
         remaining = remaining.assume(test.if_false)
         if test.value == build.TRUE or is_contradictory(test.if_false):
             break
@@ -229,7 +283,7 @@ def _class(ctx: Context, node: ast.MatchClass, value: Expr, scope: Scope) -> Com
         return CompiledPattern(build.FALSE, type_test.if_true, type_test.if_false)
     inner = scope.assume(type_test.if_true)
     narrowed = inner.narrow(value)
-    if node.patterns and cls in (bool, int, tuple, frozenset):
+    if node.patterns and cls in (bool, int, str, tuple, list, set, frozenset, dict):
         return _with_subpatterns(ctx, [(node.patterns[0], narrowed)], type_test, inner)
     names = list(getattr(cls, "__match_args__", ()))[: len(node.patterns)] + list(node.kwd_attrs)
     if len(names) != len(node.patterns) + len(node.kwd_attrs):
@@ -269,19 +323,25 @@ def _with_subpatterns(
 def _sequence(ctx: Context, node: ast.MatchSequence, value: Expr, scope: Scope) -> CompiledPattern:
     for type_ in options(value.type):
         require_flavour(type_, ctx.at(node), MUTABLE, RANGE, MIXED)
-    type_test = narrow_options(ctx, value, scope, lambda type_: isinstance(type_, TupleType | SeqType), node)
+    type_test = narrow_options(
+        ctx, value, scope, lambda type_: isinstance(type_, TupleType | SeqType) or is_named_tuple(type_), node
+    )
     if type_test.value == build.FALSE:
         return CompiledPattern(build.FALSE, type_test.if_true, type_test.if_false)
     inner = scope.assume(type_test.if_true)
     narrowed = inner.narrow(value)
     if isinstance(narrowed.type, UnionType):
         raise _unsupported_pattern(ctx, node)
+    if isinstance(narrowed.type, RecordType):
+        narrowed = build.make_tuple(
+            [Field(narrowed, name, type=type_) for name, type_ in narrowed.type.fields]
+        )
     count = len(node.patterns)
     star = next((i for i, part in enumerate(node.patterns) if isinstance(part, ast.MatchStar)), None)
     if isinstance(narrowed.type, TupleType) and star is None:
         if len(narrowed.type.items) != count:
             return CompiledPattern(build.FALSE)
-        parts = [(part, tuple_item(narrowed, index)) for index, part in enumerate(node.patterns)]
+        parts = [(part, build.tuple_item(narrowed, index)) for index, part in enumerate(node.patterns)]
         return _with_subpatterns(ctx, parts, type_test, inner)
     parts, length = _destructure_sequence(ctx, node, narrowed, star)
     test = build.conjunction([type_test.value, length], ctx.at(node))

@@ -1,62 +1,36 @@
-"""Compiles field access, and the construction, update and extension of records."""
+"""Compiles the construction, update and extension of records."""
 
 from __future__ import annotations
 
 import ast
+import dataclasses
 import inspect
+from collections.abc import Callable, Collection
 from typing import Any
 
 import attrs
-from attrs import NOTHING as NO_DEFAULT
 from attrs import frozen
 
+from checker.compiler import build
+from checker.compiler.constants import parts_of
 from checker.compiler.context import Context
-from checker.compiler.errors import subset_error, unknown_field
-from checker.compiler.ir.nodes import As, Expr, Field, MakeRecord, Stuck, Update
+from checker.compiler.control_flow import used_names
+from checker.compiler.errors import aliasing_error, subset_error, unknown_field
+from checker.compiler.flavours import MUTABLE, changeable_classes, flavour, with_flavour
+from checker.compiler.heap import Step
+from checker.compiler.ir.nodes import Expr, Field, Literal, MakeRecord, Stuck, Update
 from checker.compiler.ir.typing import options
 from checker.compiler.scope import Scope
+from checker.compiler.sharing import sources_of
+from checker.compiler.sources import Source
+from checker.compiler.type_table import is_hand_written
 from checker.lang.hints import Place, durability
+from checker.lang.introspection import is_plain_class, is_record_class, signature
+from checker.lang.plain import Text, field_names, is_mutable, python_class, record_class
 from checker.lang.records import combined
-from checker.lang.types import NOTHING, FiniteType, RecordType, UnionType
-
-
-def build_field_access(ctx: Context, value: Expr, name: str, scope: Scope, node: Any) -> Expr:
-    """Build `value.name`. For a union, evaluation fails if the value's actual type has no such field."""
-    types = scope.possible_options(value)
-    if not isinstance(value.type, UnionType):
-        return _field(ctx, value, name, node)
-    with_field = [type_ for type_ in types if isinstance(type_, RecordType) and name in dict(type_.fields)]
-    if not types:
-        return scope.narrow(value)
-    if not with_field:
-        raise _unknown_field_error(ctx, value.type, types, name, node)
-    if len(types) == 1:
-        return _field(ctx, As(value, type=types[0], at=value.at), name, node)
-    return ctx.share(
-        value,
-        "record",
-        lambda reference: ctx.split_cases(
-            reference, tuple(with_field), lambda option: _field(ctx, option, name, node)
-        ),
-    )
-
-
-def _field(ctx: Context, value: Expr, name: str, node: Any) -> Expr:
-    if value.type == NOTHING:
-        return value
-    if isinstance(value.type, RecordType):
-        type_ = dict(value.type.fields).get(name)
-        if type_ is not None:
-            return Field(value, name, type=type_, at=ctx.at(node))
-    raise _unknown_field_error(ctx, value.type, options(value.type), name, node)
-
-
-def _unknown_field_error(
-    ctx: Context, type_: FiniteType, types: tuple[FiniteType, ...], name: str, node: Any
-) -> Exception:
-    candidates = [field for option in types if isinstance(option, RecordType) for field, _ in option.fields]
-    return unknown_field(name, str(type_), candidates, ctx.at(node))
-
+from checker.lang.shared import NO_DEFAULT, Shared, default_of, initial_value
+from checker.lang.type_parts import direct_parts
+from checker.lang.types import NOTHING, FiniteType, MapType, RecordType, SetType
 
 # -- construction ---------------------------------------------------------------------------------
 
@@ -77,8 +51,8 @@ class CallArguments:
             raise subset_error(
                 "subset/arguments",
                 "arguments are unpacked with `*` or `**`",
-                "Arguments must be matched to parameters at compile time.",
-                "Pass each argument explicitly.",
+                "Arguments must be matched to parameters at compile time, so their number and names must be known.",
+                "Pass each argument explicitly, or unpack a tuple of fixed length or the function's own **keywords.",
                 ctx.at(star or double_star),
             )
         return cls(tuple(node.args), {k.arg: k.value for k in node.keywords if k.arg is not None})
@@ -91,30 +65,141 @@ def compile_constructor(
 
     Type arguments come from the expected type, from the call (`Packet[N, M](...)`), or from the field values.
     """
-    ctx.unit.types.check_record(cls)
-    type_ = _expected_record_type(cls, expected) or _declared_record_type(ctx, cls, hint, node)
+    frozen_class = cls if attrs.has(cls) else record_class(cls)
+    ctx.unit.types.check_record(frozen_class)
+    if is_hand_written(cls, "__init__") or is_hand_written(cls, "__post_init__"):
+        return _run_constructor(ctx, cls, node, scope)
+    type_ = _expected_record_type(frozen_class, expected) if attrs.has(cls) and not ctx.unit.guessed else None
+    type_ = type_ or ctx.unit.records.get(frozen_class) or _expected_generic(ctx, frozen_class, expected)
+    type_ = type_ or _declared_record_type(ctx, cls, hint, node)
     arguments = _bind_fields(ctx, cls, CallArguments.of(ctx, node), node)
     values = []
-    for attribute in attrs.fields(cls):
-        field = (
-            dict(type_.fields)[attribute.name]
-            if type_ is not None
-            else _fixed_field_type(ctx, cls, attribute)
-        )
-        argument = arguments.get(attribute.alias or attribute.name)
-        if argument is None:
-            values.append(default_of_field(ctx, attribute, field, node))
-        elif field is None:
-            values.append(ctx.expr(argument, scope))
+    for name in field_names(cls):
+        if type_ is not None:
+            field = dict(type_.fields)[name]
         else:
-            values.append(ctx.compile_as(argument, scope, field))
+            field = ctx.unit.field_type(cls, name) if attrs.has(cls) else None
+        argument = arguments.get(name)
+        values.append(
+            default_of_field(ctx, cls, name, field, node)
+            if argument is None
+            else _field_value(ctx, argument, field, scope)
+        )
+    ctx.built[node] = [((name,), argument) for name, argument in arguments.items()]
     if type_ is None:
-        names = [attribute.name for attribute in attrs.fields(cls)]
-        types = [value.type for value in values]
-        inferred = ctx.unit.types.intern(RecordType(cls, tuple(zip(names, types, strict=True))))
-        assert isinstance(inferred, RecordType)
-        type_ = inferred
-    return MakeRecord(tuple(values), type=type_, at=ctx.at(node))
+        return ctx.unit.make_record(frozen_class, values, ctx.at(node))
+    return MakeRecord(tuple(values), type=ctx.unit.types.intern(type_), at=ctx.at(node))
+
+
+def _expected_generic(ctx: Context, cls: type[Any], expected: FiniteType | None) -> RecordType | None:
+    return _expected_record_type(cls, expected) if getattr(python_class(cls), "__parameters__", ()) else None
+
+
+def _field_value(ctx: Context, node: ast.expr, type_: FiniteType | None, scope: Scope) -> Expr:
+    """Compile the value for a field. As in `freeze`, a set takes a frozenset, and a Map takes a new dict."""
+    value = ctx.require_reusable(ctx.expr(node, scope, type_), ctx.at(node))
+    if type_ is None:
+        return value
+    if (
+        isinstance(type_, SetType)
+        and type_.mutable
+        and isinstance(value.type, SetType)
+        and not flavour(value.type)
+    ):
+        value = attrs.evolve(value, type=with_flavour(value.type, MUTABLE))
+        ctx.sealed.add(node)
+    is_map = isinstance(type_, MapType) and not changeable_classes(type_)
+    if is_map and isinstance(node, ast.Dict | ast.DictComp) and ctx.unit.plain and not ctx.unit.exclusive:
+        value = build.cast(value, type_) or value
+    return ctx.coerce(value, scope, type_, ctx.at(node))
+
+
+def _run_constructor(ctx: Context, cls: type[Any], node: ast.Call, scope: Scope) -> Expr:
+    """Compile a call of a hand-written constructor. With constant arguments it runs now."""
+    arguments = CallArguments.of(ctx, node)
+    nodes = [*arguments.positional, *arguments.keywords.values()]
+    values = [ctx.require_reusable(ctx.expr(part, scope), ctx.at(part)) for part in nodes]
+    count = len(arguments.positional)
+    constants = [
+        value.value for value in values if isinstance(value, Literal) and not direct_parts(value.type)
+    ]
+    if len(constants) == len(values):
+        given = [value.value if isinstance(value, Text) else value for value in constants]
+        ctx.built[node] = []
+        return _new_constant(
+            ctx,
+            lambda: cls(*given[:count], **dict(zip(arguments.keywords, given[count:], strict=True))),
+            None,
+            node,
+        )
+    owner = next(base for base in cls.__mro__ if "__init__" in vars(base))
+    is_simple = is_hand_written(cls, "__init__") and not is_hand_written(cls, "__post_init__")
+    source = ctx.unit.source(vars(owner)["__init__"], owner, ctx.at(node)) if is_simple else None
+    fields = None if source is None else _assigned_fields(source)
+    if source is None or fields is None or not fields.keys() <= set(field_names(cls)):
+        raise subset_error(
+            "subset/record",
+            f"the constructor of `{cls.__name__}` does more than assign its fields",
+            "The compiler can run such a constructor only if its arguments are literals.",
+            "Write only lines such as self.term = term in __init__, or make the class a dataclass.",
+            ctx.at(node),
+        )
+    inner = Context(ctx.unit, source, None, ctx.names)
+    frozen_class = record_class(cls)
+    types = dict(ctx.unit.records[frozen_class].fields) if frozen_class in ctx.unit.records else {}
+
+    def assign(shared: list[Expr]) -> Expr:
+        bound = signature(source.function).bind(
+            None, *shared[:count], **dict(zip(arguments.keywords, shared[count:], strict=True))
+        )
+        bound.apply_defaults()
+        given = {name: value if isinstance(value, Expr) else _new_constant(ctx, lambda value=value: value, None, node) for name, value in bound.arguments.items()}  # type: ignore[misc]  # fmt: skip
+        parts = [
+            _field_value(inner, fields[name], types.get(name), Scope(given))
+            if name in fields
+            else default_of_field(ctx, cls, name, types.get(name), node)
+            for name in field_names(cls)
+        ]
+        is_new = not any(sources_of(inner, part, Scope({})) for part in fields.values())
+        if is_new:
+            ctx.built[node] = []
+        else:
+            ctx.borrowing[node] = None
+        return ctx.unit.make_record(frozen_class, parts, ctx.at(node))
+
+    return ctx.share_all(values, assign)
+
+
+def _assigned_fields(source: Source) -> dict[str, ast.expr] | None:
+    """Return the value of each field if a constructor only assigns fields, once each and without reading any."""
+    receiver, fields = source.node.args.args[0].arg, {}
+    for statement in source.node.body[bool(ast.get_docstring(source.node)) :]:
+        match statement:
+            case ast.Assign([ast.Attribute(ast.Name(owner), name)], value) | ast.AnnAssign(
+                ast.Attribute(ast.Name(owner), name), _, ast.expr() as value
+            ) if owner == receiver and name not in fields and receiver not in used_names([value]):
+                fields[name] = value
+            case _:
+                return None
+    return fields
+
+
+def _new_constant(ctx: Context, make: Callable[[], Any], type_: FiniteType | None, node: ast.Call) -> Expr:
+    """Build the value that `make` returns. It must return new objects each time."""
+    try:
+        first, second = make(), make()
+    except Exception:  # CPython reports it, if the call is ever reached
+        return build.coerce(ctx.stuck("the constructor raises an exception", node), type_ or NOTHING)
+    parts = [part for value in (first, second) for part in parts_of(value)]
+    objects = [id(part) for part in parts if isinstance(part, list | set | dict) or _is_mutable_record(part)]
+    if len(set(objects)) < len(objects):
+        raise aliasing_error("this gives the record a mutable default that other objects share", ctx.at(node))
+    value = ctx.literal(first, node, type_)
+    return value if type_ is None else ctx.store(value, type_, node)
+
+
+def _is_mutable_record(value: Any) -> bool:
+    return is_plain_class(type(value)) and is_mutable(RecordType(record_class(type(value)), ()))
 
 
 def _expected_record_type(cls: type[Any], expected: FiniteType | None) -> RecordType | None:
@@ -133,49 +218,55 @@ def _declared_record_type(ctx: Context, cls: type[Any], hint: Any, node: ast.Cal
     return resolved if isinstance(resolved, RecordType) else None
 
 
-def _fixed_field_type(ctx: Context, cls: type[Any], attribute: Any) -> FiniteType | None:
-    """Return the type of a field of a generic record, or None if it depends on a type parameter."""
-    return ctx.unit.field_type(cls, attribute.name)
+def _parameters(cls: type[Any]) -> tuple[dict[str, str], list[str]]:
+    """Return the field for each parameter of a generated constructor, and the parameters that may be positional."""
+    if attrs.has(cls):
+        fields = attrs.fields(cls)
+        return {a.alias or a.name: a.name for a in fields}, [
+            a.alias or a.name for a in fields if not a.kw_only
+        ]
+    if cls.__init__ is Shared.__init__:
+        return {name: name for name in field_names(cls)}, []
+    parameters = signature(cls).parameters.values()
+    return {p.name: p.name for p in parameters}, [p.name for p in parameters if p.kind is not p.KEYWORD_ONLY]
 
 
 def _bind_fields(
     ctx: Context, cls: type[Any], arguments: CallArguments, node: ast.Call
 ) -> dict[str, ast.expr]:
     """Match the arguments of a constructor call to field names."""
-    fields = list(attrs.fields(cls))
-    positional = [a.alias or a.name for a in fields if not a.kw_only]
-    field_names = [a.alias or a.name for a in fields]
+    fields, positional = _parameters(cls)
     if len(arguments.positional) > len(positional):
         raise subset_error(
             "subset/arguments",
             f"`{cls.__name__}` takes {len(positional)} arguments, but {len(arguments.positional)} were given",
             "A record has one value for each field.",
-            f"Its fields are: {', '.join(field_names)}.",
+            f"Its fields are: {', '.join(fields)}.",
             ctx.at(node),
         )
-    by_field = dict(zip(positional, arguments.positional, strict=False))
+    by_parameter = dict(zip(positional, arguments.positional, strict=False))
     for name, value in arguments.keywords.items():
-        if name not in field_names:
-            raise unknown_field(name, cls.__name__, field_names, ctx.at(value))
-        by_field[name] = value
-    return by_field
+        if name not in fields or name in by_parameter:
+            raise unknown_field(name, cls.__name__, list(fields), ctx.at(value))
+        by_parameter[name] = value
+    return {fields[name]: value for name, value in by_parameter.items()}
 
 
-def default_of_field(ctx: Context, attribute: Any, type_: FiniteType | None, node: ast.Call) -> Expr:
+def default_of_field(
+    ctx: Context, cls: type[Any], name: str, type_: FiniteType | None, node: ast.Call
+) -> Expr:
     """Build the default value of a field that the call omits, or raise if there is none."""
-    default = attribute.default
-    if isinstance(default, attrs.Factory) and not default.takes_self:  # type: ignore[arg-type]
-        default = default.factory()
-    if default is NO_DEFAULT or isinstance(default, attrs.Factory):  # type: ignore[arg-type]
+    if issubclass(cls, Shared):
+        return _new_constant(ctx, lambda: initial_value(cls, name), type_, node)
+    if default_of(cls, name) is NO_DEFAULT:
         raise subset_error(
             "subset/arguments",
-            f"the field `{attribute.name}` is missing a value",
+            f"the field `{name}` is missing a value",
             "A record has one value for each field.",
-            f"Add {attribute.name}=... to the call.",
+            f"Add {name}=... to the call.",
             ctx.at(node),
         )
-    value = ctx.literal(default, node)
-    return value if type_ is None else ctx.coerce(value, Scope({}), type_, ctx.at(node))
+    return _new_constant(ctx, lambda: default_of(cls, name), type_, node)
 
 
 # -- update ---------------------------------------------------------------------------------------
@@ -193,26 +284,75 @@ def compile_evolve(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteT
             ctx.at(node),
         )
     record = ctx.expr(arguments.positional[0], scope)
-    return ctx.each_option(record, scope, lambda option: _evolve_record(ctx, option, arguments, scope))
+    return evolve_record(ctx, record, arguments.positional[0], node, scope)
 
 
-def _evolve_record(ctx: Context, record: Expr, arguments: CallArguments, scope: Scope) -> Expr:
-    if record.type == NOTHING:
-        return record
-    if not isinstance(record.type, RecordType):
-        if any(isinstance(type_, RecordType) for type_ in options(record.type)):  # pragma: no cover
-            return record
-        return Stuck("`evolve` is called on a value that is not a record", type=NOTHING, at=record.at)
-    fields = dict(record.type.fields)
-    names = {a.alias or a.name: a.name for a in attrs.fields(record.type.cls)}
-    changes = []
-    for name, value in arguments.keywords.items():
-        if name not in names:
-            raise unknown_field(name, str(record.type), list(names), ctx.at(value))
-        changes.append((names[name], ctx.compile_as(value, scope, fields[names[name]])))
-    if not changes:
-        return record
-    return Update(record, tuple(changes), type=record.type, at=record.at)
+def compile_replace(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
+    """Compile `dataclasses.replace(record, field=value, ...)`, which calls the constructor."""
+    result = compile_evolve(ctx, node, scope, expected)
+    for type_ in options(result.type):
+        cls = python_class(getattr(type_, "cls", object))
+        is_custom = is_hand_written(cls, "__init__") or is_hand_written(cls, "__post_init__")
+        if (
+            is_custom
+            or not dataclasses.is_dataclass(cls)
+            or _parameters(cls)[0].keys() != set(field_names(cls))
+        ):
+            raise subset_error("subset/record", f"`{type_}` is not a dataclass whose constructor only sets its fields",
+                               "`replace` calls the constructor.", "Write evolve(...).", ctx.at(node))  # fmt: skip
+    return result
+
+
+def evolve_record(ctx: Context, record: Expr, record_node: ast.expr, node: ast.Call, scope: Scope) -> Expr:
+    """Build a copy of a record in which the keywords of a call replace some fields."""
+    keywords, parts = CallArguments.of(ctx, node).keywords, []
+
+    def update(option: Expr) -> Expr:
+        type_ = option.type
+        if not isinstance(type_, RecordType):
+            return option if type_ == NOTHING else ctx.stuck("this is not a record", node)
+        fields, names = dict(type_.fields), {a.alias or a.name: a.name for a in attrs.fields(type_.cls)}
+        is_fixed = (
+            not ctx.unit.guessed
+            or ctx.unit.is_declared(type_)
+            or bool(getattr(python_class(type_.cls), "__parameters__", ()))
+        )
+        changes = {}
+        for name, value in keywords.items():
+            if name not in names:
+                raise unknown_field(name, str(type_), list(names), ctx.at(value))
+            changes[names[name]] = _field_value(ctx, value, fields[names[name]] if is_fixed else None, scope)
+            parts.append(((names[name],), value))
+        parts.extend(_kept_fields(ctx, option, record_node, changes))
+        if not is_fixed:
+            return ctx.share(
+                option,
+                "record",
+                lambda old: ctx.unit.make_record(
+                    type_.cls,
+                    [changes.get(name) or Field(old, name, type=part) for name, part in fields.items()],
+                    ctx.at(node),
+                ),
+            )
+        return Update(option, tuple(changes.items()), type=type_, at=option.at) if changes else option
+
+    result = ctx.each_option(record, scope, update)
+    ctx.built[node] = parts
+    return result
+
+
+def _kept_fields(
+    ctx: Context, record: Expr, node: ast.expr, replaced: Collection[str]
+) -> list[tuple[tuple[Step, ...], ast.expr | None]]:
+    """Return the mutable fields that a copy shares with the record `node`, in the form of `Context.built`."""
+    assert isinstance(record.type, RecordType)
+    parts: list[tuple[tuple[Step, ...], ast.expr | None]] = []
+    for name, type_ in record.type.fields:
+        if name not in replaced and changeable_classes(type_):
+            access = ast.copy_location(ast.Attribute(node, name, ast.Load()), node)
+            ctx.compiled[access] = Field(record, name, type=type_)
+            parts.append(((name,), access))
+    return parts
 
 
 def compile_kept(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
@@ -239,7 +379,7 @@ def compile_kept(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteTyp
 
 def class_attribute(cls: type[Any], name: str) -> Any:
     """Look up a method, property or constant on a record class without invoking descriptors, or return None."""
-    return inspect.getattr_static(cls, name, None)
+    return inspect.getattr_static(python_class(cls), name, None)
 
 
 # -- extension -------------------------------------------------------------------------------------
@@ -252,7 +392,7 @@ def compile_extend(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteT
     """
     arguments = CallArguments.of(ctx, node)
     cls = ctx.source.static(arguments.positional[1], scope.names) if len(arguments.positional) == 2 else None
-    if not isinstance(cls, type) or not attrs.has(cls):
+    if not isinstance(cls, type) or not is_record_class(cls):
         raise subset_error(
             "subset/arguments",
             "extend takes a record, the target class, and field values as keyword arguments",
@@ -269,7 +409,7 @@ def compile_extend(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteT
 def _extend_record(
     ctx: Context,
     record: Expr,
-    cls: type[attrs.AttrsInstance],
+    cls: type[Any],
     arguments: CallArguments,
     node: ast.Call,
     scope: Scope,
@@ -280,26 +420,35 @@ def _extend_record(
             if record.type == NOTHING
             else Stuck("`extend` is called on a value that is not a record", type=NOTHING, at=record.at)
         )
-    wider = combined(record.type.cls, cls)
+    written = python_class(record.type.cls)
+    wider = combined(written, cls) if attrs.has(cls) else written if issubclass(written, cls) else cls
     place = Place(f"`{wider.__name__}`", lambda: ctx.at(node))
     type_ = ctx.unit.types.of_class(wider, place)
     assert isinstance(type_, RecordType)
-    names = {a.alias or a.name: a for a in attrs.fields(wider)}
+    names = {a.alias or a.name: a.name for a in attrs.fields(type_.cls)}
     unknown = next((name for name in arguments.keywords if name not in names), None)
     if unknown is not None:
         raise unknown_field(unknown, wider.__name__, list(names), ctx.at(arguments.keywords[unknown]))
-    old_fields = dict(record.type.fields)
+    old_fields, given = (
+        dict(record.type.fields),
+        {names[name]: value for name, value in arguments.keywords.items()},
+    )
+    parts = ctx.built.setdefault(node, [])
+    parts += [
+        *_kept_fields(ctx, record, arguments.positional[0], given),
+        *(((n,), v) for n, v in given.items()),
+    ]
 
     def build_record(reference: Expr) -> Expr:
         values = []
-        for (name, field_type), (keyword, attribute) in zip(type_.fields, names.items(), strict=True):
-            if keyword in arguments.keywords:
-                values.append(ctx.compile_as(arguments.keywords[keyword], scope, field_type))
+        for name, field_type in type_.fields:
+            if name in given:
+                values.append(_field_value(ctx, given[name], field_type, scope))
             elif name in old_fields:
                 value = Field(reference, name, type=old_fields[name], at=ctx.at(node))
                 values.append(ctx.coerce(value, scope, field_type, ctx.at(node)))
             else:
-                values.append(default_of_field(ctx, attribute, field_type, node))
+                values.append(default_of_field(ctx, wider, name, field_type, node))
         return MakeRecord(tuple(values), type=type_, at=ctx.at(node))
 
     return ctx.share(record, "record", build_record)

@@ -11,12 +11,12 @@ from typing import Any
 
 from checker.compiler.compile_model import ModelCompiler
 from checker.compiler.errors import subset_error
-from checker.compiler.functions import compile_function_body
+from checker.compiler.functions import compile_function_body, entry_scope
 from checker.compiler.ir.nodes import Coerce, Local
 from checker.compiler.ir.passes.dead_functions import reachable_functions
 from checker.compiler.ir.program import Function, Variable
 from checker.compiler.ir.traversal import iter_subexpressions
-from checker.compiler.scope import SELF, Binding, Scope
+from checker.compiler.scope import SELF, Binding
 from checker.compiler.type_table import TypeTable
 from checker.frontend.declarations import Declaration
 from checker.lang import source as locations
@@ -56,6 +56,14 @@ def compile_mapping(
 def _compile(
     declaration: Declaration, function: Callable[..., Any], abstract: Declaration
 ) -> tuple[Function, tuple[Function, ...], tuple[str, ...]]:
+    if abstract.adapter is not None or declaration.adapter is not None:
+        raise subset_error(
+            "subset/refinement",
+            f"the mapping `{function.__name__}` is between models with plain or guessed types",
+            "Generated code can include an abstract model only if both have explicit, immutable types.",
+            "Check with --engine python.",
+            locations.at_function(function),
+        )
     compiler = ModelCompiler(declaration)
     unit = compiler.unit
     unit.types = TypeTable(_combined_resolver(declaration, abstract))
@@ -63,7 +71,7 @@ def _compile(
     ctx, names = compiler.begin_method(function, unit.types.intern(abstract.state))
     bindings: dict[str, Binding] = {names[0]: SELF, names[1]: Local(names[1], type=compiler.state)}
     at = locations.at_function(function)
-    value = unit.finish_body(compile_function_body(ctx, Scope(bindings), at), names[1:])
+    value = unit.finish_body(compile_function_body(ctx, entry_scope(bindings), at), names[1:])
     mapping = Function(
         function.__name__, (Variable(names[1], declaration.state),), value, function.__name__, at=at
     )

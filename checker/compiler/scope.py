@@ -7,10 +7,13 @@ variable. A fact about an IR variable, or about an access path that starts at on
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+import ast
+from collections.abc import Callable, Collection, Iterable, Mapping
+from itertools import takewhile
 
 from attrs import evolve, field, frozen
 
+from checker.compiler.heap import CONSTANT, DRAFT, SEALED, Heap, Ref, Step
 from checker.compiler.ir.nodes import (
     As,
     Coerce,
@@ -37,34 +40,107 @@ class Self:
 
 
 SELF = Self()
-Binding = Expr | Self
+
+
+class Unknown:
+    """The marker for a variable whose assignment was refused."""
+
+
+UNKNOWN = Unknown()
+
+
+@frozen
+class Keywords:
+    """The binding of `**keywords`: the hidden variable for each keyword that the caller has passed."""
+
+    variables: Mapping[str, str]
+
+
+@frozen
+class Closure:
+    """The binding of a nested `def`, or of a variable that is assigned a lambda."""
+
+    node: ast.FunctionDef | ast.Lambda
+
+
+@frozen
+class Function:
+    """A function that a template calls. `apply` builds its result for compiled arguments."""
+
+    apply: Callable[[list[Expr]], Expr]
+
+
+Binding = Expr | Ref | Self | Unknown | Keywords | Closure | Function
 
 
 @frozen
 class Scope:
     """What the compiler knows about the local variables at one point in a function.
 
-    `names` holds their values, and `facts` says how tests have narrowed their types. `unassigned` lists those
-    that may have no value here.
+    `names` holds their bindings, and `facts` says how tests have narrowed their types. The name of a cell begins
+    with "#", and that of any other hidden variable with "%" or "^".
     """
 
     names: Mapping[str, Binding]
     facts: Facts = field(factory=dict)
-    unassigned: frozenset[str] = frozenset()
+    heap: Heap = field(factory=Heap)
     walrus: list[tuple[str, Local, Expr]] | None = None
     """The bindings made by `:=` in the current statement."""
     may_bind: bool = False
     """True if `:=` is allowed here, which requires that the expression is evaluated unconditionally."""
+    enclosing: Mapping[str, Binding] | None = None
+    """Inside a comprehension or lambda, the variables of the function itself."""
 
     def bind(self, name: str, value: Binding) -> Scope:
         """Return the scope with a variable bound to a new value."""
-        return evolve(self, names={**self.names, name: value}, unassigned=self.unassigned - {name})
+        return evolve(self, names={**self.names, name: value})
 
     def without(self, names: Iterable[str]) -> Scope:
-        """Return the scope with some variables marked as unassigned."""
+        """Return the scope with some variables unassigned."""
         lost = frozenset(names)
-        kept = {name: value for name, value in self.names.items() if name not in lost}
-        return evolve(self, names=kept, unassigned=self.unassigned | lost)
+        return evolve(self, names={name: value for name, value in self.names.items() if name not in lost})
+
+    def nested(self) -> Scope:
+        """Return the scope for a comprehension or lambda, whose variables a nested function does not see."""
+        return self if self.enclosing is not None else evolve(self, enclosing=self.commit_walrus().names)
+
+    def cell(self, name: str) -> Expr:
+        """Return the value of a cell."""
+        value = self.names[name]
+        assert isinstance(value, Expr)
+        return value
+
+    def cells(self) -> frozenset[str]:
+        """Return the names of all cells."""
+        return frozenset(name for name in self.names if name.startswith("#"))
+
+    def live_cells(self, names: Collection[str]) -> frozenset[str]:
+        """Return the cells that these variables refer to, and the draft."""
+        references = (bound for name, bound in self.names.items() if name in names and isinstance(bound, Ref))
+        return frozenset({DRAFT} & self.names.keys()).union(reference.place.cell for reference in references)
+
+    def unused_cell(self, variable: str) -> str:
+        """Return a name for a new cell. It is the same each time that the same code is compiled."""
+        heap = self.heap
+        taken = {DRAFT, *heap.stale, *heap.borrowed, *heap.unordered, *(near.cell for near, _ in heap.shared)}
+        taken |= {lock.place.cell for lock in heap.locks}
+        name = f"#{variable.lstrip('#%^')}"
+        while name in self.names or name in taken or name in (CONSTANT, SEALED):
+            name += "_"
+        return name
+
+    def with_facts_moved(self, old: Expr, new: Expr, changed: tuple[Step, ...]) -> Scope:
+        """Return the scope with the facts about `old` also applied to `new`, which differs below one path."""
+        if not isinstance(old, Local) or not isinstance(new, Local) or old.type != new.type:
+            return self
+        fields = [f".{step}" for step in takewhile(lambda step: isinstance(step, str), changed)]
+        moved = {
+            (new.name, *path[1:]): types
+            for path, types in self.facts.items()
+            if path[0] == old.name
+            and any(str(a)[0] == "." and a != b for a, b in zip(path[1:], fields, strict=False))
+        }
+        return self.assume(moved)
 
     def assume(self, facts: Facts) -> Scope:
         """Return the scope with additional narrowing facts."""

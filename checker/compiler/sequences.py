@@ -9,16 +9,20 @@ import attrs
 from checker.compiler import build
 from checker.compiler.context import Context
 from checker.compiler.displays import as_mutable, item_hint
-from checker.compiler.errors import subset_error
+from checker.compiler.errors import order_error, subset_error
 from checker.compiler.flavours import (
+    DICT,
     ITERATOR,
     MIXED,
     MUTABLE,
     PLAIN,
     RANGE,
+    UNORDERED,
+    disorder,
     flavour,
     flavour_error,
     require_flavour,
+    strongest_mark,
     with_flavour,
 )
 from checker.compiler.ir.nodes import (
@@ -35,10 +39,11 @@ from checker.compiler.ir.nodes import (
     Range,
     Zip,
 )
-from checker.compiler.iteration import collect, compile_domain, domain_of, is_lazy
+from checker.compiler.iteration import collect, compile_collection, compile_domain, domain_of, is_lazy
 from checker.compiler.scope import Scope
-from checker.compiler.targets import as_sequence
+from checker.compiler.targets import as_sequence, as_tuple
 from checker.lang.types import (
+    NOTHING,
     FiniteType,
     SeqType,
     TupleType,
@@ -90,16 +95,12 @@ def _ordered_sequence(ctx: Context, node: ast.expr, scope: Scope) -> Expr:
         if iteration.ordered:
             return collect(ctx, iteration, SeqType, node)
     else:
-        value = as_sequence(scope.narrow(ctx.expr(node, scope)))
-        if isinstance(value.type, SeqType):
+        value = compile_collection(ctx, node, scope)
+        if value.type == NOTHING:
+            return build.coerce(value, SeqType(NOTHING, None))
+        if isinstance(value.type, SeqType) and disorder(value.type) != UNORDERED:
             return value
-    raise subset_error(
-        "subset/order",
-        "the items of this collection have no order",
-        "Sets and map keys are unordered, so a spec must not depend on their positions.",
-        "Use a sequence, or quantify over the members.",
-        ctx.at(node),
-    )
+    raise order_error(ctx.at(node))
 
 
 def compile_enumerate(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
@@ -113,7 +114,9 @@ def compile_enumerate(ctx: Context, node: ast.Call, scope: Scope, expected: Fini
         raise subset_error("subset/arguments", "`start` is not an integer literal", "The start index must be known at compile time.",
                       "Write a number, or add an offset to the index.", ctx.at(node))  # fmt: skip
     pair = TupleType((INT, sequence.type.item))
-    return Enumerate(sequence, start.value, type=SeqType(pair, None, ITERATOR), at=ctx.at(node))
+    return Enumerate(
+        sequence, start.value, type=SeqType(pair, None, ITERATOR + disorder(sequence.type)), at=ctx.at(node)
+    )
 
 
 def compile_zip(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
@@ -125,7 +128,7 @@ def compile_zip(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType
         raise subset_error("subset/arguments", "`strict` is not a bool literal", "Its value must be known at compile time.",
                       "Write strict=True or strict=False.", ctx.at(node))  # fmt: skip
     items = tuple(sequence.type.item for sequence in sequences if isinstance(sequence.type, SeqType))
-    type_ = SeqType(TupleType(items), None, ITERATOR)
+    type_ = SeqType(TupleType(items), None, ITERATOR + strongest_mark(*(part.type for part in sequences)))
     return Zip(tuple(sequences), bool(strict.value), type=type_, at=ctx.at(node))
 
 
@@ -141,7 +144,10 @@ def compile_reversed(ctx: Context, node: ast.Call, scope: Scope, expected: Finit
         index = Local(ctx.names.fresh("place"), type=INT, at=at)
         item = Index(sequence, index, type=sequence.type.item, at=at)
         return Comprehension(
-            (For(index.name, indices),), item, type=SeqType(item.type, None, ITERATOR), at=at
+            (For(index.name, indices),),
+            item,
+            type=SeqType(item.type, None, ITERATOR + disorder(sequence.type)),
+            at=at,
         )
 
     if isinstance(node.args[0], ast.GeneratorExp):
@@ -158,13 +164,13 @@ def compile_tuple(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteTy
         return Literal((), type=TupleType(()), at=ctx.at(node))
     argument = node.args[0]
     if not is_lazy(ctx, argument, scope):
-        value = scope.narrow(ctx.expr(argument, scope, expected))
-        if isinstance(value.type, TupleType | SeqType):
+        value = as_tuple(ctx, ctx.expr(argument, scope, expected))
+        if isinstance(value.type, TupleType | SeqType) and flavour(value.type) != DICT:
             return as_immutable(as_sequence(value) if isinstance(value.type, SeqType) else value)
         return collect(ctx, domain_of(ctx, value, scope, argument), SeqType, node)
     hint = item_hint(expected, SeqType)
     iteration = compile_domain(ctx, argument, scope, expected=hint)
-    ctx.require_immutable(iteration.item, ctx.at(argument))
+    ctx.require_reusable(iteration.item, ctx.at(argument))
     return collect(ctx, iteration, SeqType, node, hint)
 
 

@@ -7,20 +7,27 @@ for sequencing, and `checker.compiler.join_points` for merging branches.
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable
+import copy
+from collections.abc import Callable, Sequence
+
+from attrs import evolve
 
 from checker.compiler import build
-from checker.compiler.blocks import Flow, StatementHandler, compile_return_value
+from checker.compiler.blocks import Flow, StatementHandler, unsupported_statement
 from checker.compiler.conditions import Condition, compile_condition
-from checker.compiler.context import Context
-from checker.compiler.errors import subset_error
-from checker.compiler.flavours import PLAIN, flavour
-from checker.compiler.ir.nodes import Expr, Stuck
+from checker.compiler.context import RESULT, Context
+from checker.compiler.control_flow import used_names
+from checker.compiler.edits import Edit
+from checker.compiler.flavours import changeable_classes, require_flavour
+from checker.compiler.heap import Source
+from checker.compiler.ir.nodes import Expr, MakeTuple, Stuck
 from checker.compiler.join_points import Branch, compile_branches
-from checker.compiler.scope import Scope, is_contradictory
-from checker.compiler.targets import compile_assignment
+from checker.compiler.mutations import assign_part, delete_part, kind_of
+from checker.compiler.results import compile_return_value
+from checker.compiler.scope import Closure, Scope, is_contradictory
+from checker.compiler.targets import destructure
 from checker.lang.errors import Location
-from checker.lang.types import NOTHING
+from checker.lang.types import NOTHING, FiniteType, IntType
 
 # -- simple statements ----------------------------------------------------------------------------
 
@@ -39,56 +46,210 @@ def _expression(ctx: Context, node: ast.Expr, scope: Scope, flow: Flow) -> Expr:
     return build.let(ctx.names.fresh("unused"), value, flow.rest(scope))
 
 
+def _definition(ctx: Context, node: ast.FunctionDef, scope: Scope, flow: Flow) -> Expr:
+    is_generator = any(isinstance(part, ast.Yield | ast.YieldFrom) for part in ast.walk(node))
+    if node.decorator_list or is_generator or scope.enclosing is not None:
+        raise unsupported_statement(node, ctx.at(node))
+    return flow.rest(scope.commit_walrus().bind(node.name, Closure(node)))
+
+
+# -- assignments ----------------------------------------------------------------------------------
+
+
 def _assignment(ctx: Context, node: ast.Assign, scope: Scope, flow: Flow) -> Expr:
     if len(node.targets) == 1:
-        return compile_assignment(ctx, node.targets[0], node.value, None, scope, flow.rest)
-    name = ctx.names.fresh("value")
+        return compile_assignment(ctx, node.targets[0], node.value, None, scope, flow)
+    edit = Edit(ctx, scope, node, flow.live | used_names(node.targets))
+    name = edit.hold(node.value)
+    statements = [_assign(target, ctx.name(name, node.value)) for target in node.targets]
+    return edit.finish(lambda scope: flow.then(ctx, statements, scope.commit_walrus()))
 
-    def assign_targets(targets: list[ast.expr], scope: Scope) -> Expr:
-        if not targets:
-            return flow.rest(scope.without([name]))
-        return compile_assignment(
-            ctx, targets[0], ast.copy_location(ast.Name(name, ast.Load()), node.value), None, scope,
-            lambda scope: assign_targets(targets[1:], scope),
-        )  # fmt: skip
 
-    return ctx.bind(
-        name, ctx.expr(node.value, scope), scope, lambda scope: assign_targets(node.targets, scope)
-    )
+def _assign(target: ast.expr, value: ast.expr) -> ast.stmt:
+    return ast.copy_location(ast.Assign([target], value), target)
 
 
 def _annotated(ctx: Context, node: ast.AnnAssign, scope: Scope, flow: Flow) -> Expr:
     if node.value is None:
         return flow.rest(scope)
     type_ = ctx.resolve_annotation(node.annotation, f"`{ast.unparse(node.target)}`")
-    return compile_assignment(ctx, node.target, node.value, type_, scope, flow.rest)
+    return compile_assignment(ctx, node.target, node.value, type_, scope, flow)
+
+
+def compile_assignment(
+    ctx: Context, target: ast.expr, node: ast.expr, type_: FiniteType | None, scope: Scope, flow: Flow
+) -> Expr:
+    """Compile the assignment of an expression to a target, and its continuation."""
+    edit = Edit(ctx, scope, target, flow.live)
+    if isinstance(target, ast.Attribute | ast.Subscript):
+        assign_part(edit, target, node)
+        return edit.finish(flow.rest)
+    if isinstance(target, ast.Name) and isinstance(node, ast.Lambda):
+        return flow.rest(scope.commit_walrus().bind(target.id, Closure(node)))
+    value = ctx.expr(node, scope, type_)
+    if isinstance(target, ast.Name):
+        if type_ is not None and not (ctx.unit.guessed and changeable_classes(value.type)):
+            is_number = isinstance(type_, IntType)
+            value = (
+                ctx.as_integer(value, scope, node)
+                if is_number
+                else ctx.coerce(value, scope, type_, ctx.at(node))
+            )
+        if not changeable_classes(value.type):
+            return _bind_all(ctx, [(target.id, value)], scope.commit_walrus(), flow)
+        binding = edit.evaluate(node, value, target.id)
+        return edit.finish(lambda scope: flow.rest(scope.commit_walrus().bind(target.id, binding)))
+    if not changeable_classes(value.type):
+        return assign_value(ctx, target, value, (), scope.commit_walrus(), flow)
+    assert isinstance(target, ast.Tuple | ast.List)
+    if isinstance(node, ast.Tuple) and len(node.elts) == len(target.elts) and not _has_star(node, target):
+        statements = [
+            _assign(part, ctx.name(edit.hold(item), item))
+            for part, item in zip(target.elts, node.elts, strict=True)
+        ]
+    else:
+        statements = _unpacking(edit, target, edit.keep(edit.evaluate(node, value, "parts")))
+    return edit.finish(lambda scope: flow.then(ctx, statements, scope.commit_walrus()))
+
+
+def _has_star(*displays: ast.Tuple | ast.List) -> bool:
+    return any(isinstance(part, ast.Starred) for display in displays for part in display.elts)
+
+
+def assign_value(
+    ctx: Context, target: ast.expr, value: Expr, sources: Sequence[Source], scope: Scope, flow: Flow
+) -> Expr:
+    """Assign a compiled value, which may share objects with `sources`, and compile the continuation."""
+    has_only_names = not any(isinstance(part, ast.Attribute | ast.Subscript) for part in ast.walk(target))
+    if has_only_names and not changeable_classes(value.type):
+        if isinstance(target, ast.Name) or isinstance(value, MakeTuple):
+            return _bind_all(ctx, destructure(ctx, target, value, scope), scope, flow)
+        return ctx.share(
+            value, "parts", lambda parts: _bind_all(ctx, destructure(ctx, target, parts, scope), scope, flow)
+        )
+    edit = Edit(ctx, scope, target, flow.live | used_names([target]))
+    name = edit.keep(
+        edit.new_object("parts", value, sources)
+        if changeable_classes(value.type)
+        else edit.let("parts", value)
+    )
+    if isinstance(target, ast.Tuple | ast.List):
+        statements = _unpacking(edit, target, name)
+    else:
+        statements = [_assign(target, ctx.name(name, target))]
+    return edit.finish(lambda scope: flow.then(ctx, statements, scope))
+
+
+def _unpacking(edit: Edit, target: ast.Tuple | ast.List, name: str) -> list[ast.stmt]:
+    """Return statements that take a held sequence apart, and then assign its items from left to right."""
+    ctx, count = edit.ctx, len(target.elts)
+    stars = [isinstance(part, ast.Starred) for part in target.elts]
+    placeholders = [ctx.name("_", target, ast.Store()) for _ in stars]
+    flat = [ast.Starred(part) if is_star else part for part, is_star in zip(placeholders, stars, strict=True)]
+    checked = destructure(
+        ctx, ast.copy_location(ast.Tuple(flat), target), edit.let("parts", edit.value(name)), edit.scope
+    )
+    edit.let("unused", checked[0][1] if checked else build.TRUE)  # stuck if the length is wrong
+    reads, writes = [], []
+    for position, part in enumerate(target.elts):
+        index = position - count * any(stars[:position])
+        text = f"[*xs[{position} : {position + 1 - count or ''}]]" if stars[position] else f"xs[{index}]"
+        item = ctx.hidden_name()
+        reads += ctx.statements(f"x = {text}", target, x=item, xs=name)
+        writes.append(_assign(part.value if isinstance(part, ast.Starred) else part, ctx.name(item, target)))
+    return [*reads, *writes]
+
+
+def _bind_all(ctx: Context, pairs: list[tuple[str, Expr]], scope: Scope, flow: Flow) -> Expr:
+    """Bind names simultaneously to immutable values, then compile the continuation."""
+    if not pairs:
+        return flow.rest(scope)
+    (name, value), *others = pairs
+    if ctx.unit.types.is_empty(value.type):
+        return build.try_coerce(value, NOTHING) or Stuck(
+            "this has no possible value", type=NOTHING, at=value.at
+        )
+    if changeable_classes(value.type):  # the new list for a starred name
+        edit = Edit(ctx, scope, ctx.source.node, flow.live)
+        reference = edit.new_object(name, value)
+        return edit.finish(lambda scope: _bind_all(ctx, others, scope.bind(name, reference), flow))
+    return ctx.bind(name, value, scope, lambda scope: _bind_all(ctx, others, scope, flow))
+
+
+_IN_PLACE = {
+    (list, ast.Add): "x.extend(y)",
+    (list, ast.Mult): "x[:] = x * y",
+    (set, ast.BitOr): "x | y\nx.update(y)",
+    (set, ast.BitAnd): "x & y\nx.intersection_update(y)",
+    (set, ast.Sub): "x - y\nx.difference_update(y)",
+    (set, ast.BitXor): "x ^ y\nx.symmetric_difference_update(y)",
+    (dict, ast.BitOr): "x.update(y)",
+}
+"""What an augmented assignment does to a mutable collection. A set accepts only another set, unlike its methods."""
 
 
 def _augmented(ctx: Context, node: ast.AugAssign, scope: Scope, flow: Flow) -> Expr:
+    """Compile `target += value` and its like, which changes a list, set or dict in place."""
     target = node.target
-    if not isinstance(target, ast.Name):
-        return compile_assignment(ctx, target, node.value, None, scope, flow.rest)  # raises for this target
-    current = scope.lookup(target.id)
-    if isinstance(current, Expr) and flavour(scope.narrow(current).type) != PLAIN:
-        raise _mutation_error(ctx, node, target.id)
-    reference = ast.copy_location(ast.Name(target.id, ast.Load()), target)
-    value = ast.copy_location(ast.BinOp(reference, node.op, node.value), node)
-    return compile_assignment(ctx, target, value, None, scope, flow.rest)
-
-
-def _mutation_error(ctx: Context, node: ast.AugAssign, name: str) -> Exception:
-    replacement = ast.unparse(ast.BinOp(ast.Name(name), node.op, node.value))
-    return subset_error(
-        "subset/mutable",
-        f"`{ast.unparse(node)}` changes a list or a set in place",
-        "Every other reference to the list or set would see the change; values of a spec never change.",
-        f"Write {name} = {replacement}.",
-        ctx.at(node),
+    operands = {name: getattr(target, name) for name in ("value", "slice") if hasattr(target, name)}
+    has_call = any(isinstance(part, ast.Call | ast.NamedExpr) for part in ast.walk(node))
+    if has_call and not all(isinstance(part, ast.Name | ast.Slice) for part in operands.values()):
+        names = {
+            field: ctx.hidden_name() for field, part in operands.items() if not isinstance(part, ast.Slice)
+        }
+        once = copy.copy(target)
+        vars(once).update({field: ctx.name(name, target) for field, name in names.items()})
+        statements = [
+            _assign(ctx.name(name, target, ast.Store()), operands[field]) for field, name in names.items()
+        ]
+        return flow.then(
+            ctx, [*statements, ast.copy_location(ast.AugAssign(once, node.op, node.value), node)], scope
+        )
+    current = copy.copy(target)
+    current.ctx = ast.Load()
+    type_ = ctx.downcast(ctx.expr(current, scope), scope).type
+    text = _IN_PLACE.get((kind_of(type_) or tuple, type(node.op)))
+    if text is None:
+        require_flavour(type_, ctx.at(target))
+        return flow.then(
+            ctx, [_assign(target, ast.copy_location(ast.BinOp(current, node.op, node.value), node))], scope
+        )
+    x, y = ctx.hidden_name(), ctx.hidden_name()
+    statements = ctx.statements(text, node, x=x, y=y)
+    operand = _assign(ctx.name(y, node, ast.Store()), node.value)
+    if (
+        isinstance(node.value, ast.GeneratorExp | ast.Call) and text == "x.extend(y)"
+    ):  # an iterator has no variable
+        operand, statements[0].value.args = ast.copy_location(ast.Pass(), node), [node.value]  # type: ignore[attr-defined]
+    last = _assign(target, ctx.name(x, node))  # fails if the owner is immutable
+    return flow.then(
+        ctx, [_assign(ctx.name(x, node, ast.Store()), current), operand, *statements, last], scope
     )
 
 
+def _delete(ctx: Context, node: ast.Delete, scope: Scope, flow: Flow) -> Expr:
+    if len(node.targets) > 1:
+        return flow.then(
+            ctx, [ast.copy_location(ast.Delete([target]), node) for target in node.targets], scope
+        )
+    if not isinstance(node.targets[0], ast.Subscript):
+        raise unsupported_statement(node, ctx.at(node))
+    edit = Edit(ctx, scope, node.targets[0], flow.live)
+    delete_part(edit, node.targets[0])
+    return edit.finish(flow.rest)
+
+
+# -- leaving a block ------------------------------------------------------------------------------
+
+
 def _return(ctx: Context, node: ast.Return, scope: Scope, flow: Flow) -> Expr:
-    return flow.on_return(scope, compile_return_value(ctx, scope, node))
+    if not ctx.inlined:
+        return flow.on_return(scope, compile_return_value(ctx, scope, node))
+    value = node.value or ast.copy_location(ast.Constant(None), node)
+    leave = evolve(
+        flow, rest=lambda scope: flow.on_return(scope, build.NONE), live_out=flow.live_out | {RESULT}
+    )
+    return leave.then(ctx, [_assign(ctx.name(RESULT, node, ast.Store()), value)], scope)
 
 
 def _assert(ctx: Context, node: ast.Assert, scope: Scope, flow: Flow) -> Expr:
@@ -152,6 +313,8 @@ BASIC_STATEMENTS: dict[type[ast.stmt], StatementHandler] = {
     ast.Assign: _assignment,
     ast.AnnAssign: _annotated,
     ast.AugAssign: _augmented,
+    ast.Delete: _delete,
+    ast.FunctionDef: _definition,
     ast.Return: _return,
     ast.Assert: _assert,
     ast.Raise: _raise,

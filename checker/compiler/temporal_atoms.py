@@ -16,9 +16,10 @@ from typing import Any, Protocol
 import attrs
 
 from checker.compiler import build
+from checker.compiler.constants import build_constant
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error
-from checker.compiler.functions import compile_function_body
+from checker.compiler.functions import compile_function_body, entry_scope
 from checker.compiler.ir.nodes import BOOL, Equal, Literal, Local, Stuck
 from checker.compiler.ir.program import Marking, Predicate, Program, Transition, Variable
 from checker.compiler.lambdas import lambda_definition
@@ -31,6 +32,7 @@ from checker.lang.errors import SpecError
 from checker.lang.extensions import substitutions_for
 from checker.lang.introspection import signature
 from checker.lang.types import RecordType
+from checker.lang.wrappers import as_written
 
 
 class Labels(Protocol):
@@ -182,6 +184,7 @@ class _Function:
     @classmethod
     def of(cls, compiler: LabelCompiler, predicate: Callable[..., Any]) -> _Function:
         """Analyse a predicate. Reject a wrapped function, or a method of any object but the model."""
+        predicate = as_written(predicate)
         inner = getattr(predicate, "__func__", predicate)
         if plain(inner) is None:
             raise subset_error(
@@ -208,7 +211,7 @@ class _Function:
 
     def scope(self, parameters: dict[str, Binding]) -> Scope:
         """Return the predicate's initial scope, given the values of its parameters."""
-        return Scope({**self.captured, **parameters})
+        return entry_scope({**self.captured, **parameters})
 
 
 def _local(action: Transition, index: int) -> Local:
@@ -247,8 +250,8 @@ def _capture(unit: Unit, source: Source, captured: dict[str, Binding], name: str
         return
     at = source.at(source.node)
     try:
-        type_ = unit.types.of_value(value, at, identities=True)
+        constant = build_constant(unit, value, at, identities=True)
     except SpecError:
         return
-    if type_.fault(value) is None:
-        captured[name] = Literal(value, type=type_, at=at)
+    if not isinstance(constant, Literal) or constant.type.fault(constant.value) is None:
+        captured[name] = constant

@@ -10,18 +10,22 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from enum import Enum
 from functools import partial
-from typing import Annotated, Any, TypeVar, Union, get_args, get_origin
+from typing import Annotated, Any, Literal, TypeVar, Union, get_args, get_origin
 
 import attrs
 
 from checker.compiler.errors import subset_error
-from checker.compiler.flavours import DICT, MUTABLE, RANGE
+from checker.compiler.flavours import RANGE
 from checker.compiler.ir.nodes import INT
-from checker.compiler.ir.typing import join_all
+from checker.compiler.ir.typing import is_named_tuple, is_string, join_all, options
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import Place, substitute
+from checker.lang.introspection import is_plain_class
+from checker.lang.plain import is_guessed, is_plain, python_class
 from checker.lang.resolve import Resolver
+from checker.lang.shared import Shared
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -61,21 +65,19 @@ class TypeTable:
     def of_hint(
         self, hint: Any, type_arguments: TypeArguments, place: Place, *, bounded: bool = False
     ) -> FiniteType | None:
-        """Resolve an annotation to a type. Return None if it is too general, or has unbound type parameters."""
+        """Resolve an annotation to a type. Return None if it is too general, or has unbound type parameters.
+
+        Plain and guessed types count as too general, unless all their values are needed (`bounded`).
+        """
         if hint is Any or _has_type_parameter(hint := substitute(hint, type_arguments)) or _is_abstract(hint):
             return None
         if hint is range:
             return SeqType(INT, None, RANGE)
-        if get_origin(hint) in (list, set):
-            item = self.of_hint(get_args(hint)[0], type_arguments, place)
-            cls = SeqType if get_origin(hint) is list else SetType
-            return None if item is None else cls(item, None, MUTABLE)
-        if get_origin(hint) is dict:
-            parts = [self.of_hint(part, type_arguments, place) for part in get_args(hint)]
-            resolved = tuple(part for part in parts if part is not None)
-            return SeqType(TupleType(resolved), None, DICT) if len(resolved) == len(parts) else None
+        if not bounded and _mentions_plain_type(hint):
+            return None
         try:
-            return self.intern(self._resolver.resolve(hint, place, bounded=bounded))
+            type_ = self._resolver.resolve(hint, place, bounded=bounded)
+            return self.intern(type_) if bounded or not (is_plain(type_) or is_guessed(type_)) else None
         except SpecError as error:
             problem = error.problem
             if not bounded and problem.code == "type/unbounded-int":
@@ -119,16 +121,19 @@ class TypeTable:
                 item = self.intern(type_.item)
                 canonical = attrs.evolve(type_, item=item)
                 bounds = tuple(
-                    getattr(type_, name, None) for name in ("limit", "capacity", "max_count", "text")
+                    getattr(type_, name, None)
+                    for name in ("limit", "capacity", "max_count", "text", "mutable", "guess")
                 )
                 return self._intern_by_key((type(type_), id(item), *bounds), canonical)
             case MapType():
                 key, value = self.intern(type_.key), self.intern(type_.value)
-                return self._intern_by_key((MapType, id(key), id(value)), MapType(key, value))
+                return self._intern_by_key(
+                    (MapType, id(key), id(value), type_.mutable), MapType(key, value, type_.mutable)
+                )
             case EnumType(cls=cls):
                 self.check_enum(cls)
         return self._intern_by_key(
-            (type(type_), type_, getattr(type_, "text", "")), type_
+            (type(type_), type_, getattr(type_, "text", ""), getattr(type_, "guess", None)), type_
         )  # keep each bound's source text
 
     def _intern_by_key(self, key: tuple[Any, ...], candidate: FiniteType) -> FiniteType:
@@ -156,42 +161,50 @@ class TypeTable:
             case _:
                 return False
 
-    def has_bool_int_union(self, type_: FiniteType) -> bool:
-        """True if a type contains a union of bool and int."""
+    def is_ambiguous(self, type_: FiniteType) -> bool:
+        """True if a type contains a union of which Python may take values of two options for equal."""
         entry = self._mixed.get(id(type_))
         if entry is None:
-            entry = self._mixed[id(type_)] = (type_, self._find_bool_int_union(type_))
+            parts = options(type_)
+            is_mixed = {BoolType, IntType} <= set(map(type, parts)) or sum(map(is_string, parts)) > 1
+            if isinstance(
+                type_, SetType | BagType
+            ):  # elsewhere, it is enough to refuse comparisons of tuples
+                tuples = [
+                    part
+                    for part in options(type_.item)
+                    if is_named_tuple(part) or isinstance(part, TupleType)
+                ]
+                is_mixed = len({len(direct_parts(part)) for part in tuples}) < len(tuples)
+            entry = self._mixed[id(type_)] = (
+                type_,
+                is_mixed or any(map(self.is_ambiguous, direct_parts(type_))),
+            )
         return entry[1]
 
-    def _find_bool_int_union(self, type_: FiniteType) -> bool:
-        match type_:
-            case UnionType(options=parts):
-                classes = {type(part) for part in parts}
-                return {BoolType, IntType} <= classes or any(map(self.has_bool_int_union, parts))
-            case TupleType(items=parts):
-                return any(map(self.has_bool_int_union, parts))
-            case RecordType(fields=fields):
-                return any(self.has_bool_int_union(field_type) for _, field_type in fields)
-            case SeqType(item=item) | SetType(item=item) | BagType(item=item):
-                return self.has_bool_int_union(item)
-            case MapType(key=key, value=value):
-                return self.has_bool_int_union(key) or self.has_bool_int_union(value)
-            case _:
-                return False
+    def check_class(self, type_: FiniteType) -> None:
+        """Reject the class of a record or Enum type if the compiler cannot represent its instances."""
+        if isinstance(type_, RecordType):
+            self.check_record(type_.cls)
+        elif isinstance(type_, EnumType):
+            self.check_enum(type_.cls)
 
     def check_record(self, cls: type[Any]) -> None:
         """Reject a record class that customises construction, comparison or attribute access."""
         if cls in self._checked:
             return
         self._checked.add(cls)
-        special = next((name for name in _SPECIAL_METHODS if _defines(cls, name)), None)
+        written = python_class(cls)
+        names = _SPECIAL_METHODS if written is cls else _PLAIN_SPECIAL_METHODS
+        names += ("__iter__", "__getitem__", "__len__", "__contains__") * issubclass(written, tuple)
+        special = next((name for name in names if is_hand_written(written, name)), None)
         if special is not None:
             raise subset_error(
                 "subset/record",
                 f"the record `{cls.__name__}` defines `{special}`",
                 "The compiler treats a record as plain data: two records are equal if all their fields are.",
                 "Remove it, and write an ordinary method or function instead.",
-                source.at_class(cls),
+                source.at_class(written),
             )
         for attribute in attrs.fields(cls):
             if attribute.converter is not None or attribute.validator is not None or attribute.eq_key:
@@ -204,10 +217,13 @@ class TypeTable:
                 )
 
     def check_enum(self, cls: type[Enum]) -> None:
-        """Reject an Enum that has a mixin type, or that overrides equality or truthiness."""
+        """Reject an Enum that has a mixin type other than `str`, or that overrides equality or truthiness."""
         bases = cls.__mro__[: cls.__mro__.index(Enum)]
         mixin: Any = getattr(cls, "_member_type_", object)
-        if mixin is not object or any(name in vars(o) for o in bases for name in ("__eq__", "__bool__")):
+        own = [vars(base) for base in bases if base is not str]
+        if mixin not in (object, str) or any(
+            name in names for names in own for name in _ENUM_SPECIAL_METHODS
+        ):
             raise subset_error(
                 "subset/value",
                 f"`{cls.__name__}` is not a plain Enum",
@@ -256,8 +272,8 @@ class TypeTable:
         raise subset_error(
             "subset/value",
             f"`{_short_repr(value)}` is of the Python type `{type(value).__name__}`, which is not in the language",
-            "Values are bool, int, Enum, Sort, None, frozen records, tuples, frozenset, Map and Bag.",
-            "Use an Enum, an integer or a record instead.",
+            "Values are bool, int, str, None, Enum, Sort, records, tuples, lists, sets, dicts, Map and Bag.",
+            "Use an integer, a string or a record instead.",
             at,
         )
 
@@ -289,19 +305,35 @@ _SPECIAL_METHODS = ("__attrs_post_init__", "__eq__", "__hash__", "__getattribute
             "__bool__", "__len__", "__init__")  # fmt: skip
 
 
-def _defines(cls: type[Any], name: str) -> bool:
-    """True if a class or one of its bases has a hand-written method of this name, not one generated by attrs."""
+_PLAIN_SPECIAL_METHODS = ("__eq__", "__ne__", "__hash__", "__getattribute__", "__getattr__", "__setattr__", "__new__",
+            "__deepcopy__", "__reduce__", "__getstate__")  # fmt: skip
+
+_ENUM_SPECIAL_METHODS = ("__eq__", "__bool__", "__lt__", "__le__", "__gt__", "__ge__", "__len__")
+
+
+def is_hand_written(cls: type[Any], name: str) -> bool:
+    """True if a class or one of its bases has a hand-written method of this name, not a generated one."""
     for owner in cls.__mro__:
         method = vars(owner).get(name)
         if method is not None:
             code = getattr(method, "__code__", None)
-            return code is not None and not code.co_filename.startswith("<attrs generated")
+            generated = ("<attrs generated", "<string>")
+            return code is not None and owner is not Shared and not code.co_filename.startswith(generated)
     return False
 
 
 def _has_type_parameter(hint: Any) -> bool:
     """True if an annotation contains a type parameter."""
     return isinstance(hint, TypeVar) or any(_has_type_parameter(part) for part in get_args(hint))
+
+
+def _mentions_plain_type(hint: Any) -> bool:
+    origin = get_origin(hint) or hint
+    if origin in (str, list, set, dict, Literal, object, Any) or (
+        origin is not Annotated and is_plain_class(origin)
+    ):
+        return True
+    return any(map(_mentions_plain_type, get_args(hint)[:1] if origin is Annotated else get_args(hint)))
 
 
 def _is_abstract(hint: Any) -> bool:

@@ -6,24 +6,28 @@ Functions are compiled on their first call, so callees precede their callers in 
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from checker.compiler.control_flow import assigned_names
+from checker.compiler.control_flow import local_names
 from checker.compiler.errors import subset_error
-from checker.compiler.ir.nodes import Expr
+from checker.compiler.fusion import fuse_updates
+from checker.compiler.ir.nodes import Expr, MakeRecord
 from checker.compiler.ir.program import Function
 from checker.compiler.ir.traversal import iter_subexpressions
 from checker.compiler.renaming import make_names_unique
 from checker.compiler.sources import MISSING, Source, read
 from checker.compiler.type_table import TypeTable
 from checker.frontend.declarations import Declaration
+from checker.frontend.lowering.lowered import lowering_of
 from checker.lang import source as locations
 from checker.lang.errors import Location
 from checker.lang.extensions import substitutions_for
 from checker.lang.hints import Place, field_hints, readable_hints
 from checker.lang.model import resolver
-from checker.lang.types import FiniteType
+from checker.lang.plain import field_names, python_class
+from checker.lang.type_parts import all_parts
+from checker.lang.types import FiniteType, RecordType
 
 
 class Unit:
@@ -43,11 +47,42 @@ class Unit:
         self.functions: list[Function] = []
         self.files: dict[str, None] = {}
         self._names: set[str] = set()
-        self.instances: dict[Any, Function] = {}
-        self.in_progress: list[tuple[Any, Source]] = []  # the instances being compiled, outermost first
+        self.instances: dict[Any, Any] = {}  # see `checker.compiler.functions.specialise`
+        self.in_progress: list[Source] = []  # the functions being compiled, outermost first
+        self.open_closures: list[ast.AST] = []
         self._sources: dict[Any, Source] = {}
         self._hints: dict[Any, dict[str, Any]] = {}
         self._locals: dict[ast.FunctionDef, frozenset[str]] = {}
+        self.partial_names: set[tuple[ast.AST, str]] = set()  # variables that may be read while unassigned
+        self.mutations = 0
+        self.plain = declaration.plain
+        self.guessed = declaration.adapter is not None
+        lowering = lowering_of(declaration.model)
+        self.exclusive = lowering is not None
+        self.pinned = {} if lowering is None else lowering.pinned
+        self.records: dict[type[Any], RecordType] = {}
+        parameters = [
+            p.type for action in (*declaration.initial, *declaration.actions) for p in action.parameters
+        ]
+        self.declare_records(declaration.state, *parameters, *self.constants.values())
+
+    # -- records --
+
+    def declare_records(self, *types: FiniteType) -> None:
+        """Note the non-generic records in these types. Their guessed fields have one type everywhere."""
+        for part in all_parts(*types) if self.guessed else ():
+            if isinstance(part, RecordType) and not getattr(python_class(part.cls), "__parameters__", ()):
+                self.records.setdefault(part.cls, part)
+
+    def is_declared(self, type_: FiniteType) -> bool:
+        """True for the type of a record that the state or a parameter may hold, so that it cannot be widened."""
+        return isinstance(type_, RecordType) and self.records.get(type_.cls) == type_
+
+    def make_record(self, cls: type[Any], values: list[Expr], at: Location | None) -> Expr:
+        """Build a record. Unless its class is declared, its fields have the types of the values."""
+        fields = tuple(zip(field_names(cls), (value.type for value in values), strict=True))
+        type_ = self.types.intern(self.records.get(cls) or RecordType(cls, fields))
+        return MakeRecord(tuple(values), type=type_, at=at)
 
     # -- the source --
 
@@ -71,14 +106,7 @@ class Unit:
     def locals_of(self, node: ast.FunctionDef) -> frozenset[str]:
         """Return the names that a function assigns, other than comprehension variables."""
         if node not in self._locals:
-            comprehension_variables = {
-                name.id
-                for inner in ast.walk(node)
-                if isinstance(inner, ast.comprehension)
-                for name in ast.walk(inner.target)
-                if isinstance(name, ast.Name)
-            }
-            self._locals[node] = frozenset(assigned_names(node.body)) - comprehension_variables
+            self._locals[node] = local_names(node)
         return self._locals[node]
 
     def attribute(self, name: str) -> Any:
@@ -107,18 +135,20 @@ class Unit:
         self._names.add(name)
         return name
 
-    def finish_body(self, body: Expr, parameters: list[str]) -> Expr:
-        """Finish a compiled function body: give its variables unique names, and reject the type `bool | int`.
+    def finish_body(self, body: Expr, parameters: Iterable[str]) -> Expr:
+        """Finish a compiled function body: check its unions, give its variables unique names, and fuse its updates.
 
-        Python treats True and 1 as equal, so the two halves of that union could not be distinguished.
+        Python treats True and 1 as equal, so the two halves of `bool | int` could not be distinguished.
         """
         for node in iter_subexpressions(body):
-            if self.types.has_bool_int_union(node.type):
+            if self.types.is_ambiguous(node.type):
                 raise subset_error(
                     "subset/type",
-                    "this is a bool on some paths and an int on others",
-                    "Python treats True as equal to 1, so these values could not be distinguished.",
-                    "Wrap the bool values in int(...).",
+                    "this has different types on different paths, and their values can be equal",
+                    "In Python True equals 1, a member of a StrEnum equals its string, and a NamedTuple equals any "
+                    "tuple with the same items.",
+                    "Convert to one type: wrap a bool in int(...), or use frozen dataclasses for NamedTuples.",
                     node.at,
                 )
-        return make_names_unique(body, parameters)
+        body = make_names_unique(body, parameters)
+        return make_names_unique(fuse_updates(body), parameters) if self.plain and self.mutations else body

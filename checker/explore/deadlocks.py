@@ -28,7 +28,11 @@ def outgoing_steps(system: System, state: State) -> Iterator[Transition]:
 
 
 def is_excluded_fault(system: System, faults: frozenset[int], state: State, step: Transition) -> bool:
-    """True if a step is a fault that leaves the type bounds or the boundary."""
+    """True if a step injects a fault, such as a crash, and its successor is outside the bounds or the boundary.
+
+    The model allows no more such faults, so this step must not hide a deadlock. `faults` holds the indices of
+    the actions that are declared with `fault=True`.
+    """
     action, _, successor = step
     return action in faults and not (system.fault(successor, state) is None and system.inside(successor))
 

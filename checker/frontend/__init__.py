@@ -1,6 +1,7 @@
 """The front end for user code: reads a model's classes and functions, inside and outside the compiled subset.
 
     declarations   what a model declares; `checks` has the rules that run whenever a model is declared
+    adapter        the wrappers for functions that use plain types; `probe` makes the first guesses for them
     definitions    the source of a function
     bytecode       the names and attributes that a function uses; `references` resolves them to values
     walker         everything that a function can reach; `methods` resolves calls on the model exactly

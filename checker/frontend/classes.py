@@ -12,7 +12,7 @@ from typing import Any
 from checker.frontend.owners import is_generated, is_user_class
 from checker.lang.introspection import own_attributes
 from checker.lang.model import Choice
-from checker.lang.records import FieldOfClass
+from checker.lang.shared import FieldOfClass
 from checker.lang.values import Sort
 from checker.lang.wrappers import strip_wrappers
 

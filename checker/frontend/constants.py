@@ -9,13 +9,17 @@ from typing import Any, TypeVar, cast
 import attrs
 
 from checker.frontend.declared import Constant
-from checker.lang import source
+from checker.lang import freezing, source
 from checker.lang.bounds import SizeOf
-from checker.lang.errors import CallError
+from checker.lang.errors import CallError, Errors
+from checker.lang.freezing import Misfit, freeze
+from checker.lang.guesses import Guesses, Observed
 from checker.lang.hints import Place, field_hints, sort_sizes
-from checker.lang.model import Model, constants_of
+from checker.lang.model import Model
+from checker.lang.plain import is_plain
+from checker.lang.records import is_frozen
 from checker.lang.resolve import Resolver
-from checker.lang.types import FiniteType, IntType
+from checker.lang.types import Fault, FiniteType, IntType
 
 M = TypeVar("M", bound=Model[Any])
 
@@ -35,38 +39,69 @@ def with_shared_constants(cls: type[M], constants: Mapping[str, Any], **own: Any
 
 
 def constant_types(cls: type[Model[Any]], constants: dict[str, Any]) -> dict[str, FiniteType]:
-    """Return the type of each constant. `constants` supplies the values that the bounds refer to."""
-    resolver = Resolver(cls.__name__, constants, sort_sizes(cls, constants))
-    types: dict[str, FiniteType] = {}
-    hints = field_hints(cls)
-    for attribute in attrs.fields(cast(Any, cls)):
-        name = attribute.name
-        hint = hints[name]
-        place = Place(f"constant `{name}`", partial(source.at_field, cls, name))
-        if any(isinstance(mark, SizeOf) for mark in getattr(hint, "__metadata__", ())):
-            types[name] = IntType(1, None)
-        else:
-            types[name] = resolver.resolve(hint, place, bounded=False)
+    """Return the type of each constant. `constants` supplies the values that bounds refer to, and any strings."""
+    errors = Errors()
+    resolver = Resolver(cls.__name__, constants, sort_sizes(cls, constants), guesses=Guesses())
+    types = _resolve_constants(cls, constants, resolver, errors)
+    errors.raise_all()
     return types
 
 
-def constants_in(model: Model[Any]) -> tuple[Constant, ...]:
-    """Return a model's constants with their types. Raises CallError for a value outside its type."""
-    values = constants_of(model)
-    cls = type(model)
-    types = constant_types(cls, values)
+def _resolve_constants(
+    cls: type[Any], constants: Mapping[str, Any], resolver: Resolver, errors: Errors
+) -> dict[str, FiniteType]:
+    assert resolver.guesses is not None
+    hints, defaults = field_hints(cls), _defaults(cls)
+    seen = {name: Observed() for name in (defaults if is_frozen(cls) else hints)}
+    for name, observed in seen.items():  # first, because constants may share a record class
+        for value in (values[name] for values in (constants, defaults) if name in values):
+            if value is not attrs.NOTHING and not hasattr(value, "takes_self"):
+                resolver.guesses.observe(value, observed, given=True)
+    types: dict[str, FiniteType] = {}
+    for name, observed in seen.items():
+        place = Place(f"constant `{name}`", partial(source.at_field, cls, name))
+        if any(isinstance(mark, SizeOf) for mark in getattr(hints[name], "__metadata__", ())):
+            types[name] = IntType(1, None)
+        else:
+            types[name] = resolver.resolve(hints[name], place, bounded=False, seen=observed, errors=errors)
+    return types
+
+
+def _defaults(cls: type[Any]) -> dict[str, Any]:
+    return {field.name: field.default for field in attrs.fields(cls)} if attrs.has(cls) else {}
+
+
+def constant_fault(kind: FiniteType, value: Any) -> Fault | None:
+    """Return the reason why the Python value of a constant does not belong to its type, or None."""
+    try:
+        return kind.fault(freeze(kind, value) if is_plain(kind) else value)
+    except Misfit as misfit:
+        return misfit.fault
+
+
+def constants_in(
+    cls: type[Any], values: Mapping[str, Any], resolver: Resolver, errors: Errors
+) -> tuple[Constant, ...]:
+    """Return a model's constants with their types, and add mistakes in those to `errors`.
+
+    If there are none, raises CallError for a value outside its type.
+    """
+    types = _resolve_constants(cls, values, resolver, errors)
     constants = []
-    for attribute in attrs.fields(cast(Any, cls)):
-        name = attribute.name
-        fault = types[name].fault(values[name])
+    for name, default in () if errors else _defaults(cls).items():
+        kind, value = types[name], values[name]
+        fault = constant_fault(kind, value)
         if fault is not None:
             raise CallError(
                 "constant/outside-type",
-                f"the constant {name}{fault.path} = {fault.value!r} is not one of: {describe(types[name])}",
+                f"the constant {name}{fault.path} = {fault.value!r} is not one of: {describe(kind)}",
                 instead="Choose a value inside the bounds, or change the declaration shown here.",
                 at=source.at_field(cls, name),
             )
-        constants.append(Constant(name, types[name], values[name], attribute.default))
+        if is_plain(kind):
+            value = freeze(kind, value)
+            default = default if constant_fault(kind, default) else freeze(kind, default)
+        constants.append(Constant(name, kind, value, default))
     return tuple(constants)
 
 
@@ -78,4 +113,4 @@ def describe(kind: FiniteType) -> str:
         case IntType(low=None, high=None):
             return "integers"
         case _:
-            return str(kind)
+            return freezing.describe(kind) if is_plain(kind) else str(kind)

@@ -1,19 +1,22 @@
 """Reads and validates what a model class declares. Every engine starts from the result.
 
 `declare(model)` returns the constants and their types, the state type, the initial states, the actions with
-their parameter domains, and the properties. An invalid declaration raises a `SpecError` with a source
-location; a constant outside its type raises a `CallError`.
+their parameter domains, and the properties. An invalid declaration raises one `SpecError` with all its
+mistakes; a constant outside its type raises a `CallError`. For a model with processes, the result describes the
+model that `lowering` generates from it.
 """
 
 from __future__ import annotations
 
+import ast
 import inspect
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from functools import partial
-from typing import Any, get_args, get_origin
+from typing import Any, TypeVar, cast, get_args, get_origin
 
 import attrs
 
+from checker.frontend.adapter import Adapter
 from checker.frontend.checks.class_bodies import check_body
 from checker.frontend.checks.node_protocols import check_types
 from checker.frontend.checks.review import review
@@ -33,18 +36,25 @@ from checker.frontend.declared import (
     Refinement,
     Temporal,
 )
+from checker.frontend.definitions import definition
+from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import Marked, marked_methods, owner_of
 from checker.frontend.parameters import Signature, parameters_of
+from checker.frontend.probe import probe
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_condition
-from checker.lang.errors import CallError, SpecError
-from checker.lang.extensions import method_hints
-from checker.lang.hints import Place, type_arguments
-from checker.lang.introspection import own_annotations, signature
-from checker.lang.model import Model, Role, constants_of, resolver
-from checker.lang.resolve import Resolver, require_frozen
+from checker.lang.errors import CallError, Errors, SpecError
+from checker.lang.extensions import RecordSubstitutions, method_hints
+from checker.lang.guesses import Guesses, Observed, guesses_for
+from checker.lang.hints import Place, sort_sizes, type_arguments
+from checker.lang.introspection import is_plain_class, is_record_class, own_annotations, signature
+from checker.lang.model import Model, Role, constants_of
+from checker.lang.plain import field_names, is_guessed, is_mutable, is_plain, python_class
+from checker.lang.records import is_frozen
+from checker.lang.resolve import Resolver
 from checker.lang.temporal import Strength
-from checker.lang.types import NOTHING, RecordType
+from checker.lang.types import NOTHING, FiniteType, RecordType
+from checker.lang.wrappers import as_written
 
 __all__ = [
     "FAIRNESS",
@@ -60,7 +70,12 @@ __all__ = [
     "constant_types",
     "declare",
     "describe",
+    "redeclare",
+    "written_types",
 ]
+
+T = TypeVar("T")
+Function = Callable[..., Any]
 
 
 def declare(model: object) -> Declaration:
@@ -78,83 +93,204 @@ def declare(model: object) -> Declaration:
             f"expected a model instance, got {description}",
             instead=f"{instead}, with other constants in the parentheses, as in check(Paxos(acceptors=3)).",
         )
-    for owner in user_classes(type(model)):
-        check_body(owner)
-    check_types(type(model))
-    constants = constants_in(model)
-    return _Reader(model, resolver(model)).declaration(constants)
+    errors = Errors()
+    model = _lowered(model, errors)
+    declaration = _Reader(model, errors).declaration()
+    guesses = guesses_for(type(model), constants_of(model))
+    if declaration.adapter is None or not declaration.adapter.guesses or not guesses.needs_probe:
+        return declaration
+    read = partial(_read, model)
+    probe(declaration, guesses, read)
+    return read()
+
+
+def _read(model: Model[Any]) -> Declaration:
+    return _Reader(model, Errors()).declaration()
+
+
+def redeclare(declaration: Declaration) -> Declaration:
+    """Return a declaration with its types brought up to date after `Outgrown`, keeping a caller's changes to it."""
+    if declaration.adapter is None or declaration.adapter.is_current():
+        return declaration
+    fresh = declare(declaration.model)
+
+    def renew(group: str) -> tuple[Any, ...]:
+        new = {as_written(item.function): item for item in getattr(fresh, group)}
+        return tuple(
+            attrs.evolve(item, **{name: getattr(new[key], name) for name in typed if hasattr(item, name)})
+            if (key := as_written(item.function)) in new
+            else item
+            for item in getattr(declaration, group)
+        )
+
+    typed = ("function", "parameters")
+    groups: dict[str, Any] = {
+        group: renew(group) for group in ("initial", "actions", "properties", "lemmas", "final", "boundary")
+    }
+    first = None if declaration.first is None else fresh.freeze(declaration.thaw(declaration.first))
+    return attrs.evolve(
+        declaration,
+        constants=fresh.constants,
+        state=fresh.state,
+        adapter=fresh.adapter,
+        first=first,
+        **groups,
+    )
+
+
+def written_types(model: Model[Any]) -> tuple[FiniteType, ...]:
+    """Return the types of the state and of all parameters, as far as the spec writes them: with blank guesses.
+
+    The steps of processes are left out, because which of them exist depends on the fault constants.
+    """
+    errors = Errors()
+    declaration = _Reader(_lowered(model, errors), errors, Guesses()).declaration()
+    generated = lowering.steps if (lowering := lowering_of(declaration.model)) else {}
+    steps = [step for step in (*declaration.initial, *declaration.actions) if step.name not in generated]
+    return declaration.state, *(parameter.type for step in steps for parameter in step.parameters)
+
+
+def _lowered(model: Model[Any], errors: Errors) -> Model[Any]:
+    """Return the generated model for one with processes; the model itself if it has none, or if they are faulty."""
+    cls = type(model)
+    roles = {name: role.kind for name, (_, role) in marked_methods(cls, Errors()).items()}
+    if "process" in roles.values() and lowering_of(cls) is None:
+        from checker.frontend.lowering.assembly import lower  # most models never need this import
+
+        with errors.collect():
+            lowered = lower(cls)
+            if is_frozen(cls):
+                return lowered(
+                    **{field.alias: getattr(model, field.name) for field in attrs.fields(cast(Any, cls))}
+                )
+    return model
+
+
+def _keep_default(self: Model[Any], s: Any) -> None:
+    """The initial state has the default value in every field."""
 
 
 class _Reader:
-    """Builds the declaration of one model from its decorated methods."""
+    """Builds the declaration of one model from its decorated methods, and collects every mistake in `errors`."""
 
-    def __init__(self, model: Model[Any], types: Resolver):
+    def __init__(self, model: Model[Any], errors: Errors, guesses: Guesses | None = None):
         self.model = model
-        self.cls = type(model)
-        self.types = types
+        self.cls = cls = type(model)
+        self.errors = errors
+        for owner in user_classes(cls):
+            with errors.collect():
+                check_body(owner)
+        with errors.collect():
+            check_types(cls)
+        try:
+            self.values = constants_of(model)
+        except SpecError as error:  # without @frozen, the defaults are still in the class
+            errors.add(error)
+            names = (name for owner in cls.__mro__ for name in own_annotations(owner))
+            self.values = {name: getattr(model, name, 1) for name in names}
+        sizes = self._required(lambda: sort_sizes(cls, self.values))
+        guesses = guesses or guesses_for(cls, self.values)
+        self.types = Resolver(cls.__name__, self.values, sizes, RecordSubstitutions(cls), guesses)
 
-    def declaration(self, constants: tuple[Constant, ...]) -> Declaration:
-        state = self._state()
-        marked = marked_methods(self.cls)
+    def _required(self, read: Callable[[], T]) -> T:
+        """Return something without which reading cannot continue. If it is faulty, raise all errors so far."""
+        try:
+            return read()
+        except SpecError as error:
+            self.errors.add(error)
+            self.errors.raise_all()
+            raise
+
+    def declaration(self) -> Declaration:
+        constants = self._required(lambda: constants_in(self.cls, self.values, self.types, self.errors))
+        state = self._required(self._state)
+        known_errors = len(self.errors)
+        marked = marked_methods(self.cls, self.errors)
+
+        def read(kinds: str, reader: Callable[[str, Function, Role], T | None]) -> tuple[T, ...]:
+            items = []
+            for name, (function, role) in marked.items():
+                with self.errors.collect():
+                    items += [reader(name, function, role)] if role.kind in kinds.split() else []
+            return tuple(item for item in items if item is not None)
+
         result = Declaration(
             model=self.model,
             name=self.cls.__name__,
             doc=inspect.cleandoc(self.cls.__doc__ or ""),  # not what it inherits
             constants=constants,
             state=state,
-            initial=tuple(
-                self._action(n, f, state, initial=True) for n, f in self._methods_with_role(marked, "initial")
-            ),
-            actions=tuple(self._actions(marked, state)),
-            properties=tuple(
-                self._property(name, function, role, state)
-                for name, (function, role) in marked.items()
-                if role.kind in ("always", "sometimes")
-            ),
-            lemmas=self._predicates(marked, "lemma", state, "lemma"),
-            final=self._predicates(marked, "final", state),
-            boundary=self._predicates(marked, "boundary", state),
-            refinements=tuple(
-                Refinement(
-                    name,
-                    self._require_states(function, state, 1),
-                    role.abstract,
-                    _first_line(function),
-                    role.given,
-                )
-                for name, (function, role) in marked.items()
-                if role.kind == "refines"
-            ),
-            temporal=tuple(
-                self._temporal(n, f, state) for n, f in self._methods_with_role(marked, "temporal")
-            ),
-            fairness=tuple(
-                Fairness(n, self._require_only_self(f), _first_line(f))
-                for n, f in self._methods_with_role(marked, "fairness")
+            initial=read("initial", partial(self._initial, state)),
+            actions=read("action", partial(self._action, state)),
+            properties=read("always sometimes", partial(self._property, state)),
+            lemmas=read("lemma", partial(self._property, state)),
+            final=read("final", partial(self._property, state)),
+            boundary=read("boundary", partial(self._property, state)),
+            refinements=read("refines", partial(self._refinement, state)),
+            temporal=read("temporal", partial(self._temporal, state)),
+            fairness=read(
+                "fairness", lambda n, f, _: Fairness(n, self._require_only_self(f), _first_line(f))
             ),
         )
-        if not result.initial or not result.actions:
-            check_stray_marks(self.cls, [state])  # the likely reason
-        if not result.initial:
-            raise self._missing_method_error("initial", marked, state, "it has no initial state")
-        if not result.actions:
-            raise self._missing_method_error("action", marked, state, "it can never take a step")
+        has_processes = any(role.kind == "process" for _, role in marked.values())
+        read("at_end", partial(self._property, state) if has_processes else self._reject_at_end)
+        if len(self.errors) == known_errors and not has_processes:  # a faulty method is not a missing one
+            with self.errors.collect():
+                result = self._with_steps(result, marked)
         parameters = [
             parameter.type for step in (*result.initial, *result.actions) for parameter in step.parameters
         ]
         types = [*(constant.type for constant in constants), *parameters]
-        return attrs.evolve(result, diagnostics=review(self.cls, state, marked, types))
+        notes = review(self.cls, state, marked, types, self.errors)
+        self.errors.raise_all()
+        lowering = lowering_of(self.cls)
+        result = attrs.evolve(result, diagnostics=(*notes, *(lowering.notes if lowering else ())))
+        types += [state, *(parameter.type for prop in result.temporal for parameter in prop.parameters)]
+        plain = is_plain(*types) or self.types.infers or any(source.draft for source in result.initial)
+        if not plain and not is_guessed(*types):
+            return result
+        adapter = Adapter(
+            self.model, state, self.types, plain=plain, guesses=self.types.infers or is_guessed(*types)
+        )
+        return _adapt(result, adapter) if plain else attrs.evolve(result, adapter=adapter)
 
-    def _missing_method_error(self, kind: str, marked: Marked, state: RecordType, why: str) -> SpecError:
-        """Build the error for a model that has no @initial or no @action method under the current constants."""
-        likely = [
+    def _with_steps(self, declaration: Declaration, marked: Marked) -> Declaration:
+        """Check that a model can start and move. Without an @initial method, it starts in the default state."""
+        state = declaration.state
+        if not declaration.initial or not declaration.actions:
+            check_stray_marks(self.cls, [state])  # the likely reason
+        if not declaration.initial:
+            if self._unmarked("initial", marked, state) or not self._has_default(state):
+                raise self._missing_method_error("initial", marked, state, "it has no initial state")
+            default = Action("default_state", _keep_default, (), _first_line(_keep_default), draft=True)
+            declaration = attrs.evolve(declaration, initial=(default,))
+        if not declaration.actions:
+            raise self._missing_method_error("action", marked, state, "it can never take a step")
+        return declaration
+
+    @staticmethod
+    def _has_default(state: RecordType) -> bool:
+        """True if the state's constructor needs no arguments."""
+        try:
+            signature(python_class(state.cls)).bind()
+        except TypeError:
+            return False
+        return True
+
+    def _unmarked(self, kind: str, marked: Marked, state: RecordType) -> list[str]:
+        """Return the names of the methods that look as if they lack the decorator `kind`."""
+        return [
             name
             for owner in user_classes(self.cls)
             for name, function in vars(owner).items()
             if inspect.isfunction(function)
             and name not in marked
-            and likely_mark(self.cls, function, state.cls) == kind
+            and likely_mark(self.cls, function, python_class(state.cls)) == kind
         ]
+
+    def _missing_method_error(self, kind: str, marked: Marked, state: RecordType, why: str) -> SpecError:
+        """Build the error for a model that has no @initial or no @action method under the current constants."""
+        likely = self._unmarked(kind, marked, state)
         return SpecError(
             f"model/no-{kind}",
             f"the model `{self.cls.__name__}` has no method marked @{kind}, so {why}",
@@ -167,47 +303,66 @@ class _Reader:
     def _state(self) -> RecordType:
         arguments = type_arguments(self.cls, Model)
         hint = next(iter(arguments.values()), None)
-        origin = get_origin(hint) or hint
-        if isinstance(origin, type) and own_annotations(origin):
-            require_frozen(origin)
-        if not (isinstance(origin, type) and attrs.has(origin)):
+        if not is_record_class(get_origin(hint) or hint):
             raise SpecError(
                 "model/no-state",
                 f"the model `{self.cls.__name__}` does not declare its state type",
-                why="A state is a frozen record.",
-                instead=f"Write class {self.cls.__name__}(Model[State]), with @frozen class State above it.",
+                why="A state is an instance of a class whose fields are the variables.",
+                instead=f"Write class {self.cls.__name__}(Model[State]), with class State(Shared) above it.",
                 at=source.at_class(self.cls),
             )
         place = Place(f"the state of `{self.cls.__name__}`", lambda: source.at_class(self.cls))
-        state_type = self.types.resolve(hint, place)
-        assert isinstance(state_type, RecordType)
-        return state_type
+        state = self.types.resolve(hint, place, seen=Observed(), errors=self.errors)
+        if not isinstance(state, RecordType):  # the class itself is faulty; its methods can still be read
+            cls = cast("type[Any]", get_origin(hint) or hint)
+            return RecordType(cls, tuple((name, NOTHING) for name in field_names(cls)))
+        if is_plain_class(cls := python_class(state.cls)) and state.fields and _takes_no_fields(cls):
+            self.errors.add(
+                SpecError(
+                    "type/mutable-record",
+                    f"the record `{cls.__name__}` is not frozen, and has no constructor that sets its fields",
+                    why="Annotations alone do not make the fields of an instance.",
+                    instead=f"Write class {cls.__name__}(Shared) to change it in place, or @frozen (from quorate) "
+                    "above the class.",
+                    at=source.at_class(cls),
+                )
+            )
+        return state
 
-    @staticmethod
-    def _methods_with_role(marked: Marked, kind: str) -> list[tuple[str, Callable[..., Any]]]:
-        return [(name, function) for name, (function, role) in marked.items() if role.kind == kind]
-
-    def _predicates(
-        self,
-        marked: Marked,
-        kind: str,
-        state: RecordType,
-        property_kind: PropertyKind = "always",
-    ) -> tuple[Property, ...]:
-        return tuple(
-            Property(name, property_kind, self._require_states(function, state, 1), _first_line(function))
-            for name, function in self._methods_with_role(marked, kind)
-        )
-
-    def _property(self, name: str, function: Callable[..., Any], role: Role, state: RecordType) -> Property:
+    def _property(self, state: RecordType, name: str, function: Function, role: Role) -> Property:
         names = _parameters(function)
         is_step_property = (
-            role.kind == "always" and len(names) == 3 and self._takes_state(function, names[2], state)
+            role.kind == "always"
+            and len(names) == 3
+            and self._takes_state(function, names[2], state)
+            and (names[2] == "after" or names[2] in method_hints(self.cls, function))
         )
-        states = 2 if is_step_property else 1
-        self._require_states(function, state, states)
-        kind: PropertyKind = "step" if states == 2 else "sometimes" if role.kind == "sometimes" else "always"
+        self._require_states(function, state, 2 if is_step_property else 1)
+        if _returns_nothing(function):
+            raise SpecError(
+                "property/not-a-bool",
+                f"`{name}` of `{self.cls.__name__}` returns None, not True or False",
+                why="A property is a condition on the state. An `assert` in it is an error, not a violation.",
+                instead="Return the condition, on every path through the function: `return s.free`.",
+                at=source.at_function(function),
+            )
+        kind: PropertyKind = "step" if is_step_property else "always"
+        if role.kind == "sometimes" or role.kind == "lemma":
+            kind = role.kind
         return Property(name, kind, function, _first_line(function))
+
+    def _reject_at_end(self, name: str, function: Function, role: Role) -> Property:
+        raise SpecError(
+            "model/no-process",
+            f"`{name}` is marked @at_end, and `{self.cls.__name__}` has no process",
+            why="It must hold when all processes have ended, so it would never be checked.",
+            instead="Write @always, and begin with the condition for the end: return not done or ...",
+            at=source.at_function(function),
+        )
+
+    def _refinement(self, state: RecordType, name: str, function: Function, role: Role) -> Refinement:
+        self._require_states(function, state, 1)
+        return Refinement(name, function, role.abstract, _first_line(function), role.given)
 
     def _require_states(
         self, function: Callable[..., Any], state: RecordType, states: int
@@ -230,7 +385,7 @@ class _Reader:
 
     def _takes_state(self, function: Callable[..., Any], name: str, state: RecordType) -> bool:
         hint = method_hints(self.cls, function).get(name)
-        return (get_origin(hint) or hint) is state.cls
+        return hint is None or (get_origin(hint) or hint) is python_class(state.cls)
 
     def _require_state_parameter(self, function: Callable[..., Any], name: str, state: RecordType) -> None:
         if not self._takes_state(function, name, state):
@@ -242,9 +397,9 @@ class _Reader:
                 at=source.at_parameter(function, name),
             )
 
-    def _temporal(self, name: str, function: Callable[..., Any], state: RecordType) -> Temporal:
+    def _temporal(self, state: RecordType, name: str, function: Function, _: Role) -> Temporal:
         method = Signature(self.cls, owner_of(self.cls, name), function, state, initial=True)
-        parameters = parameters_of(method, _parameters(function)[1:], self.types)
+        parameters = parameters_of(method, _parameters(function)[1:], self.types, self.errors)
         for parameter in parameters:
             if not parameter.over_type:
                 raise SpecError(
@@ -268,25 +423,58 @@ class _Reader:
             )
         return function
 
-    def _actions(self, marked: Marked, state: RecordType) -> Iterator[Action]:
-        """Yield the actions that exist under the model's constants: `when` holds, and no parameter has an
-        empty type.
-        """
-        for name, (function, role) in marked.items():
-            if role.kind != "action":
-                continue
-            if role.when is not None and not self._condition(function, role.when):
-                continue
-            action = attrs.evolve(
-                self._action(name, function, state), fair=role.fair, per=role.per, fault=role.fault
+    def _initial(self, state: RecordType, name: str, function: Function, _: Role) -> Action:
+        names = _parameters(function)[1:]
+        # A method that returns a frozen state and takes one ranges over all states.
+        draft = (
+            bool(names)
+            and self._takes_state(function, names[0], state)
+            and signature(function).parameters[names[0]].default is inspect.Parameter.empty
+            and (is_mutable(state) or not source.returns_value(function))
+        )
+        if draft and not self._has_default(state):
+            raise SpecError(
+                "model/no-initial-state",
+                f"`{name}` changes the default state, but {state}() needs arguments",
+                instead=f"Give every field of `{state}` a default, or remove `{names[0]}` and return a {state}(...).",
+                at=source.at_parameter(function, names[0]),
             )
-            self._check_fairness(action)
-            if not any(parameter.type == NOTHING for parameter in action.parameters):
-                yield action
+        method = Signature(self.cls, owner_of(self.cls, name), function, state, initial=True)
+        parameters = parameters_of(method, names[draft:], self.types, self.errors)
+        return Action(name, function, parameters, _first_line(function), draft=draft)
+
+    def _action(self, state: RecordType, name: str, function: Function, role: Role) -> Action | None:
+        """Read an action. Return None if it does not exist under the model's constants: `when` is false, or a
+        parameter has an empty type.
+        """
+        if role.when is not None and not self._condition(function, role.when):
+            return None
+        names = _parameters(function)[1:]
+        if not names:
+            raise SpecError(
+                "action/state-parameter",
+                f"the action `{name}` does not take a state",
+                why="An action is a function from a state, and parameters, to the next state.",
+                instead=f"Write def {name}(self, s: {state}) -> {state} | None.",
+                at=source.at_function(function),
+            )
+        with self.errors.collect():
+            self._require_state_parameter(function, names[0], state)
+        method = Signature(self.cls, owner_of(self.cls, name), function, state, initial=False)
+        parameters = parameters_of(method, names[1:], self.types, self.errors)
+        draft = is_plain(state) and not source.returns_value(function)
+        action = Action(
+            name, function, parameters, _first_line(function), role.fair, role.per, role.fault, draft
+        )
+        self._check_fairness(action)
+        is_empty = any(
+            parameter.type == NOTHING and not is_guessed(parameter.type) for parameter in parameters
+        )
+        return None if is_empty else action
 
     def _check_fairness(self, action: Action) -> None:
         """Validate the `fair` and `per` options of an action."""
-        names = [parameter.name for parameter in action.parameters]
+        names = _parameters(action.function)[2:]
         unknown = next((name for name in action.per if name not in names), None)
         is_valid_strength = action.fair is None or action.fair in get_args(Strength)
         if unknown is None and is_valid_strength and (action.fair or not action.per):
@@ -314,26 +502,62 @@ class _Reader:
                 at=source.at_function(function),
             )
         place = Place(f"the condition of `{function.__name__}`", partial(source.at_function, function))
-        return evaluate_condition(when, constants_of(self.model), place)
+        return evaluate_condition(when, self.values, place)
 
-    def _action(
-        self, name: str, function: Callable[..., Any], state: RecordType, *, initial: bool = False
-    ) -> Action:
-        names = _parameters(function)[1:]
-        if not initial:
-            if not names:
-                raise SpecError(
-                    "action/state-parameter",
-                    f"the action `{name}` does not take a state",
-                    why="An action is a function from a state, and parameters, to the next state.",
-                    instead=f"Write def {name}(self, s: {state}) -> {state} | None.",
-                    at=source.at_function(function),
-                )
-            self._require_state_parameter(function, names[0], state)
-            names = names[1:]
-        method = Signature(self.cls, owner_of(self.cls, name), function, state, initial)
-        parameters = parameters_of(method, names, self.types)
-        return Action(name, function, parameters, _first_line(function))
+
+def _adapt(declaration: Declaration, adapter: Adapter) -> Declaration:
+    """Replace the functions of a declaration by wrappers that take and return frozen values."""
+
+    def step(action: Action, wrap: Callable[..., Function]) -> Action:
+        parameters = tuple(
+            parameter
+            if parameter.over_type
+            else attrs.evolve(
+                parameter,
+                function=adapter.domain(parameter, action.parameters, action.function),
+                arguments=parameter.arguments if parameter.field is None else ("",),
+            )
+            for parameter in action.parameters
+        )
+        function = wrap(action.function, parameters, draft=action.draft)
+        return attrs.evolve(action, function=function, parameters=parameters)
+
+    def predicates(group: tuple[Property, ...]) -> tuple[Property, ...]:
+        return tuple(
+            attrs.evolve(
+                p, function=adapter.reader(p.function, [declaration.state] * (2 if p.kind == "step" else 1))
+            )
+            for p in group
+        )
+
+    return attrs.evolve(
+        declaration,
+        initial=tuple(step(action, adapter.initial) for action in declaration.initial),
+        actions=tuple(step(action, adapter.action) for action in declaration.actions),
+        properties=predicates(declaration.properties),
+        lemmas=predicates(declaration.lemmas),
+        final=predicates(declaration.final),
+        boundary=predicates(declaration.boundary),
+        temporal=tuple(
+            attrs.evolve(prop, function=adapter.formula(prop.function, prop.parameters))
+            for prop in declaration.temporal
+        ),
+        adapter=adapter,
+    )
+
+
+def _takes_no_fields(cls: type[Any]) -> bool:
+    """True for a class with only annotations, some of which have no value."""
+    has_constructor = cls.__init__ is not object.__init__ or issubclass(cls, tuple)
+    return not has_constructor and not all(hasattr(cls, name) for name in field_names(cls))
+
+
+def _returns_nothing(function: Function) -> bool:
+    """True if a function certainly returns None. A decorator may change that, and `raise` or `while` prevent it."""
+    node = definition(cast(Any, function))
+    if not isinstance(node, ast.FunctionDef) or source.returns_value(function):
+        return False
+    return not any(isinstance(inner, ast.Raise | ast.While) for inner in source.statements(node.body))
 
 
 def _parameters(function: Callable[..., Any]) -> list[str]:

@@ -11,8 +11,10 @@ from typing import Any, Literal
 import attrs
 from attrs import frozen
 
+from checker.frontend.adapter import Adapter
 from checker.frontend.parameters import Parameter
 from checker.lang.errors import Problem
+from checker.lang.freezing import thaw
 from checker.lang.model import Model
 from checker.lang.temporal import Formula, Strength
 from checker.lang.types import FiniteType, RecordType
@@ -22,7 +24,7 @@ PropertyKind = Literal["always", "step", "sometimes", "lemma"]
 
 @frozen
 class Constant:
-    """A model constant with its type, its current value and its default."""
+    """A model constant with its type, and the frozen forms of its current value and its default."""
 
     name: str
     type: FiniteType
@@ -35,7 +37,8 @@ class Action:
     """An action, or a method that produces initial states.
 
     `fair` is the action's fairness, which applies separately to each value of the parameters in `per`.
-    `fault` is true for an action that models a failure, such as a crash.
+    `fault` is true for an action that models a failure, such as a crash. With `draft`, the function changes
+    the state that it is given; an @initial method is then given `Adapter.default_state`.
     """
 
     name: str
@@ -45,6 +48,7 @@ class Action:
     fair: Strength | None = None
     per: tuple[str, ...] = ()
     fault: bool = False
+    draft: bool = False
 
 
 @frozen
@@ -114,6 +118,10 @@ class Declaration:
     `properties` are predicates over states and steps, `temporal` are properties of fair behaviours, and
     `lemmas` are auxiliary invariants for proving `properties`. If `first` is set, a search starts from that
     state instead of the initial states.
+
+    A model with plain or guessed types has an `adapter`. If it is `plain`, the functions here are wrappers
+    that take and return frozen values, and `checker.lang.wrappers.as_written` gives the spec's own. Refinement
+    mappings and the predicates inside formulas are not wrapped.
     """
 
     model: Model[Any]
@@ -132,6 +140,32 @@ class Declaration:
     fairness: tuple[Fairness, ...] = ()
     diagnostics: tuple[Problem, ...] = ()
     first: Any = None
+    adapter: Adapter | None = attrs.field(default=None, eq=False, repr=False)
+
+    @property
+    def plain(self) -> bool:
+        """True if the spec's functions need Python values and not frozen ones."""
+        return self.adapter is not None and self.adapter.plain
+
+    @property
+    def drawing(self) -> Model[Any]:
+        """The model, with drawing hooks that take frozen values."""
+        if self.adapter is None or not self.plain:
+            return self.model
+        return self.adapter.drawing({action.name: action.parameters for action in self.actions})
+
+    def thaw(self, state: Any) -> Any:
+        """Return the Python value of a frozen state."""
+        return thaw(self.state, state)
+
+    def freeze(self, state: Any) -> Any:
+        """Return the frozen form of a Python state. Raises Outgrown, or Misfit for a value of the wrong type."""
+        return state if self.adapter is None else self.adapter.freeze_state(state)
+
+    def widen(self, state: Any, *, initial: bool = False) -> None:
+        """Raise Outgrown if a frozen state has outgrown a guess. Call this before reporting it as out of bounds."""
+        if self.adapter is not None and type(state) is self.state.cls:
+            self.adapter.widen_state(self.thaw(state), initial=initial)
 
     @property
     def notes(self) -> tuple[str, ...]:

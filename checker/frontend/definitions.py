@@ -12,7 +12,7 @@ from checker.frontend.bytecode import nested_code
 from checker.lang import source
 
 
-def definition(function: FunctionType) -> ast.FunctionDef | ast.Lambda | None:
+def definition(function: FunctionType) -> source.Definition | ast.Lambda | None:
     """Return the source of a function; None if there is none, or if a decorator has replaced the function."""
     return None if hasattr(function, "__wrapped__") else source.code_node(function.__code__)
 
@@ -29,7 +29,7 @@ def _compile(tree: ast.Module, file: str) -> frozenset[CodeType]:
     return frozenset(nested_code(compile(tree, file, "exec", dont_inherit=True)))
 
 
-def body_nodes(node: ast.FunctionDef | ast.Lambda) -> Iterator[tuple[ast.AST, ast.AST]]:
+def body_nodes(node: source.Definition | ast.Lambda) -> Iterator[tuple[ast.AST, ast.AST]]:
     """Yield (parent, node) for each syntax node in a function's body, parents first."""
     pending: list[tuple[ast.AST, ast.AST]] = [
         (node, part) for part in (node.body if isinstance(node.body, list) else [node.body])

@@ -13,7 +13,7 @@ from typing import Any, get_args, get_origin
 
 from checker.lang import source
 from checker.lang.closures import capture
-from checker.lang.errors import SpecError
+from checker.lang.errors import Errors, SpecError
 from checker.lang.hints import function_hints
 from checker.lang.introspection import signature
 from checker.lang.model import ROLE, Kind, Role
@@ -26,8 +26,12 @@ Marked = dict[str, tuple[Callable[..., Any], Role]]
 KINDS = get_args(Kind)
 
 
-def marked_methods(cls: type[Any]) -> Marked:
-    """Return the marked methods of a class. Raises SpecError for one that cannot be called on the model."""
+def marked_methods(cls: type[Any], errors: Errors | None = None) -> Marked:
+    """Return the marked methods of a class. Raises SpecError for those that cannot be called on the model.
+
+    Given `errors`, adds the mistakes there instead, and leaves those methods out.
+    """
+    found = Errors() if errors is None else errors
     roles: dict[str, Role] = {}
     for owner in reversed(cls.__mro__):
         for name, value in vars(owner).items():
@@ -35,14 +39,17 @@ def marked_methods(cls: type[Any]) -> Marked:
             if role is not None:
                 roles[name] = role
             if isinstance(value, Formula):
-                raise _misplaced_formula_error(cls, name, value)
+                found.add(_misplaced_formula_error(cls, name, value))
     methods: Marked = {}
     for name, role in roles.items():
         value = inspect.getattr_static(cls, name)
         if value is not None:
-            method = _validate_method(cls, name, value, role)
-            capture(method)  # raises if the method closes over the variable of a finished loop
-            methods[name] = method, role
+            with found.collect():
+                method = _validate_method(cls, name, value, role)
+                capture(method)  # raises if the method closes over the variable of a finished loop
+                methods[name] = method, role
+    if errors is None:
+        found.raise_all()
     return methods
 
 
@@ -84,12 +91,16 @@ def _validate_method(cls: type[Any], name: str, value: Any, role: Role) -> Calla
             instead=f"Write def {name}({header}).",
             at=source.at_function(function),
         )
+    if role.kind == "process":
+        return function  # the lowering checks its signature
     if inspect.isgeneratorfunction(function) or inspect.iscoroutinefunction(function):
         raise SpecError(
             "model/not-plain",
             f"`{name}` is marked @{role.kind}, and {'is async' if inspect.iscoroutinefunction(function) else 'yields'}",
             why="An action or property must return a single value synchronously.",
-            instead="Use return. For several choices, add a parameter that ranges over them: every value that it "
+            instead="Write @process above it, or remove async."
+            if inspect.iscoroutinefunction(function) and role.kind == "action"
+            else "Use return. For several choices, add a parameter that ranges over them: every value that it "
             "takes is explored.",
             at=source.at_function(function) or source.at_class(cls),
         )

@@ -20,7 +20,7 @@ from checker.lang import source
 from checker.lang.protocol import HANDLERS, NodeProtocol
 from checker.lang.wrappers import strip_wrappers
 
-PROPERTIES = ("always", "sometimes", "lemma", "temporal", "refines")
+PROPERTIES = ("always", "sometimes", "lemma", "temporal", "refines", "at_end")
 """The roles of methods that state properties of a model and play no part in its steps."""
 
 
@@ -33,7 +33,7 @@ class Method:
     function: Any  # a FunctionType; with that annotation, type checkers would treat it as a bound method
 
     @property
-    def node(self) -> ast.FunctionDef | None:
+    def node(self) -> source.Definition | None:
         """The method's syntax tree, or None if its source is unavailable."""
         definition = source.function_node(self.function)
         return None if definition is None else definition[1]

@@ -17,6 +17,8 @@ from typing import Any
 
 import attrs
 
+from checker.lang import source
+
 _ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 """The folder that holds `checker`. Not `checker.__path__`, which may begin with a user's folder of that name."""
 
@@ -107,9 +109,16 @@ def file_of(frame: FrameType) -> str:
     return file
 
 
-@cache
 def is_spec_file(file: str) -> bool:
-    """True for a file that messages may point to: the user's or the spec library's, installed or not."""
+    """True for a file that messages may point to: the user's or the spec library's, installed or not.
+
+    Code that was generated from such a file counts too, because its locations map back to it.
+    """
+    return source.is_generated(file) or _is_written_spec(file)
+
+
+@cache
+def _is_written_spec(file: str) -> bool:
     if "<" in file or not (os.path.isabs(file) or os.path.isfile(file)):
         return False
     if owner_of(file) is Owner.INSTALLED:
@@ -152,5 +161,10 @@ def is_user_function(function: FunctionType) -> bool:
 
 
 def is_generated(function: FunctionType) -> bool:
-    """True for a method that attrs has generated."""
-    return function.__code__.co_filename.startswith("<attrs")
+    """True for a method that attrs, `dataclass` or `NamedTuple` has generated."""
+    code = function.__code__
+    return (
+        code.co_filename.startswith("<attrs")
+        or code.co_qualname.startswith("__create_fn__.")
+        or str(function.__globals__.get("__name__")).startswith("namedtuple_")
+    )

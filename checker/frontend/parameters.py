@@ -11,15 +11,19 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, get_origin
 
+import attrs
 from attrs import frozen
 
 from checker.lang import introspection, source
-from checker.lang.errors import Location, SpecError, suggestion
+from checker.lang.errors import Errors, Location, SpecError, suggestion
 from checker.lang.extensions import method_hints, substitutions_for
+from checker.lang.guesses import ITEM, Observed
 from checker.lang.hints import Place, function_hints, substitute
 from checker.lang.model import Choice, field_of_choice
+from checker.lang.plain import python_class
 from checker.lang.resolve import Resolver
 from checker.lang.types import (
+    NOTHING,
     BagType,
     FiniteType,
     MapType,
@@ -36,7 +40,8 @@ class Parameter:
 
     If `field` is set, the domain is that field of the state. If `function` is set, the domain is its result
     for `arguments`, in which "" means the state. Otherwise it is the whole type. With `subsets`, the
-    parameter ranges over the subsets of the domain.
+    parameter ranges over the subsets of the domain. With plain types, a parameter with `field` has a
+    `function` too, which lists the same values in the parameter's own type. `observed` has the guesses for them.
     """
 
     name: str
@@ -45,6 +50,12 @@ class Parameter:
     function: Callable[..., Any] | None = None
     arguments: tuple[str, ...] = ()
     subsets: bool = False
+    observed: Observed | None = attrs.field(default=None, eq=False, repr=False)
+
+    @property
+    def item(self) -> FiniteType:
+        """The type of the members of the domain."""
+        return self.type.item if self.subsets and isinstance(self.type, SetType) else self.type
 
     @property
     def over_type(self) -> bool:
@@ -75,24 +86,31 @@ class Signature:
         return source.at_parameter(self.function, name)
 
 
-def parameters_of(signature: Signature, names: list[str], types: Resolver) -> tuple[Parameter, ...]:
-    """Read the named parameters of a method. The domain of each may depend on earlier ones."""
+def parameters_of(
+    signature: Signature, names: list[str], types: Resolver, errors: Errors
+) -> tuple[Parameter, ...]:
+    """Read the named parameters of a method. The domain of each may depend on earlier ones.
+
+    A faulty parameter is added to `errors`, and left out.
+    """
     hints = function_hints(signature.function)
     substitutions = substitutions_for(signature.cls, signature.owner)
     defaults = introspection.signature(signature.function).parameters
     parameters: list[Parameter] = []
-    for name in names:
-        if name not in hints:
-            raise SpecError(
-                "action/no-annotation",
-                f"{signature.describe(name)} has no type",
-                why="A parameter ranges over the values of its type.",
-                instead=f"Write {name}: Node, or whichever type it has.",
-                at=signature.at(name),
-            )
-        hint = substitute(hints[name], substitutions)
-        earlier = tuple(parameter.name for parameter in parameters)
-        parameters.append(_parameter(signature, name, hint, defaults[name].default, earlier, types))
+    for position, name in enumerate(names):
+        default = defaults[name].default
+        with errors.collect():
+            if name not in hints and not isinstance(default, Choice):
+                raise SpecError(
+                    "action/no-annotation",
+                    f"{signature.describe(name)} has no type",
+                    why="A parameter ranges over the values of its type.",
+                    instead=f"Write {name}: Node, or whichever type it has.",
+                    at=signature.at(name),
+                )
+            implied = frozenset if isinstance(default, Choice) and default.subsets else Any
+            hint = substitute(hints.get(name, implied), substitutions)
+            parameters.append(_parameter(signature, name, hint, default, tuple(names[:position]), types))
     return tuple(parameters)
 
 
@@ -109,9 +127,15 @@ def _parameter(
             instead=f"Write {name}: ... = one_of(State.field), or omit the default to range over the whole type.",
             at=signature.at(name),
         )
-    kind = types.resolve(hint, place, bounded=not has_domain)
     if not has_domain:
-        return Parameter(name, kind)
+        return Parameter(name, types.resolve(hint, place))
+    assert types.guesses is not None
+    if (field := field_of_choice(default)) is not None:  # sharing the field's guesses saves restarts
+        observed = types.guesses.at(python_class(signature.state.cls), field).part(ITEM)
+    else:
+        observed = types.guesses.at(signature.function.__name__, name)
+    seen = Observed({ITEM: observed}) if default.subsets else observed
+    kind = types.resolve(hint, place, bounded=False, seen=seen)
     if default.subsets and not isinstance(kind, SetType):
         raise SpecError(
             "action/subset-type",
@@ -120,7 +144,7 @@ def _parameter(
             instead=f"Write {name}: frozenset[...] = subset_of(...).",
             at=signature.at(name),
         )
-    return _choice(signature, name, kind, default, earlier)
+    return attrs.evolve(_choice(signature, name, kind, default, earlier), observed=observed)
 
 
 def _choice(
@@ -150,14 +174,15 @@ def _require_collection_field(signature: Signature, name: str, descriptor: Any) 
     """Check that the domain of a parameter is a field of the state that holds a collection."""
     field, owner = descriptor.__name__, descriptor.__objclass__
     fields = dict(signature.state.fields)
-    if field not in fields or owner not in signature.state.cls.__mro__:
+    if field not in fields or owner not in python_class(signature.state.cls).__mro__:
         raise SpecError(
             "action/not-a-field",
             f"{signature.describe(name)} ranges over `{owner.__name__}.{field}`, which is not a field of the state `{signature.state}`",
             instead=suggestion(field, fields),
             at=signature.at(name),
         )
-    if not isinstance(fields[field], SetType | BagType | SeqType | TupleType | MapType):
+    is_faulty = fields[field] == NOTHING  # or not inferred yet
+    if not is_faulty and not isinstance(fields[field], SetType | BagType | SeqType | TupleType | MapType):
         raise SpecError(
             "action/bad-domain",
             f"{signature.describe(name)} ranges over the field `{field}`, which is not a collection: {fields[field]}",
@@ -200,7 +225,7 @@ def _domain_arguments(
     arguments = []
     for index, parameter in enumerate(list(introspection.signature(domain).parameters)[1:]):
         hint = hints.get(parameter)
-        if (get_origin(hint) or hint) is signature.state.cls or (hint is None and index == 0):
+        if (get_origin(hint) or hint) is python_class(signature.state.cls) or (hint is None and index == 0):
             _require_state(signature, name)
             arguments.append("")
         elif parameter in earlier:

@@ -44,7 +44,10 @@ from checker.frontend.references import (
 from checker.lang import source
 from checker.lang.closures import SNAPSHOTS
 from checker.lang.hints import field_hints, function_hints, is_alias
+from checker.lang.introspection import is_plain_class
 from checker.lang.model import ROLE, Universe
+from checker.lang.plain import field_names
+from checker.lang.shared import Each, default_of
 from checker.lang.wrappers import strip_wrappers
 
 _SCALARS = (bool, int, float, complex, str, bytes)
@@ -160,6 +163,8 @@ def _parts(value: Any) -> Any:
     kind = type(value)
     if kind in (dict, MappingProxyType):
         return list(value.items())
+    if kind is Each:
+        return [value.value, list(dict.items(value))]
     if kind in (set, frozenset):
         return sorted(value, key=repr)
     if kind is MethodType:
@@ -196,10 +201,10 @@ def _body(function: FunctionType) -> Any:
     results.
     """
     node = definition(function)
-    if not isinstance(node, ast.FunctionDef):
+    if not isinstance(node, source.Definition):
         return _instructions(function.__code__)
     bare = ast.parse(ast.unparse(node)).body[0]
-    assert isinstance(bare, ast.FunctionDef)
+    assert isinstance(bare, source.Definition)
     bare.returns, bare.decorator_list = None, []
     for argument in ast.walk(bare.args):
         if isinstance(argument, ast.arg):
@@ -216,11 +221,11 @@ def _instructions(code: CodeType) -> tuple[Any, ...]:
     return code.co_code, code.co_exceptiontable, constants, code.co_names, code.co_freevars, signature
 
 
-def _syntax(node: ast.FunctionDef | ast.ClassDef) -> str:
+def _syntax(node: source.Definition | ast.ClassDef) -> str:
     """Return a definition without its docstrings."""
     tree = ast.parse(ast.unparse(node))
     for inner in ast.walk(tree):
-        if isinstance(inner, ast.FunctionDef | ast.ClassDef) and ast.get_docstring(inner) is not None:
+        if isinstance(inner, source.Definition | ast.ClassDef) and ast.get_docstring(inner) is not None:
             inner.body = inner.body[1:] or [ast.Pass()]
     return ast.dump(tree)
 
@@ -235,6 +240,8 @@ def _class_parts(cls: type[Any], node: ast.ClassDef) -> list[Any]:
     parts: list[Any] = [type(cls), cls.__bases__, vars(cls).get("__orig_bases__"), attributes]
     if attrs.has(cls):
         parts += [_fields(cls), field_hints(cls)]
+    elif is_plain_class(cls) and not issubclass(cls, Universe):
+        parts += [[default_of(cls, name) for name in field_names(cls)], field_hints(cls)]
     if issubclass(cls, Enum):
         parts.append([[name, one.value, _own_vars(one)] for name, one in cls.__members__.items()])
     if issubclass(cls, Universe):  # parameters of actions range over their types

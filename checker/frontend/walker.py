@@ -22,9 +22,13 @@ from checker.frontend.owners import is_quorate_module, is_trusted_module, is_use
 from checker.frontend.references import MISSING, resolve
 from checker.lang.errors import Location
 from checker.lang.hints import is_alias
-from checker.lang.introspection import own_attributes
+from checker.lang.introspection import is_plain_class, own_attributes
 from checker.lang.model import Universe
+from checker.lang.plain import field_names
+from checker.lang.shared import default_of
+from checker.lang.source import origin_of
 from checker.lang.values import Bag, Map
+from checker.lang.wrappers import as_written
 
 Namespace = type[Any] | ModuleType
 
@@ -60,7 +64,7 @@ class Origin:
 
     def in_line(self, function: FunctionType, line: int) -> Origin:
         """Return an origin with the same root, located at the given line of `function`."""
-        return Origin(self.root, Location(function.__code__.co_filename, line))
+        return Origin(self.root, origin_of(Location(function.__code__.co_filename, line)))
 
 
 class Walker:
@@ -127,7 +131,9 @@ class Walker:
 
     def visit(self, value: Any, origin: Origin) -> None:
         """Dispatch on the type of a value."""
-        if isinstance(value, FunctionType):
+        if as_written(value) is not value:
+            self.follow([as_written(value)], origin)
+        elif isinstance(value, FunctionType):
             self.visit_function(value, origin)
         elif isinstance(value, type):
             self.visit_class(value, origin)
@@ -166,6 +172,9 @@ class Walker:
         if is_user_class(cls) and attrs.has(cls) and not issubclass(cls, Universe):
             defaults = [field.default for field in attrs.fields(cls)]
             self.follow([getattr(default, "factory", default) for default in defaults], origin)
+        elif is_user_class(cls) and is_plain_class(cls):
+            with suppress(Exception):  # a default factory that fails does so in the search too
+                self.follow([default_of(cls, name) for name in field_names(cls)], origin)
 
     def visit_object(self, value: Any, origin: Origin) -> None:
         """Follow the class and the contents of an object. The constants of a model are known from its declaration."""

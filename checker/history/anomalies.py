@@ -101,7 +101,7 @@ def _describe_stale_read(
             and all(op.until < other.called for op in sources)
         ):
             if not sources:
-                first = f"{value} was the initial value, but had already been overwritten"
+                first = f"the initial value {value} was read after it had been overwritten"
                 return (
                     f"{first}: {describe_operation(other)} returned before {describe_operation(read)} was called",
                 )

@@ -33,15 +33,23 @@ from impl.node import Environment as Environment
 from impl.node import Event as _NodeEvent
 from impl.node import Input as Input
 from impl.node import Node as Node
-from impl.node import Service as Service
+from impl.node import Service as _NodeService
 from impl.node import Step as _NodeStep
 from impl.node import run as _run_node
+from specs.services.clock import Clock as Clock
+from specs.services.key_value_store import KeyValueStore as KeyValueStore
+from specs.services.message_queue import Delivery as Delivery
+from specs.services.message_queue import MessageQueue as MessageQueue
+from specs.services.table import Conflict as Conflict
+from specs.services.table import Table as Table
+from specs.services.table import Transaction as Transaction
 
 HistoryBudget = _HistoryBudget
 HistoryResult = _HistoryResult
 HistoryVerdict = _HistoryVerdict
 LogEvent = _LogEvent
 NodeEvent = _NodeEvent
+NodeService = _NodeService
 NodeStep = _NodeStep
 run_node = _run_node
 

@@ -27,6 +27,7 @@ from checker.lang.model import (
     Model,
     action,
     always,
+    at_end,
     boundary,
     fairness,
     final,
@@ -34,12 +35,14 @@ from checker.lang.model import (
     labelled,
     lemma,
     one_of,
+    process,
     refines,
     sometimes,
     subset_of,
     temporal,
     variant_of,
 )
+from checker.lang.processes import Service, any_order, choose, step
 from checker.lang.protocol import (
     CancelTimer,
     NodeProtocol,
@@ -53,6 +56,7 @@ from checker.lang.protocol import (
     Timeout,
 )
 from checker.lang.records import extend
+from checker.lang.shared import Shared, each
 from checker.lang.temporal import (
     Formula,
     all_of,
@@ -100,7 +104,9 @@ __all__ = [
     "Reply",
     "Request",
     "Send",
+    "Service",
     "SetTimer",
+    "Shared",
     "Size",
     "Sort",
     "Start",
@@ -113,7 +119,11 @@ __all__ = [
     "all_of",
     "always",
     "any_of",
+    "any_order",
+    "at_end",
     "boundary",
+    "choose",
+    "each",
     "enabled",
     "eventually",
     "eventually_always",
@@ -133,8 +143,10 @@ __all__ = [
     "next_state",
     "now",
     "one_of",
+    "process",
     "refines",
     "sometimes",
+    "step",
     "strongly_fair",
     "subset_of",
     "subsets",

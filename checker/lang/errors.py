@@ -7,7 +7,8 @@ Quorate. `checker.report.errors` formats them for display.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from difflib import get_close_matches
 from enum import StrEnum
 
@@ -60,10 +61,12 @@ def note(code: str, what: str, at: Location | None) -> Problem:
 class QuorateError(Exception):
     """The base class for user errors. `problem` has the details, and `problem.instead` the suggested fix.
 
-    `state` is the state in which a function of the spec failed, or None.
+    `state` is the state in which a function of the spec failed, or None. `others` holds further problems that
+    the same run found.
     """
 
     state: object = None
+    others: tuple[Problem, ...] = ()
 
     def __init__(
         self,
@@ -83,11 +86,19 @@ class QuorateError(Exception):
         self.problem = evolve(self.problem, notes=(*self.problem.notes, note))
         self.args = (self._plain(),)
 
+    @property
+    def problems(self) -> tuple[Problem, ...]:
+        """Every problem that this error reports."""
+        return self.problem, *self.others
+
     def _plain(self) -> str:
-        problem = self.problem
-        where = f"{problem.at}: " if problem.at else ""
-        parts = [f"{where}{problem.what}", problem.why, *problem.notes, problem.instead]
-        return "\n".join(part for part in parts if part)
+        return "\n\n".join(map(_format_problem, self.problems))
+
+
+def _format_problem(problem: Problem) -> str:
+    where = f"{problem.at}: " if problem.at else ""
+    parts = [f"{where}{problem.what}", problem.why, *problem.notes, problem.instead]
+    return "\n".join(part for part in parts if part)
 
 
 class SpecError(QuorateError):
@@ -96,6 +107,37 @@ class SpecError(QuorateError):
 
 class CallError(QuorateError):
     """An invalid call, such as an unknown name or a value out of bounds. Change the arguments."""
+
+
+class Errors:
+    """Collects the mistakes in a spec, so that one run reports them all."""
+
+    def __init__(self, errors: Iterable[SpecError] = ()) -> None:
+        self._errors = list(errors)
+
+    def __len__(self) -> int:
+        return len(self._errors)
+
+    def add(self, error: SpecError) -> None:
+        """Record an error."""
+        self._errors.append(error)
+
+    @contextmanager
+    def collect(self) -> Iterator[None]:
+        """Record a SpecError that the `with` block raises, and continue after the block."""
+        try:
+            yield
+        except SpecError as error:
+            self.add(error)
+
+    def raise_all(self) -> None:
+        """Raise the first error, with the distinct other problems attached. Do nothing if there are none."""
+        if self._errors:
+            first = self._errors[0]
+            problems = dict.fromkeys(problem for error in self._errors for problem in error.problems)
+            first.others = tuple(problems)[1:]
+            first.args = ("\n\n".join(map(_format_problem, problems)),)
+            raise first
 
 
 class InternalError(Exception):

@@ -12,8 +12,6 @@ from enum import Enum
 from types import FrameType
 from typing import Annotated, Any, TypeVar, get_args, get_origin
 
-import attrs
-
 from checker.lang.hints import (
     Given,
     all_type_arguments,
@@ -23,6 +21,7 @@ from checker.lang.hints import (
     substitute,
     type_arguments,
 )
+from checker.lang.introspection import is_record_class
 from checker.lang.values import Sort
 
 FORMS = "__quorate_forms__"
@@ -48,9 +47,7 @@ def substitutions_for(cls: type[Any], owner: type[Any]) -> Given:
 
 def is_larger_record(old: Any, new: Any) -> bool:
     """True if `old` and `new` are two different non-generic record classes."""
-    return old != new and all(
-        isinstance(hint, type) and attrs.has(hint) and not get_args(hint) for hint in (old, new)
-    )
+    return old != new and all(is_record_class(hint) and not get_args(hint) for hint in (old, new))
 
 
 def _find_extensions(cls: type[Any], owner: type[Any]) -> Iterator[tuple[Any, Any]]:
@@ -71,7 +68,7 @@ def is_specific_type(hint: Any) -> bool:
     anything.
     """
     if isinstance(hint, type) and not get_args(hint):
-        return attrs.has(hint) or issubclass(hint, Enum | Sort)
+        return is_record_class(hint) or issubclass(hint, Enum | Sort)
     return len(get_args(hint)) > 0 and get_origin(hint) is not Annotated
 
 
@@ -139,7 +136,7 @@ def records_in_type_arguments(owner: type[Any]) -> frozenset[type[Any]]:
         hint = pending.pop()
         pending.extend(part for part in get_args(hint) if part is not Ellipsis)
         record = get_origin(hint) or hint
-        if isinstance(record, type) and attrs.has(record) and record not in records:
-            records.update(base for base in record.__mro__ if attrs.has(base))
+        if is_record_class(record) and record not in records:
+            records.update(base for base in record.__mro__ if is_record_class(base))
             pending.extend(field_hints(record).values())
     return frozenset(records)

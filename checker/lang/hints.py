@@ -29,17 +29,17 @@ from typing import (
     get_origin,
 )
 
-import attrs
 import typing_extensions
 from attrs import frozen
 
 from checker.lang import source
 from checker.lang.bounds import Durability, SizeOf
-from checker.lang.errors import Location, SpecError
+from checker.lang.errors import Errors, Location, SpecError
 from checker.lang.introspection import (
     default_of,
     enclosing_scopes,
     evaluate_forward_references,
+    is_record_class,
     own_annotations,
     type_parameters_in_scope,
 )
@@ -70,21 +70,34 @@ class Place:
 def field_hints(cls: type[Any]) -> dict[str, Any]:
     """Return the evaluated field annotations of a class, inherited fields first."""
     hints: dict[str, Any] = {}
+    errors = Errors()
     for owner in reversed(cls.__mro__):
-        declared = own_annotations(owner)
-        names = {**_module_names(owner), **_class_names(owner)} if declared else {}
-        for name, hint in declared.items():
-            place = Place(f"field `{name}` of `{owner.__name__}`", partial(source.at_field, owner, name))
-            value = evaluate_hint(hint, place, names)
-            if ClassVar not in (value, get_origin(value)):
-                hints[name] = value
+        for name in own_annotations(owner):
+            with errors.collect():
+                value = field_hint(owner, name)
+                if ClassVar not in (value, get_origin(value)):
+                    hints[name] = value
+    errors.raise_all()
     return hints
+
+
+@memoize
+def field_hint(owner: type[Any], name: str) -> Any:
+    """Return the evaluated annotation of a field that `owner` itself declares."""
+    place = Place(f"field `{name}` of `{owner.__name__}`", partial(source.at_field, owner, name))
+    names = {**_module_names(owner), **_class_names(owner)}
+    return evaluate_hint(own_annotations(owner)[name], place, names)
 
 
 @lru_cache(maxsize=8192)
 def function_hints(function: Callable[..., Any]) -> dict[str, Any]:
     """Return a function's evaluated annotations, including "return". A wrapped function is unwrapped first."""
-    return {name: evaluate() for name, evaluate in _evaluators(inspect.unwrap(function))}
+    hints, errors = {}, Errors()
+    for name, evaluate in _evaluators(inspect.unwrap(function)):
+        with errors.collect():
+            hints[name] = evaluate()
+    errors.raise_all()
+    return hints
 
 
 @lru_cache(maxsize=8192)
@@ -327,7 +340,7 @@ def members(hint: Any) -> tuple[Any, ...]:
 
 def substitute(hint: Any, given: Given) -> Any:
     """Apply the substitution `given` to an annotation, recursively."""
-    if not given or isinstance(hint, list):
+    if not given or isinstance(hint, list) or get_origin(hint) is Literal:
         return hint
     if hint in given:
         return given[hint]
@@ -369,7 +382,7 @@ def extends(new: Any, old: Any) -> bool:
     if set(members(old)) <= set(members(new)):
         return True
     if isinstance(old, type) and isinstance(new, type) and not get_args(old) and not get_args(new):
-        return attrs.has(old) and issubclass(new, old)
+        return is_record_class(old) and issubclass(new, old)
     if get_origin(new) is None or get_origin(new) is not get_origin(old) or len(members(new)) > 1:
         return False
     pairs = zip(get_args(new), get_args(old), strict=False)

@@ -10,13 +10,19 @@ what this module returns.
 
 from __future__ import annotations
 
+import dataclasses
 import inspect
 import sys
+from abc import ABC
 from collections.abc import Callable, Mapping
+from enum import Enum
 from types import CellType, FunctionType, SimpleNamespace
-from typing import Any, get_type_hints
+from typing import Any, Generic, Protocol, get_type_hints
 
+import attrs
 from typing_extensions import NoDefault
+
+from checker.lang.values import Bag, Map, Sort
 
 if sys.version_info >= (3, 14):
     from annotationlib import Format, get_annotations
@@ -63,6 +69,30 @@ _ANNOTATION_STORAGE = frozenset(
 def own_attributes(cls: type[Any]) -> dict[str, Any]:
     """`vars(cls)` without the entries that hold annotations; on Python 3.14 one of those looks like a method."""
     return {name: value for name, value in vars(cls).items() if name not in _ANNOTATION_STORAGE}
+
+
+def is_named_tuple(cls: type[Any]) -> bool:
+    """True for a class that `NamedTuple` or `namedtuple` has made."""
+    return issubclass(cls, tuple) and hasattr(cls, "_fields")
+
+
+def is_plain_class(cls: Any) -> bool:
+    """True for a class without attrs whose instances are just their fields.
+
+    That is a dataclass, a NamedTuple, or any class that inherits no data from the standard library.
+    """
+    if not isinstance(cls, type) or attrs.has(cls) or issubclass(cls, Enum | Sort | Map | Bag):
+        return False
+    bases = (base for base in cls.__mro__ if base not in (object, Generic, Protocol, ABC))
+    modules = {base.__module__.partition(".")[0] for base in bases} - {"__main__"}
+    is_own = cls not in (object, Generic, Protocol, ABC) and modules.isdisjoint(sys.stdlib_module_names)
+    is_shared = hasattr(cls, "__quorate_defaults__")  # its file may be named like a module of Python's
+    return is_own or is_shared or is_named_tuple(cls) or dataclasses.is_dataclass(cls)
+
+
+def is_record_class(cls: Any) -> bool:
+    """True for an attrs class or a plain class."""
+    return isinstance(cls, type) and (attrs.has(cls) or is_plain_class(cls))
 
 
 def enclosing_scopes(function: Callable[..., Any]) -> list[Any]:

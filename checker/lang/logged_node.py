@@ -256,8 +256,9 @@ class LoggedNode(Generic[N, S]):
     # storage
 
     def turns(self) -> None:
-        """End the current batch: submit its state for writing, and send its messages. Earlier batches are now
-        durable.
+        """End the current batch of steps: start writing the node's state to disk, and send the queued messages.
+
+        A crash can still lose this write, but no longer the write of an earlier batch.
         """
         self.turn += 1
         self.written = [self.written[-1], (self.turn, self.state)]

@@ -12,10 +12,13 @@ protocol.
     @temporal    (self, parameters…) -> Formula[State]   holds for every fair behaviour
     @fairness    (self) -> Formula[State]                defines which behaviours are fair
     @refines(M)  (self, s) -> state of M                 a refinement mapping to the abstract model M
+    @process     async (self, s[, me]) -> None           sequential code whose steps end at awaits
+    @at_end      (self, s) -> bool                       holds when all processes have ended
 
 A parameter ranges over its type or, with a default of `one_of(...)` or `subset_of(...)`, over a collection in
-the state. The decorators only mark a method: it remains a plain function that tests, helpers and debuggers
-can call. `checker.frontend.declarations` collects the marked methods.
+the state. An action that returns no value changes `s` in place, and so does an @initial method that takes `s`.
+The decorators only mark a method: it remains a plain function that tests, helpers and debuggers can call.
+`checker.frontend.declarations` collects the marked methods.
 """
 
 from __future__ import annotations
@@ -31,11 +34,15 @@ from attrs import frozen
 from checker.lang.closures import capture
 from checker.lang.errors import SpecError
 from checker.lang.extensions import RecordSubstitutions, calling_class, extended_types, substitutions_for
+from checker.lang.freezing import thaw
+from checker.lang.guesses import guesses_for
 from checker.lang.hints import Place, all_type_arguments, evaluate_hint, sort_sizes, substitute
 from checker.lang.introspection import own_annotations
-from checker.lang.records import FieldOfClass, require_frozen_model
+from checker.lang.records import require_frozen_model
 from checker.lang.resolve import Resolver
+from checker.lang.shared import FieldOfClass
 from checker.lang.temporal import Always, Formula, Strength, claim, in_class_body
+from checker.lang.types import SetType
 from checker.lang.values import Sort
 from checker.lang.wrappers import method_of, strip_wrappers
 
@@ -74,6 +81,8 @@ Kind = Literal[
     "temporal",
     "fairness",
     "refines",
+    "process",
+    "at_end",
 ]
 
 
@@ -82,7 +91,7 @@ class Role:
     """The role that a decorator gives a method, with the decorator's options.
 
     For `@refines`, `abstract` is the abstract model and `given` holds expressions for its constants. `when`,
-    `fair`, `per` and `fault` are the options of `@action`.
+    `fair`, `per` and `fault` are the options of `@action`; `fair`, `restart` and `daemon` those of `@process`.
     """
 
     kind: Kind
@@ -92,6 +101,8 @@ class Role:
     fair: Strength | None = None
     per: tuple[str, ...] = ()
     fault: bool = False
+    restart: bool = False
+    daemon: bool = False
 
 
 ROLE = "__quorate_role__"
@@ -167,6 +178,35 @@ def action(
     if function is None:
         return lambda function: _mark(function, role)
     return _mark(function, role)
+
+
+@overload
+def process(function: Transition) -> Transition: ...
+@overload
+def process(
+    *, fair: bool | Strength = False, restart: bool = False, daemon: bool = False
+) -> Callable[[Transition], Transition]: ...
+def process(
+    function: Any = None, *, fair: bool | Strength = False, restart: bool = False, daemon: bool = False
+) -> Any:
+    """Mark `async def name(self, s)` as a process: sequential code that other steps can interrupt at its awaits.
+
+    With a further parameter, as in `me: Client`, there is one process for each value of its type.
+
+    `fair=True` assumes that the process eventually takes a step if it stays able to (weak fairness), and
+    `fair="strong"` if it is able to infinitely often. With `restart=True` it starts again after a crash. With
+    `daemon=True` it counts as ended whenever it waits for a false condition, like an idle server.
+    """
+    strength: Strength | None = "weak" if fair is True else fair or None
+    role = Role("process", fair=strength, restart=restart, daemon=daemon)
+    if function is None:
+        return lambda function: _mark(function, role)
+    return _mark(function, role)
+
+
+def at_end(function: Predicate) -> Predicate:
+    """Mark a predicate that must hold whenever all processes have ended and no call is in flight."""
+    return _mark(function, Role("at_end"))
 
 
 @overload
@@ -304,7 +344,8 @@ class Universe:
                 all_type_arguments(type(self)) if caller is None else substitutions_for(type(self), caller)
             )
             hint = substitute(evaluate_hint(kind, place), substitutions)
-            values = frozenset(resolver(self).resolve(hint, place).members())
+            finite = resolver(self).resolve(hint, place)
+            values = thaw(SetType(finite), frozenset(finite.members()))
             same_for_all = (isinstance(kind, type) and issubclass(kind, Sort)) or (
                 hint is kind and not extended_types(type(self))
             )
@@ -364,7 +405,7 @@ def resolver(model: Universe) -> Resolver:
     constants = constants_of(model)
     cls = type(model)
     sizes: dict[type[Sort], int] = sort_sizes(cls, constants)
-    return Resolver(cls.__name__, constants, sizes, RecordSubstitutions(cls))
+    return Resolver(cls.__name__, constants, sizes, RecordSubstitutions(cls), guesses_for(cls, constants))
 
 
 def identify(cls: type[Any]) -> str:

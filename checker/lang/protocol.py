@@ -15,11 +15,10 @@ from __future__ import annotations
 from types import GenericAlias
 from typing import TYPE_CHECKING, Any, ClassVar, Generic, Never, cast
 
-import attrs
-
 from checker.lang.hints import durability, is_alias
 from checker.lang.introspection import default_of
 from checker.lang.model import Universe
+from checker.lang.plain import field_names
 from checker.lang.records import evolve
 
 if TYPE_CHECKING:
@@ -225,9 +224,5 @@ class NodeProtocol(Universe, Generic[N, S, M, T, C, R]):
 def kept(node: S, booted: S) -> S:
     """Return a node's state after a crash: durable fields come from `node`, and all others from `booted`."""
     marks = durability(type(node))
-    changes = {
-        attribute.name: getattr(node, attribute.name)
-        for attribute in attrs.fields(cast(Any, type(node)))
-        if marks.get(attribute.name, False)
-    }
+    changes = {name: getattr(node, name) for name in field_names(type(node)) if marks.get(name, False)}
     return cast(S, evolve(booted, **changes))

@@ -15,7 +15,9 @@ import attrs
 
 from checker.lang import source
 from checker.lang.errors import SpecError, nearest
-from checker.lang.introspection import own_annotations, signature
+from checker.lang.introspection import is_plain_class, own_annotations, signature
+from checker.lang.plain import rebuild
+from checker.lang.shared import FieldOfClass
 
 
 def _with_new_defaults(cls: type[Any], fields: Iterable[Any]) -> list[Any]:
@@ -67,21 +69,6 @@ def _field_and_method_error(cls: type[Any], name: str, value: Any) -> SpecError:
     )
 
 
-class FieldOfClass:
-    """A descriptor that makes `State.sent` name a field even in a class without slots, as `one_of` requires."""
-
-    __slots__ = ("__name__", "__objclass__")
-
-    def __init__(self, owner: type[Any], name: str) -> None:
-        self.__objclass__ = owner
-        self.__name__ = name
-
-    def __get__(self, instance: Any, owner: type[Any] | None = None) -> FieldOfClass:
-        if instance is None:
-            return self
-        raise AttributeError(f"{type(instance).__name__!r} object has no attribute {self.__name__!r}")
-
-
 def frozen(maybe_cls: type[Any] | None = None, **options: Any) -> Any:
     """Class decorator for a record, model or node protocol: makes it immutable and hashable, with annotations
     as fields.
@@ -130,6 +117,8 @@ def evolve(record: Any, /, **changes: Any) -> Any:
     try:
         evolver = _evolvers[cls]
     except KeyError:
+        if is_plain_class(cls):
+            return rebuild(record, cls, changes)
         evolver = _evolvers[cls] = _evolver(cls)
     try:
         return evolver(record, **changes)
@@ -153,6 +142,8 @@ def extend(record: Any, cls: type[Wider], /, **added: Any) -> Wider:
     If `record` has fields that `cls` lacks, as when two extensions are combined, the result keeps them: its
     class derives from both.
     """
+    if is_plain_class(cls):
+        return cast(Wider, rebuild(record, type(record) if isinstance(record, cls) else cls, added))
     wider = combined(type(record), cls)
     values = {a.alias or a.name: getattr(record, a.name) for a in attrs.fields(type(record))}
     return cast(Wider, wider(**{**values, **added}))

@@ -1,7 +1,8 @@
 """Finds the source locations of a spec's classes, functions and fields, for error messages.
 
 Everything here is best effort: a class created without a source file has no location. The compiler looks up
-every function, so each file is parsed and indexed only once.
+every function, so each file is parsed and indexed only once. A location in generated code is always replaced
+by the location in the user's source from which that line was generated.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ import ast
 import inspect
 import linecache
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from types import CodeType, FunctionType, TracebackType
 from typing import Any
@@ -19,9 +20,33 @@ from checker.lang.errors import Location
 from checker.lang.introspection import own_annotations
 
 Node = ast.stmt | ast.expr | ast.arg
+Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
 _BODIES = ("body", "handlers", "orelse", "finalbody", "cases")
 """The attributes in which a syntax node holds statements."""
+
+_origins: dict[str, Sequence[Location | None]] = {}
+
+
+def register_generated(file: str, text: str, origins: Sequence[Location | None]) -> None:
+    """Make generated source readable under the name `file`. `origins[i]` is the user's location for line i + 1."""
+    linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
+    _origins[file] = origins
+
+
+def is_generated(file: str) -> bool:
+    """True for a file name that was passed to `register_generated`."""
+    return file in _origins
+
+
+def origin_of(location: Location) -> Location:
+    """Map a location in generated code to the user's source; return any other location unchanged.
+
+    A line without an origin takes that of the nearest line above it, or else below it.
+    """
+    origins = _origins.get(location.file, ())
+    nearest_first = (*reversed(origins[: location.line]), *origins[location.line :])
+    return next(filter(None, nearest_first), location)
 
 
 @lru_cache(maxsize=256)
@@ -48,12 +73,8 @@ def at_node(file: str, node: Node) -> Location:
     same_line = node.end_lineno == node.lineno
     line = linecache.getline(file, node.lineno)
     end = node.end_col_offset if same_line else len(line.rstrip())
-    return Location(
-        file,
-        node.lineno,
-        _character_column(line, node.col_offset) + 1,
-        _character_column(line, end or 0) + 1,
-    )
+    start = _character_column(line, node.col_offset) + 1
+    return origin_of(Location(file, node.lineno, start, _character_column(line, end or 0) + 1))
 
 
 def _character_column(line: str, offset: int) -> int:
@@ -61,16 +82,16 @@ def _character_column(line: str, offset: int) -> int:
     return len(line.encode()[:offset].decode(errors="replace"))
 
 
-def function_node(function: Callable[..., Any]) -> tuple[str, ast.FunctionDef] | None:
+def function_node(function: Callable[..., Any]) -> tuple[str, Definition] | None:
     """Return the file and the `def` of a function; None for a lambda, or if there is no source."""
     code = getattr(inspect.unwrap(function), "__code__", None)
     if not isinstance(code, CodeType) or code.co_name == "<lambda>":
         return None
     node = code_node(code)
-    return (code.co_filename, node) if isinstance(node, ast.FunctionDef) else None
+    return (code.co_filename, node) if isinstance(node, Definition) else None
 
 
-def code_node(code: CodeType) -> ast.FunctionDef | ast.Lambda | None:
+def code_node(code: CodeType) -> Definition | ast.Lambda | None:
     """Return the `def` or lambda that a code object was compiled from; None if it is missing or ambiguous."""
     tree = module_tree(code.co_filename)
     if tree is None:
@@ -87,6 +108,21 @@ def code_node(code: CodeType) -> ast.FunctionDef | ast.Lambda | None:
     return nodes[0] if len(nodes) == 1 else None
 
 
+@lru_cache(maxsize=4096)
+def returns_value(function: Callable[..., Any]) -> bool:
+    """True unless every `return` of a function is bare or returns None. Without source, its annotation decides."""
+    definition = function_node(function)
+    if definition is None:
+        return own_annotations(inspect.unwrap(function)).get("return", "") not in (None, "None")
+    pending: list[ast.AST] = list(definition[1].body)
+    for node in pending:
+        if isinstance(node, ast.Return) and node.value is not None and ast.unparse(node.value) != "None":
+            return True
+        if not isinstance(node, Definition | ast.ClassDef):
+            pending += [inner for part in _BODIES for inner in getattr(node, part, ())]
+    return False
+
+
 def statements(body: Iterable[ast.AST]) -> Iterator[ast.stmt]:
     """Yield all statements in `body` recursively, including those in nested functions and classes."""
     for node in body:
@@ -97,11 +133,11 @@ def statements(body: Iterable[ast.AST]) -> Iterator[ast.stmt]:
 
 
 @lru_cache(maxsize=64)
-def definitions(tree: ast.Module) -> dict[tuple[str, int], ast.FunctionDef]:
+def definitions(tree: ast.Module) -> dict[tuple[str, int], Definition]:
     """Index a file's functions by name and first line. As in code objects, the first line includes decorators."""
-    index: dict[tuple[str, int], ast.FunctionDef] = {}
+    index: dict[tuple[str, int], Definition] = {}
     for node in statements(tree.body):
-        if isinstance(node, ast.FunctionDef):
+        if isinstance(node, Definition):
             first = min([node.lineno, *[decorator.lineno for decorator in node.decorator_list]])
             index.setdefault((node.name, first), node)
     return index
@@ -182,7 +218,7 @@ def _classes(tree: ast.Module) -> dict[str, ast.ClassDef]:
     def collect(body: Iterable[ast.AST], prefix: str) -> None:
         for node in body:
             inner = prefix
-            if isinstance(node, ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
+            if isinstance(node, ast.ClassDef | Definition):
                 inner = f"{prefix}{node.name}."
             if isinstance(node, ast.ClassDef):
                 index[prefix + node.name] = node
@@ -201,7 +237,7 @@ def at_class(cls: type[Any]) -> Location | None:
     file, node = definition
     line = linecache.getline(file, node.lineno)
     start = line.find(cls.__name__, line.find("class")) + 1
-    return Location(file, node.lineno, max(start, 1), max(start, 1) + len(cls.__name__))
+    return origin_of(Location(file, node.lineno, max(start, 1), max(start, 1) + len(cls.__name__)))
 
 
 def at_field(cls: type[Any], name: str) -> Location | None:
@@ -218,9 +254,9 @@ def at_field(cls: type[Any], name: str) -> Location | None:
 def at_name(file: str, node: ast.stmt, name: str) -> Location:
     """Return the location of `name` in the first line of the statement that defines it."""
     line = linecache.getline(file, node.lineno)
-    keyword = 3 if isinstance(node, ast.FunctionDef | ast.ClassDef) else 0
-    start = line.find(name, node.col_offset + keyword) + 1
-    return Location(file, node.lineno, start, start + len(name))
+    keyword = {ast.FunctionDef: "def", ast.AsyncFunctionDef: "async def", ast.ClassDef: "class"}
+    start = line.find(name, node.col_offset + len(keyword.get(type(node), ""))) + 1
+    return origin_of(Location(file, node.lineno, start, start + len(name)))
 
 
 def at_function(function: Callable[..., Any]) -> Location | None:
@@ -263,6 +299,8 @@ def at_raise(error: BaseException, within: Callable[[str], bool]) -> Location | 
 
 def at_instruction(code: CodeType, instruction: int, line: int) -> Location:
     """Return the source location of a bytecode instruction, with exact columns if they are available."""
+    if is_generated(code.co_filename):
+        return origin_of(Location(code.co_filename, line))
     positions = list(code.co_positions())
     index = instruction // 2
     if index < len(positions):

@@ -20,7 +20,7 @@ it is called (see `checker.lang.closures`). `checker.temporal` checks formulas.
 from __future__ import annotations
 
 import types
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, Concatenate, Generic, Literal, NoReturn, TypeAlias, TypeVar, overload
 
 from attrs import field, frozen
@@ -28,6 +28,7 @@ from attrs import field, frozen
 from checker.lang import source
 from checker.lang.closures import capture
 from checker.lang.errors import SpecError
+from checker.lang.processes import wait_until
 
 S = TypeVar("S")
 
@@ -314,8 +315,18 @@ def eventually(what: Claim[S]) -> Formula[S]:
     return Eventually(claim(what))
 
 
-def until(meanwhile: Claim[S], goal: Claim[S]) -> Formula[S]:
-    """Return a formula that holds if `goal` eventually holds, and `meanwhile` holds in every state before that."""
+@overload
+def until(meanwhile: Claim[S], goal: Claim[S]) -> Formula[S]: ...
+@overload
+def until(condition: Callable[[], object], /, *, label: str = "") -> Awaitable[None]: ...
+def until(meanwhile: Any, goal: Any = None, *, label: str = "") -> Any:
+    """Return a formula that holds if `goal` eventually holds, and `meanwhile` holds in every state before that.
+
+    In a process, `await until(lambda: condition)` ends the step, and continues in a state in which the
+    condition is true.
+    """
+    if goal is None:
+        return wait_until(meanwhile, label)
     return Until(claim(meanwhile), claim(goal))
 
 

@@ -2,13 +2,14 @@
 
 They form a closed union of frozen classes. Each can test a value for membership (`fault`), count its values
 (`count`), enumerate them in canonical order (`members`), and print itself. Specs, the IR and all encodings
-share these types. `checker.lang.resolve` builds them from annotations.
+share these types. `checker.lang.resolve` builds them from annotations, and `checker.lang.plain` explains the
+flags `mutable` and `guess`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from enum import Enum
+from enum import Enum, auto
 from itertools import combinations, product
 from math import comb
 from typing import Any
@@ -17,6 +18,20 @@ import attrs
 from attrs import evolve, field, frozen
 
 from checker.lang.values import Bag, Map, Sort, number_of, order
+
+MAX_STRINGS = 255
+"""Maximum number of different strings in one `str` field."""
+
+
+STRINGS_BOUND = f"{MAX_STRINGS} different strings (the limit for str; store numbers instead)"
+
+
+class Guess(Enum):
+    """Whether the bounds of a type were guessed, and if so, whether they can still be widened."""
+
+    NONE = auto()
+    OPEN = auto()
+    CAPPED = auto()
 
 
 @frozen
@@ -67,6 +82,7 @@ class IntType:
     low: int | None
     high: int | None
     text: str = field(default="", eq=False)
+    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
 
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not int:
@@ -89,7 +105,7 @@ class IntType:
     def __str__(self) -> str:
         if self.low is None or self.high is None:
             return "int"
-        return f"{self.low}..{self.high}" + (f" ({self.text})" if self.text else "")
+        return f"{self.low}..{self.high}" + _format_origin(self.text, self.guess, "Between(low, high)")
 
 
 @frozen
@@ -97,9 +113,13 @@ class EnumType:
     """The members of an `Enum`."""
 
     cls: type[Enum]
+    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
 
     def fault(self, value: Any) -> Fault | None:
-        return None if type(value) is self.cls else Fault("", value, str(self))
+        if type(value) is self.cls:
+            return None
+        is_one_too_many = self.guess is Guess.CAPPED and type(value) is str
+        return Fault("", value, str(self), bound=STRINGS_BOUND if is_one_too_many else None)
 
     def count(self) -> int:
         return len(self.cls)
@@ -186,6 +206,7 @@ class UnionType:
     """A union of disjoint types, in order. The Python type of a value determines its option."""
 
     options: tuple[FiniteType, ...]
+    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
 
     def fault(self, value: Any) -> Fault | None:
         nearest: Fault | None = None
@@ -247,6 +268,13 @@ class SeqType:
     item: FiniteType
     limit: int | None
     text: str = field(default="", eq=False)
+    mutable: bool = field(default=False, eq=False, repr=False)
+    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
+
+    @property
+    def origin(self) -> str:
+        """Where the bound comes from, as a suffix for messages."""
+        return _format_origin(self.text, self.guess, "MaxLen(n)")
 
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not tuple:
@@ -256,7 +284,7 @@ class SeqType:
             if fault is not None:
                 return fault.under(f"[{index}]")
         if self.limit is not None and len(value) > self.limit:
-            return Fault("", value, str(self), bound=f"length <= {self.limit}{_format_source(self.text)}")
+            return Fault("", value, str(self), bound=f"length <= {self.limit}{self.origin}")
         return None
 
     def count(self) -> int:
@@ -279,6 +307,13 @@ class SetType:
     item: FiniteType
     capacity: int | None = None
     text: str = field(default="", eq=False)
+    mutable: bool = field(default=False, eq=False, repr=False)
+    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
+
+    @property
+    def origin(self) -> str:
+        """Where the bound comes from, as a suffix for messages."""
+        return _format_origin(self.text, self.guess, "Capacity(n)")
 
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not frozenset:
@@ -286,7 +321,7 @@ class SetType:
         if any(self.item.fault(item) is not None for item in value):
             return _first_fault(self.item, value)
         if self.capacity is not None and len(value) > self.capacity:
-            return Fault("", value, str(self), bound=f"size <= {self.capacity}{_format_source(self.text)}")
+            return Fault("", value, str(self), bound=f"size <= {self.capacity}{self.origin}")
         return None
 
     def count(self) -> int:
@@ -312,6 +347,7 @@ class MapType:
 
     key: FiniteType
     value: FiniteType
+    mutable: bool = field(default=False, eq=False, repr=False)
 
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not Map:
@@ -348,6 +384,12 @@ class BagType:
     capacity: int | None
     max_count: int | None
     text: str = field(default="", eq=False)
+    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
+
+    @property
+    def origin(self) -> str:
+        """Where the bound comes from, as a suffix for messages."""
+        return _format_origin(self.text, self.guess, "Capacity(n)")
 
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not Bag:
@@ -359,12 +401,12 @@ class BagType:
     def excess(self, value: Bag[Any]) -> Fault | None:
         """Return the fault for a bag that exceeds `capacity` or `max_count`, or None. Its members must be valid."""
         if self.capacity is not None and value.total() > self.capacity:
-            return Fault("", value, str(self), bound=f"size <= {self.capacity}{_format_source(self.text)}")
+            return Fault("", value, str(self), bound=f"size <= {self.capacity}{self.origin}")
         if self.max_count is not None:
             for item in sorted_members(value.support()):
                 copies = value[item]
                 if copies > self.max_count:
-                    bound = f"copies <= {self.max_count}{_format_source(self.text)}"
+                    bound = f"copies <= {self.max_count}{self.origin}"
                     return Fault(f"[{item!r}]", copies, str(self), bound=bound)
         return None
 
@@ -430,7 +472,11 @@ def _format_capacity(capacity: int | None) -> str:
     return "" if capacity is None else f", at most {capacity}"
 
 
-def _format_source(text: str) -> str:
+def _format_origin(text: str, guess: Guess, marker: str) -> str:
+    if guess is Guess.CAPPED:
+        return f" (the default limit; to change it, write Annotated[..., {marker}])"
+    if guess is Guess.OPEN:
+        return f" (a guess; to change it, write Annotated[..., {marker}])"
     return f" ({text})" if text else ""
 
 

@@ -7,6 +7,7 @@ is rejected; it is never silently ignored.
 from __future__ import annotations
 
 import functools
+from collections.abc import Callable, Sequence
 from types import FunctionType
 from typing import Any
 
@@ -33,6 +34,32 @@ def strip_wrappers(value: Any) -> Any:
     while type(value) in _WRAPPED_ATTRIBUTES:
         value = getattr(value, _WRAPPED_ATTRIBUTES[type(value)])
     return value
+
+
+_ADAPTED = "__quorate_adapted__"
+
+
+def mark_adapted(
+    wrapper: Callable[..., Any], function: Any, thaw: Callable[[Sequence[Any]], Sequence[Any]] | None
+) -> Callable[..., Any]:
+    """Record that `wrapper` takes frozen values, and passes `thaw` of them to the spec's `function`, if any."""
+    setattr(wrapper, _ADAPTED, (wrapper, function, thaw))
+    return wrapper
+
+
+def as_written(function: Any) -> Any:
+    """Return the spec's function behind a wrapper for plain values. Unlike `inspect.unwrap`, keep its decorators."""
+    adapted = vars(function).get(_ADAPTED) if isinstance(function, FunctionType) else None
+    is_own = adapted is not None and adapted[0] is function  # `functools.wraps` copies attributes
+    return adapted[1] if adapted is not None and is_own else function
+
+
+def call_as_written(function: Any, arguments: Sequence[Any]) -> tuple[Any, tuple[Any, ...]]:
+    """Translate a call with the model and frozen values to the spec's own function and its arguments."""
+    if as_written(function) is function:
+        return function, tuple(arguments)
+    _, written, thaw = getattr(function, _ADAPTED)
+    return written, (arguments[0], *thaw(arguments[1:]))
 
 
 def method_of(value: Any) -> FunctionType:

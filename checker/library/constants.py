@@ -4,8 +4,10 @@
     true yes 1        Booleans; also false no 0
     COMMIT            an Enum member, also written Outcome.COMMIT
     None              None
-    (1, 2)            tuples; the parentheses are optional
+    ack   "a, b"      strings; the quotes are optional
+    (1, 2)   [1, 2]   tuples and lists; the brackets are optional
     {COMMIT, ABORT}   sets
+    {a: 1, b: 2}      dicts
 
 Invalid text raises a `CallError` that points at the offending part. Bounds are checked later, when the model
 is declared.
@@ -16,21 +18,26 @@ from __future__ import annotations
 import re
 import sys
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Any, cast
 
 import attrs
 
-from checker.frontend.declarations import constant_types, describe
+from checker.frontend.declarations import constant_types, declare, describe
 from checker.lang import source
-from checker.lang.errors import CallError, Location, suggestion
+from checker.lang.errors import CallError, Errors, Location, SpecError, suggestion
+from checker.lang.freezing import thaw
 from checker.lang.hints import sort_sizes
 from checker.lang.model import Model, constants_of
+from checker.lang.plain import is_partial, is_plain, is_text
 from checker.lang.records import require_frozen_model
 from checker.lang.types import (
     BoolType,
     EnumType,
     FiniteType,
+    Guess,
     IntType,
+    MapType,
     NoneType,
     SeqType,
     SetType,
@@ -47,6 +54,8 @@ MAX_SIZE = 10_000
 """Maximum number of members of a sort. All of them are created before the search starts."""
 
 _BOOLEANS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
+
+_QUOTED = re.compile(r""""[^"]*"|'[^']*'""")
 
 
 class _ParseError(ValueError):
@@ -72,6 +81,17 @@ def unassigned_constants(model: Model[Any], assignments: Sequence[str]) -> list[
 
 def instantiate(cls: type[Model[Any]], assignments: Sequence[str] = ()) -> Model[Any]:
     """Create a model from `NAME=VALUE` assignments, with defaults for the other constants."""
+    try:
+        return _instantiate(cls, assignments)
+    except SpecError as error:  # declaring the model finds the same mistake, and all others
+        errors = Errors([error])
+        with errors.collect(), suppress(TypeError, CallError):
+            declare(cls())
+        errors.raise_all()
+        raise
+
+
+def _instantiate(cls: type[Model[Any]], assignments: Sequence[str]) -> Model[Any]:
     require_frozen_model(cls)
     fields = {attribute.name: attribute for attribute in attrs.fields(cast(Any, cls))}
     texts = dict(_split_assignment(cls, list(fields), text) for text in assignments)
@@ -134,9 +154,12 @@ def instantiate_recorded(
     remaining = {name: data for name, data in recorded.items() if name not in overridden}
     for name, data in remaining.items():
         _check_digits(name, str(data))
-    provisional = {name: data for name, data in remaining.items() if isinstance(data, bool | int)}
+    provisional = {
+        name: data for name, data in remaining.items() if isinstance(data, bool | int | str | list)
+    }
     types = constant_types(cls, constants | provisional)
     decoded = {name: decode(data, types[name], f"constants.{name}") for name, data in remaining.items()}
+    decoded |= {name: thaw(types[name], value) for name, value in decoded.items() if is_plain(types[name])}
     return _construct(type(model), constants | decoded)
 
 
@@ -223,21 +246,32 @@ def _parse_value(text: str, offset: int, kind: FiniteType) -> Any:
         case NoneType():
             if word in ("None", "none", "null"):
                 return None
+        case EnumType(cls=cls, guess=guess) if is_text(kind):
+            string = word[1:-1] if re.fullmatch(_QUOTED, word) else word
+            if guess is not Guess.NONE or string in (member.value for member in cls):
+                return string
         case EnumType(cls=cls):
             member = word.rpartition(".")[2]
             if member in cls.__members__:
                 return cls[member]
         case UnionType(options=options):
-            for option in options:
+            for option in sorted(options, key=is_text):  # any text is a string
                 try:
                     return _parse_value(text, offset, option)
                 except _ParseError:
                     continue
         case SetType(item=item):
             if word.startswith("{") and word.endswith("}"):
-                return frozenset(_parse_value(t, o, item) for t, o in _split_items(word, start, "{}"))
+                members = (_parse_value(t, o, item) for t, o in _split_items(word, start, "{}"))
+                return set(members) if kind.mutable else frozenset(members)
         case SeqType(item=item):
-            return tuple(_parse_value(t, o, item) for t, o in _split_items(word, start, "()"))
+            brackets = "[]" if word.startswith("[") else "()"
+            values = (_parse_value(t, o, item) for t, o in _split_items(word, start, brackets))
+            return list(values) if kind.mutable else tuple(values)
+        case MapType(key=key, value=value) if is_partial(kind):
+            entries = [_split_items(t, o, "{}", ":") for t, o in _split_items(word, start, "{}")]
+            if word.startswith("{") and all(len(entry) == 2 for entry in entries):
+                return {_parse_value(*left, key): _parse_value(*right, value) for left, right in entries}
         case TupleType(items=items):
             parts = _split_items(word, start, "()")
             if len(parts) == len(items):
@@ -249,15 +283,15 @@ def _parse_value(text: str, offset: int, kind: FiniteType) -> Any:
     raise fail
 
 
-def _split_items(word: str, start: int, brackets: str) -> list[tuple[str, int]]:
-    """Split a list at its top-level commas, and return each item with its offset."""
+def _split_items(word: str, start: int, brackets: str, separator: str = ",") -> list[tuple[str, int]]:
+    """Split a list at its top-level separators, and return each item with its offset."""
     if word[:1] == brackets[0] and word[-1:] == brackets[1]:
         word, start = word[1:-1], start + 1
     items: list[tuple[str, int]] = []
     depth = begin = 0
-    for index, letter in enumerate(word):
-        depth += (letter in "({") - (letter in ")}")
-        if letter == "," and depth == 0:
+    for index, letter in enumerate(re.sub(_QUOTED, lambda string: "_" * len(string[0]), word)):
+        depth += (letter in "([{") - (letter in ")]}")
+        if letter == separator and depth == 0:
             items.append((word[begin:index], start + begin))
             begin = index + 1
     if word[begin:].strip():
@@ -268,6 +302,10 @@ def _split_items(word: str, start: int, brackets: str) -> list[tuple[str, int]]:
 def _advice(kind: FiniteType, culprit: str) -> str:
     """Suggest a fix for an invalid value, with an example of the expected type."""
     match kind:
+        case EnumType(cls=cls) if is_text(kind):
+            return suggestion(culprit, [member.value for member in cls])
+        case MapType() if is_partial(kind):
+            return "Write the entries in braces, as in {a: 1, b: 2}."
         case EnumType(cls=cls):
             return suggestion(culprit.rpartition(".")[2], cls.__members__)
         case IntType():

@@ -29,10 +29,13 @@ from typing import Any, cast
 
 from attrs import frozen
 
+from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import role_of
 from checker.frontend.owners import adopt
 from checker.lang import source
 from checker.lang.errors import CallError, Location, SpecError, suggestion
+from checker.lang.hints import type_arguments
+from checker.lang.introspection import is_plain_class
 from checker.lang.model import VARIANT_OF, Model, identify
 from checker.library import spec_imports
 from checker.library.import_advice import import_advice
@@ -184,14 +187,25 @@ def concrete_models(module: ModuleType) -> list[type[Model[Any]]]:
 
 
 def is_concrete(cls: type[Any]) -> bool:
-    """True for a model that can be checked: public, instantiable, and with an @initial and an @action method."""
+    """True for a model that can be checked: public, instantiable, not generated, and able to start and move."""
     return (
         issubclass(cls, Model)
         and not cls.__name__.startswith("_")
         and not inspect.isabstract(cls)
         and not getattr(cls, "__parameters__", ())
-        and {"initial", "action"} <= _roles(cast(Any, cls))
+        and lowering_of(cls) is None
+        and not _roles(cast(Any, cls)).isdisjoint({"action", "process"})
+        and ("initial" in _roles(cast(Any, cls)) or _has_default_state(cls))
     )
+
+
+def _has_default_state(cls: type[Any]) -> bool:
+    """True if the state is a plain class that needs no arguments. With a @frozen one, the model may be a mere base."""
+    try:
+        state = next(iter(type_arguments(cls, Model).values()), None)
+        return is_plain_class(state) and inspect.signature(cast(Any, state)).bind() is not None
+    except (TypeError, ValueError, SpecError):
+        return False
 
 
 def is_broken(cls: type[Any]) -> bool:
@@ -253,7 +267,7 @@ def model_in(module: ModuleType, spec: str) -> type[Model[Any]]:
     raise SpecError(
         "spec/no-model",
         f"`{file}` holds no model",
-        why="A model is a class derived from Model, with @initial and @action methods. Classes whose "
+        why="A model is a class derived from Model, with @action or @process methods. Classes whose "
         "names begin with _, and generic ones, are ignored.",
         notes=[f"It has these classes: {', '.join(cls.__name__ for cls in models) or 'none'}."],
         instead="See docs/writing-a-spec.md for the shape of a model.",
@@ -268,11 +282,11 @@ def _select_by_name(
     if isinstance(value, type) and issubclass(value, Model):
         return value
     start = len(spec) - len(name)
-    if isinstance(value, type) and "action" in _roles(value):
+    if isinstance(value, type) and _roles(value) & {"action", "process"}:
         raise SpecError(
             "spec/no-model",
             f"`{name}` has actions, but does not derive from Model",
-            why="A model is a class derived from Model, with @initial and @action methods.",
+            why="A model is a class derived from Model, with @action or @process methods.",
             instead=f"Write class {name}(Model[State]), with the name of your state.",
             at=source.at_class(value),
         )

@@ -41,9 +41,16 @@ SOURCES = {
     "NodeEvent": "impl.node:Event",
     "Input": "impl.node:Input",
     "Node": "impl.node:Node",
-    "Service": "impl.node:Service",
+    "NodeService": "impl.node:Service",
     "NodeStep": "impl.node:Step",
     "run_node": "impl.node:run",
+    "Clock": "specs.services.clock:Clock",
+    "KeyValueStore": "specs.services.key_value_store:KeyValueStore",
+    "Delivery": "specs.services.message_queue:Delivery",
+    "MessageQueue": "specs.services.message_queue:MessageQueue",
+    "Conflict": "specs.services.table:Conflict",
+    "Table": "specs.services.table:Table",
+    "Transaction": "specs.services.table:Transaction",
 }
 """Where each public name is defined, as `module:name`."""
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from checker.frontend.declarations import Declaration
 from checker.frontend.per_class import once_per_class
-from checker.lang.errors import Problem, Severity, SpecError
+from checker.lang.errors import Errors, Problem, Severity, SpecError
 from checker.lint.functions import functions_of
 from checker.lint.walk import findings
 
@@ -28,13 +28,13 @@ def diagnose(declaration: Declaration) -> tuple[Problem, ...]:
 
 @once_per_class
 def lint(declaration: Declaration) -> tuple[str, ...]:
-    """Return each warning about a model's functions as one line. Raises SpecError for the first error."""
+    """Return each warning about a model's functions as one line. Raises SpecError with all errors."""
     problems = diagnose(declaration)
-    for problem in problems:
-        if problem.severity is Severity.ERROR:
-            raise SpecError(
-                problem.code, problem.what, why=problem.why, instead=problem.instead, at=problem.at
-            )
+    Errors(
+        SpecError(problem.code, problem.what, why=problem.why, instead=problem.instead, at=problem.at)
+        for problem in problems
+        if problem.severity is Severity.ERROR
+    ).raise_all()
     return tuple(dict.fromkeys(map(format_warning, problems)))
 
 

@@ -21,6 +21,7 @@ from checker.frontend.inference.scope import Scope
 from checker.frontend.references import MISSING
 from checker.lang import collections, records, source
 from checker.lang.errors import Severity
+from checker.lang.introspection import is_plain_class
 from checker.lang.model import Universe
 from checker.lang.values import Bag, Map, Sort
 from checker.lint.finding import Finding, quote_source
@@ -76,7 +77,10 @@ def check_statement(node: ast.Expr, names: Scope) -> Iterator[Finding]:
     elif isinstance(value, ast.Compare) and isinstance(value.ops[0], ast.Eq):
         left, right = ast.unparse(value.left), ast.unparse(value.comparators[0])
         instead = f"Write {left} = {right}."
-        if isinstance(value.left, ast.Attribute):
+        owners = options(infer(value.left.value, names)) if isinstance(value.left, ast.Attribute) else None
+        if isinstance(value.left, ast.Attribute) and not any(
+            is_plain_class(class_of(o)) for o in owners or ()
+        ):
             instead = f"Write return evolve({ast.unparse(value.left.value)}, {value.left.attr}={right})."
         yield Finding(
             value,
@@ -223,6 +227,12 @@ def _may_have_effect(node: ast.AST) -> bool:
     """True if a statement may have a side effect. A function that contains one may be called just for that effect."""
     if isinstance(node, ast.Expr):
         return not isinstance(node.value, ast.Constant)
+    if isinstance(node, ast.Attribute | ast.Subscript) and not isinstance(node.ctx, ast.Load):
+        return True
+    if isinstance(node, ast.Attribute) and node.attr in ("pop", "popitem", "setdefault"):
+        return True
+    if isinstance(node, ast.AugAssign | ast.Await):
+        return True
     return isinstance(node, ast.Raise | ast.Assert | ast.Global | ast.Nonlocal | ast.Yield)
 
 
@@ -234,7 +244,7 @@ def _is_value(hint: Any) -> bool:
     )
 
 
-def check_yield(node: ast.FunctionDef) -> Iterator[Finding]:
+def check_yield(node: source.Definition) -> Iterator[Finding]:
     """Report `yield` in an action or property, which turns it into a generator whose body never runs."""
     expression = next((part for part in ast.walk(node) if isinstance(part, ast.Yield | ast.YieldFrom)), None)
     if expression is not None:
@@ -253,14 +263,14 @@ def check_yield(node: ast.FunctionDef) -> Iterator[Finding]:
 # -- the end of a function ------------------------------------------------------------------------
 
 
-def check_missing_return(node: ast.FunctionDef, names: Scope) -> Iterator[Finding]:
+def check_missing_return(node: source.Definition, names: Scope) -> Iterator[Finding]:
     """Report a function that ends by assigning a value, where a `return` was probably forgotten."""
     findings = list(_check_last_statement(node.body, names, node.name))
     if findings and not _closes_over(node):
         yield from findings
 
 
-def _closes_over(node: ast.FunctionDef) -> bool:
+def _closes_over(node: source.Definition) -> bool:
     """True if a function has nested functions, which may read its locals, or declares `global` or `nonlocal`."""
     inner = (ast.FunctionDef, ast.Lambda, ast.Global, ast.Nonlocal)
     return any(isinstance(part, inner) for part in ast.walk(node) if part is not node)

@@ -12,7 +12,6 @@ from itertools import product
 from types import FunctionType
 from typing import Any
 
-import attrs
 from attrs import frozen
 
 from checker.frontend.bytecode import names_in, scan
@@ -20,15 +19,17 @@ from checker.frontend.declarations import Declaration
 from checker.frontend.inference.expressions import infer
 from checker.frontend.inference.hints import Hint
 from checker.frontend.inference.scope import Bindings, Scope, TypeThunk, unknown
+from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import owner_of
 from checker.frontend.owners import is_spec_file
 from checker.frontend.references import resolve
-from checker.frontend.type_parts import all_parts
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
 from checker.lang.hints import readable_hints, substitute, type_arguments
-from checker.lang.introspection import own_annotations, own_attributes
+from checker.lang.introspection import is_record_class, own_annotations, own_attributes
 from checker.lang.model import ROLE, Model, Role
+from checker.lang.plain import python_class
+from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType
 
 
@@ -37,7 +38,7 @@ class LintTarget:
     """A function to lint, with its syntax tree and its scope. `state` is the type of the model's state."""
 
     function: FunctionType
-    node: ast.FunctionDef
+    node: source.Definition
     names: Scope
     state: Hint
 
@@ -60,7 +61,8 @@ class LintTarget:
 
 def functions_of(declaration: Declaration) -> Iterator[LintTarget]:
     """Yield every function of a model that has a source, each once; methods come before the functions that they call."""
-    cls = type(declaration.model)
+    lowering = lowering_of(declaration.model)
+    cls = type(declaration.model) if lowering is None else lowering.original
     state = next(iter(type_arguments(cls, Model).values()), Any)
     linecache.checkcache()  # a file may have changed since it was last read
     collector = _Collector(cls)
@@ -69,7 +71,7 @@ def functions_of(declaration: Declaration) -> Iterator[LintTarget]:
         collector.add(vars(definer)[name], cls, definer)
     for part in all_parts(declaration.state):
         if isinstance(part, RecordType):
-            collector.visit_class(part.cls, Origin())
+            collector.visit_class(python_class(part.cls), Origin())
     collector.run()
     for function, (owner, defining_class, static) in collector.functions.items():
         substitutions = (
@@ -96,12 +98,13 @@ class _Collector(Walker):
             function is not None
             and function not in self.functions
             and is_spec_file(function.__code__.co_filename)
+            and not source.is_generated(function.__code__.co_filename)
         ):
             self.functions[function] = owner, home, isinstance(value, staticmethod)
             self.follow([function], Origin())
 
     def visit_class(self, cls: type[Any], origin: Origin) -> None:
-        if attrs.has(cls) and not issubclass(cls, Model):
+        if is_record_class(cls) and not issubclass(cls, Model):
             for value in own_attributes(cls).values():
                 self.add(value, cls, cls)
 

@@ -11,6 +11,7 @@ from attrs import frozen
 from checker.frontend.inference.expressions import infer
 from checker.frontend.inference.hints import Lazy, class_of, options
 from checker.frontend.inference.scope import Scope
+from checker.lang import source
 from checker.lint.finding import Finding, quote_source
 
 _EARLIER = ("before", "old", "previous", "prev", "earlier")
@@ -95,7 +96,7 @@ def _only_reads(node: ast.expr, names: Scope) -> bool:
 # -- properties of steps --------------------------------------------------------------------------
 
 
-def check_step_property(node: ast.FunctionDef) -> Iterator[Finding]:
+def check_step_property(node: source.Definition) -> Iterator[Finding]:
     """Report a step property that reads only one of its two states, or takes them in the wrong order."""
     parameters = [child.arg for child in (*node.args.posonlyargs, *node.args.args)]
     if len(parameters) != 3:
@@ -164,7 +165,7 @@ class _Read:
         return any(branches.get(statement, branch) != branch for statement, branch in other.branches)
 
 
-def check_exhausted_generators(node: ast.FunctionDef, names: Scope) -> Iterator[Finding]:
+def check_exhausted_generators(node: source.Definition, names: Scope) -> Iterator[Finding]:
     """Report a variable that holds a generator and is read again after the generator is exhausted."""
     assignments: dict[str, list[ast.expr | None]] = {}
     for child in ast.walk(node):

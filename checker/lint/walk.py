@@ -13,6 +13,8 @@ from checker.frontend.inference.expressions import comprehension_scope
 from checker.frontend.inference.hints import options
 from checker.frontend.inference.scope import Scope
 from checker.frontend.references import MISSING
+from checker.lang import source
+from checker.lang.introspection import is_plain_class
 from checker.lang.temporal import Formula
 from checker.lint.comparisons import check_comparison, check_isdisjoint, check_value_pattern
 from checker.lint.dropped import check_helper_call, check_missing_return, check_statement, check_yield
@@ -45,7 +47,8 @@ def findings(target: LintTarget) -> Iterator[Finding]:
     walk = _Linter(target.state, truth=truth)
     for statement in target.node.body:
         yield from walk.node(statement, target.names)
-    if target.role in ("action", "initial") or _returns_value(result):
+    changes_draft = is_plain_class(target.state) and not source.returns_value(target.function)
+    if (target.role in ("action", "initial") and not changes_draft) or _returns_value(result):
         yield from check_missing_return(target.node, target.names)
 
 

@@ -8,6 +8,8 @@ until the search is closed.
 from __future__ import annotations
 
 import time
+from contextlib import suppress
+from random import Random
 from types import TracebackType
 
 from attrs import define, field
@@ -18,7 +20,7 @@ from checker.explore.exploration import Compaction, Exploration
 from checker.explore.options import CheckOptions
 from checker.explore.search import Checks
 from checker.explore.system import OutOfBudget, Predicate, Symmetry, faults_of
-from checker.lang.errors import InternalError
+from checker.lang.errors import InternalError, SpecError
 from checker.native.audit import Audit
 from checker.native.compiled_model import NativeModel, NativeSymmetry
 from checker.native.host import Definition, Host, Predicates, masks
@@ -27,6 +29,9 @@ from checker.native.outcome import Outcome
 
 POLL_MS = 20
 """Polling interval of the thread that supervises a search."""
+
+MAX_REPLAYED = 20_000
+"""Maximum number of steps that `replay_escapes` takes."""
 
 
 class CannotStart(Exception):
@@ -104,6 +109,25 @@ class NativeSearch:
         if self._reason() in (Reason.EXHAUSTED, Reason.VIOLATED):
             audit.complete()
         return self._exploration(Outcome(self.running, self.host, symmetry, self.meter), stopped, seconds)
+
+    def replay_escapes(self) -> None:
+        """Walk at random in generated code, and run in CPython the actions that escape. May raise Outgrown.
+
+        A simulation abandons a behaviour that escapes, and does not say where.
+        """
+        walks, library, random = self.options.walks, self.model.library, Random(self.seed)
+        starts = [listed.words for listed in library.initials() if listed.bound == 0]
+        choices, depth = starts, walks.depth if walks else 0
+        for step in range(1, min(walks.behaviours * depth, MAX_REPLAYED) + 1) if walks and starts else ():
+            words = random.choice(choices)
+            transitions = library.successors(words)
+            for action in {transition.action for transition in transitions if transition.bound < 0}:
+                with suppress(
+                    SpecError
+                ):  # the simulation did not get there, or has said that it may hide one
+                    list(self.host.transitions(words, action))
+            choices = [transition.words for transition in transitions if transition.bound == 0]
+            choices = choices if choices and step % depth else starts
 
     def _reason(self) -> Reason:
         return Reason(self.running.call("reason"))

@@ -144,7 +144,7 @@ class Host:
         return (0 if inside else self.library.facts.bounds + 1), words
 
     def number_of(self, fault: Fault) -> int:
-        """Return a bound's number in the generated code."""
+        """Return the number by which the generated code reports the bound that `fault` exceeds."""
         return self.bounds[bound_text(fault)]
 
     def holds(self, kind: Kind, number: int, states: Sequence[State]) -> bool:

@@ -126,7 +126,7 @@ class _AnySize:
         induction = inductor.find_inductive_subset(names, [*goals, WELL_DEFINED])
         if self._proves(induction):
             self.session.begin("checking which bounds a step can exceed")
-            induction.bounds = inductor.find_exceeded_bounds(induction)
+            inductor.record_exceeded_bounds(induction)
         undecided = [prop.name for prop in self.small.properties if self._is_open(prop, induction)]
         tried: list[tuple[int, Result | None]] = []
         for instance in small_instances(self.request.declaration, self.free) if undecided else ():
@@ -188,7 +188,7 @@ class _AnySize:
 
     @staticmethod
     def _is_proved(prop: PropertyResult, induction: InductionResult) -> bool:
-        return prop.name in induction.invariant and WELL_DEFINED in induction.invariant
+        return {prop.name, WELL_DEFINED} <= set(induction.invariant) and not induction.exceeded_guess
 
     def _is_open(self, prop: PropertyResult, induction: InductionResult) -> bool:
         return prop.kind != "lemma" and not self._is_final(prop) and not self._is_proved(prop, induction)
@@ -231,6 +231,11 @@ class _AnySize:
             return str(self.claims.unsupported[prop.name].to_spec_error(prop.name).problem.what)
         if prop.name in induction.undecided:
             return induction.undecided[prop.name]
+        if induction.exceeded_guess and prop.name in induction.invariant:
+            return (
+                f"{induction.exceeded_guess}, which are guessed and may be too narrow for a larger size; "
+                'write a bound, such as Annotated[int, Between(0, "limit")]'
+            )
         if WELL_DEFINED in induction.undecided:
             return f"an error could not be ruled out in {induction.undecided[WELL_DEFINED]}"
         return f"with the model's own constants, the verdict is {prop.verdict} ({prop.evidence})"

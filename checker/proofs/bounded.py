@@ -20,6 +20,7 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import InternalError
+from checker.proofs.guessed_types import Unconfirmed
 from checker.proofs.session import Session, VerificationCondition
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, TooLarge
@@ -102,7 +103,7 @@ class BoundedChecker:
                 self.session.begin(f"unrolling: depth {result.depth + 1}")
                 try:
                     self._search_next_depth(solver, open_targets, result)
-                except TooLarge as error:
+                except (TooLarge, Unconfirmed) as error:
                     result.stopped = error.args[0]
                 violated = [t for t in targets if t.name in result.traces and t.kind != "sometimes"]
                 if not every and (violated or not open_targets):
@@ -125,6 +126,9 @@ class BoundedChecker:
             answer = self.session.run_query(solver, [invalid])
         if answer.status == "sat":
             self.system.validate_initial()
+            for source in sources:
+                if self.model.is_true(answer.assignment, source.stuck):
+                    return str(Unconfirmed(source.name))
             raise InternalError("Z3 finds an invalid initial state, but CPython does not")
         return answer.reason
 
@@ -195,8 +199,10 @@ class BoundedChecker:
         hits = [name for name, lit in conditions.items() if self.model.is_true(assignment, lit)]
         if WELL_DEFINED in hits:
             if self.system.inside(moves[-1].state):
-                list(self.system.successors(moves[-1].state))  # raises the spec's own error
-            raise InternalError(f"Z3 finds that a step from {moves[-1].state!r} raises, but CPython does not")
+                list(self.system.successors(moves[-1].state))  # raises the spec's own error, or Outgrown
+            steps_from_last = self.unrolling.frames[-1].steps
+            stuck = [step.name for step in steps_from_last if self.model.is_true(assignment, step.stuck)]
+            raise Unconfirmed(stuck[0] if stuck else "@boundary")
         for name in hits:
             target = next(each for each in targets if each.name == name)
             if name == DEADLOCK and self._untried and self._has_successor(moves[-1].state):
@@ -287,6 +293,10 @@ class BoundedChecker:
             predicate = self.system.predicates([target.name])[0]
             holds = predicate.holds(*states[-2:] if target.kind == "step" else states[-1:])
             confirmed = holds is (target.kind == "sometimes")
+        if not confirmed and self.model.may_be_stuck(
+            target.name, *states[-2 if target.kind == "step" else -1 :]
+        ):
+            raise Unconfirmed(target.name)
         if not confirmed:
             raise InternalError(
                 f"Z3 finds a witness for `{target.name}` in {states[-1]!r}, but CPython does not"

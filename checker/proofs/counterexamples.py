@@ -2,7 +2,8 @@
 
 Among the states from which a claim fails, the solver looks for the one that differs from the initial state in
 the fewest components. The spec is then executed: the step must exist, the assumptions must hold before it,
-and the conjunct must fail after it. Any disagreement is reported as an internal error.
+and the conjunct must fail after it. A disagreement is an internal error, unless the compiled code is
+stuck (see `checker.proofs.guessed_types`).
 """
 
 from __future__ import annotations
@@ -21,7 +22,9 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration, Property
+from checker.frontend.process_view import ProcessView
 from checker.lang.errors import InternalError, SpecError
+from checker.proofs.guessed_types import Unconfirmed, may_be_due_to_guess, without_widening
 from checker.proofs.induction import Failure
 from checker.proofs.session import Session
 from checker.proofs.state_distance import count_differences, encode_differences
@@ -72,21 +75,28 @@ class CounterexampleBuilder:
         """Minimise, replay and explain a counterexample to induction.
 
         It is marked as reachable only if it starts in an initial state; the caller decides all other cases.
-        Raises OutOfBudget if the replay takes too long.
+        Raises OutOfBudget if the replay takes too long, and Unconfirmed if the spec is not at fault.
         """
         claim = failure.claim
         minimised = (
             Minimised(failure.assignment, 0, True) if claim.action == INITIAL else self._minimise(failure)
         )
-        self._until = self.session.seconds + CONFIRM_S
-        moves = self._decode_trace(claim, minimised.assignment)
-        self._until = self.session.seconds + CONFIRM_S
-        explanation = self._confirm(failure, moves)
+        with without_widening(self.declaration):
+            self._until = self.session.seconds + CONFIRM_S
+            moves = self._decode_trace(claim, minimised.assignment)
+            self._until = self.session.seconds + CONFIRM_S
+            explanation = self._confirm(failure, moves)
+            trace = trace_of(self.declaration, moves, TO_INDUCTION)
+        if claim.conjunct != DEADLOCK:  # whose explanation already lists the processes
+            # No earlier steps show how the processes got there.
+            explanation += [
+                f"in state 0, {line}" for line in ProcessView(self.declaration).whereabouts(moves[0].state)
+            ]
         is_initial = self._is_initial(moves[0].state)
         return InductionFailure(
             claim.conjunct,
             claim.action,
-            trace_of(self.declaration, moves, TO_INDUCTION),
+            trace,
             tuple(explanation),
             differing=count_differences(self.theory.program.state, moves[0].state, self.initial_state),
             minimal=minimised.minimal,
@@ -194,14 +204,14 @@ class CounterexampleBuilder:
             self._require_failure(claim, next(outgoing_steps(self.system, before), None) is None, before)
             return explain_deadlock(self.declaration, before)
         except SpecError as error:
-            return [f"it raises: {error.problem.what}"]
+            return [f"it raises: {self._describe_error(claim.conjunct, error)}"]
 
     def _explain_violation(self, prop: Property, claim: Claim, moves: tuple[Move, ...]) -> list[str]:
         predicate = self.system.predicates([prop.name])[0]
         states: tuple[Any, ...] = tuple(move.state for move in moves)
         arguments = states[-2:] if prop.kind == "step" else states[-1:]
         try:
-            self._require_failure(claim, not predicate.holds(*arguments), states[0])
+            self._require_failure(claim, not predicate.holds(*arguments), *arguments)
         except SpecError as error:
             return [f"it raises: {error.problem.what}"]
         explain = explain_step if prop.kind == "step" else explain_false
@@ -209,16 +219,26 @@ class CounterexampleBuilder:
 
     def _explain_error(self, claim: Claim, before: Any) -> list[str]:
         if claim.action == INITIAL:
-            return ["an initial state is outside its types, or evaluating it or its boundary raises"]
+            raise Unconfirmed("@initial")  # `_check_initial_states` has found no error
         try:
-            list(self.system.transitions(self.theory.actions.index(claim.action), before))
+            for _, after in self.system.transitions(self.theory.actions.index(claim.action), before):
+                if self.system.fault(after, None) is None:
+                    self.system.inside(after)
         except SpecError as error:
-            return [error.problem.what]
-        return [f"`{claim.action}`, or the boundary after it, may raise"]
+            return [self._describe_error(claim.action, error)]
+        raise Unconfirmed(claim.action)
 
-    def _require_failure(self, claim: Claim, fails: bool, state: Any) -> None:
-        if not fails:
-            raise InternalError(f"Z3 refutes `{claim.conjunct}` after {state!r}, but CPython does not")
+    def _describe_error(self, name: str, error: SpecError) -> str:
+        if may_be_due_to_guess(self.declaration, error):
+            raise Unconfirmed(name) from error
+        return error.problem.what
+
+    def _require_failure(self, claim: Claim, fails: bool, *states: Any) -> None:
+        if fails:
+            return
+        if self.theory.model.may_be_stuck(claim.conjunct, *states):
+            raise Unconfirmed(claim.conjunct)
+        raise InternalError(f"Z3 refutes `{claim.conjunct}` in {states[-1]!r}, but CPython does not")
 
     def describe_bound(self, failure: Failure) -> str:
         """Describe the bound that an initial state or a step exceeds."""
@@ -233,7 +253,8 @@ class CounterexampleBuilder:
         if claim.action == INITIAL:
             return "an initial state can lie beyond the boundary: no step is taken from it"
         after = model.state(failure.assignment, claim.step.outcome)
-        fault = self.system.fault(after, None)
+        with without_widening(self.declaration):
+            fault = self.system.fault(after, None)
         if fault is None:
             return f"`{claim.action}` can leave the boundary"
         return f"`{claim.action}` can leave {fault.bound or fault.expected} (`{fault.path}`)"

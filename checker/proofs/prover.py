@@ -41,6 +41,7 @@ from checker.proofs.attempt import (
 from checker.proofs.bounded import BoundedChecker, Target
 from checker.proofs.candidates import Candidate, generate_candidates
 from checker.proofs.counterexamples import CounterexampleBuilder
+from checker.proofs.guessed_types import Unconfirmed
 from checker.proofs.houdini import useful_lemmas
 from checker.proofs.induction import InductionProver, InductionResult
 from checker.proofs.lemmas.instances import small_instance
@@ -270,11 +271,15 @@ class Prover:
         failures = CounterexampleBuilder(self.declaration, theory, self.session)
         self.session.begin("minimising counterexamples to induction")
         for name, failure in outcome.failures.items():
-            if name in wanted and not self.session.out_of_budget():
+            if name == WELL_DEFINED and (reason := self.session.out_of_budget()):
+                self.attempt.why_not[name] = reason  # only a replay shows that the spec is at fault
+            elif name in wanted and not self.session.out_of_budget():
                 try:
                     self.attempt.failures.append(failures.build(failure))
                 except (OutOfBudget, TooLarge) as error:
                     self.attempt.why_not[name] = f"Z3 finds a counterexample to induction, but {error}"
+                except Unconfirmed as error:
+                    self.attempt.why_not[name] = str(error)
 
     # -- search --
 
@@ -297,6 +302,8 @@ class Prover:
             if error.problem.code != "run/unfinished":  # that code means the search had no result
                 raise
             return
+        if self.declaration.adapter is not None and self.declaration.adapter.guesses:
+            self.declaration.adapter.require_current()  # the search may have met values that the program lacks
         self.attempt.failures = [classify_failure(failure, searched) for failure in self.attempt.failures]
 
     # -- lemmas --

@@ -14,9 +14,10 @@ from typing import Any
 
 import attrs
 
-from checker.compiler.ir.nodes import BOOL, Call, Equal, Expr, Is, Less
+from checker.compiler.ir.nodes import Call, Equal, Expr, Less
 from checker.compiler.ir.program import Function
 from checker.compiler.ir.typing import is_subtype
+from checker.lang.plain import is_guessed
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -46,6 +47,7 @@ from checker.proofs.lemmas.atoms import (
     less,
     member,
 )
+from checker.proofs.lemmas.awaits import is_frame
 from checker.proofs.lemmas.scope import Domain, Scope
 from checker.proofs.lemmas.terms import Terms
 
@@ -106,7 +108,7 @@ def _quantifier_free_atoms(scope: Scope, variables: Sequence[Variable]) -> Itera
         generator = _GENERATORS.get(type(part.type))
         if generator is not None:
             yield from generator(scope, terms, part)
-    yield from _comparison_atoms(terms, parts)
+    yield from _comparison_atoms(terms, [part for part in parts if not is_frame(scope, part)])
     yield from _length_atoms(parts)
     yield from _optional_atoms(scope, terms, parts)
     yield from _call_atoms(scope, terms, parts)
@@ -147,20 +149,11 @@ def _record_atoms(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
 def _union_atoms(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
     assert isinstance(part.type, UnionType)
     for option in part.type.options:
-        if isinstance(option, RecordType):
-            yield from _isinstance_atoms(scope, part, option)
+        if isinstance(option, RecordType) and (test := terms.class_test(part, option)) is not None:
+            yield test
         for value in terms.values(option):
             exactly = isinstance(option, EnumType | NoneType)
             yield identical(part, value) if exactly else equal(part, value)
-
-
-def _isinstance_atoms(scope: Scope, part: Term, option: RecordType) -> Iterator[Atom]:
-    name = scope.class_name(option.cls)
-    if name is not None:
-        source = f"isinstance({part.source}, {name})"
-        expr = Is(part.expr, option, type=BOOL)
-        words = (*part.words, "is", name.lower())
-        yield Atom(source, f"not {source}", expr, part.uses, words, part.weight + 1)
 
 
 def _collection_atoms(scope: Scope, terms: Terms, part: Term) -> Iterator[Atom]:
@@ -245,7 +238,7 @@ def _optional_atoms(scope: Scope, terms: Terms, parts: Sequence[Term]) -> Iterat
     pairs = [
         (a, b)
         for a, b in [*siblings, *product(inside, parts)]
-        if _is_worth_comparing(a, b) and a.type == b.type
+        if _is_worth_comparing(a, b) and (a.type == b.type or _are_guessed_integers(a, b))
     ]
     for left, right in pairs[:MAX_OPTIONAL_PAIRS]:
         if isinstance(left.type, IntType):
@@ -253,6 +246,11 @@ def _optional_atoms(scope: Scope, terms: Terms, parts: Sequence[Term]) -> Iterat
             yield from _apply_guard(left, less(left, right))
         elif isinstance(left.type, SortType):
             yield from _apply_guard(left, equal(left, right))
+
+
+def _are_guessed_integers(*terms: Term) -> bool:
+    """True for integers whose bounds are guessed, and so do not tell whether they count the same thing."""
+    return all(isinstance(term.type, IntType) and is_guessed(term.type) for term in terms)
 
 
 def _apply_guard(part: Term, atom: Atom) -> Iterator[Atom]:

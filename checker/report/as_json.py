@@ -220,7 +220,7 @@ def trace_data(trace: Trace) -> dict[str, Any]:
                 "state": encode(step.state, trace.state_type),
                 "changes": []
                 if before is None
-                else [change_data(c) for c in changes(before.state, step.state)],
+                else [change_data(c) for c in changes(before.visible, step.visible)],
             }
         )
         before = step

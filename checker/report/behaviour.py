@@ -53,6 +53,9 @@ def trace_lines(trace: Trace, width: int, start: str = START, *, brief: bool = F
     """
     lines: list[Line] = []
     diagram = draw(trace, width - 2)
+    if diagram and trace.has_processes and trace.beside is None and not brief:
+        lines += [*step_lines(0, trace.steps[0], None, width, start), line()]
+        brief = True  # the diagram has all the details
     if diagram:
         lines += [line("  " + text, "dim" if not place else "") for place, text in enumerate(diagram)]
     if trace.undrawn:

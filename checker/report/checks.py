@@ -107,7 +107,7 @@ class CheckReport(Report):
     def text_of(self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False) -> str:
         """Return the text report of one spec, without the verdict line."""
         if isinstance(outcome, NotChecked):
-            return f"{outcome.spec}\nnot checked: {outcome.error.problem.what}\n"
+            return f"{outcome.spec}\n" + "".join(f"not checked: {p.what}\n" for p in outcome.error.problems)
         if self.brief:
             return text.render_brief(outcome.result, width=width, colour=colour, witnesses=self.witnesses)
         return text.render(
@@ -158,13 +158,17 @@ def _data(outcome: Outcome) -> dict[str, Any]:
         "spec": outcome.spec,
         "exit_code": outcome.exit_code,
         "error": {"code": problem.code, "what": problem.what, "instead": problem.instead},
+        "errors": [
+            {"code": p.code, "what": p.what, "instead": p.instead, "at": None if p.at is None else str(p.at)}
+            for p in outcome.error.problems
+        ],
     }
 
 
 def findings_of(outcome: Outcome) -> list[Finding]:
     """Return the findings of one spec."""
     if isinstance(outcome, NotChecked):
-        return [_error_finding(outcome.spec, outcome.error.problem)]
+        return [_error_finding(outcome.spec, problem) for problem in outcome.error.problems]
     return [*_verdicts(outcome.result), *_caveats(outcome)]
 
 

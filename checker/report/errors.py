@@ -19,8 +19,10 @@ import os
 import textwrap
 from pathlib import Path
 
+from attrs import evolve
+
 from checker.display.escaping import escape
-from checker.lang.errors import Location, Problem, QuorateError
+from checker.lang.errors import Location, Problem, QuorateError, counted
 
 WIDTH = 100
 LONG = 400
@@ -31,23 +33,36 @@ BOLD, RED, BLUE, GREEN = "1", "1;31", "1;34", "1;32"
 
 
 def render_error(error: QuorateError, *, colour: bool = False, width: int = WIDTH) -> str:
-    """Render an error in a spec or a call for printing."""
-    return render_problem(error.problem, colour=colour, width=width)
+    """Render an error in a spec or a call for printing, with every problem that it reports."""
+    parts = [render_problem(problem, colour=colour, width=width) for problem in error.problems]
+    return "\n".join([*parts, f"{len(parts)} errors\n"] if error.others else parts)
 
 
-def render_problem(problem: Problem, *, colour: bool = False, width: int = WIDTH) -> str:
+def render_obstacles(error: QuorateError, *, colour: bool = False, width: int = WIDTH) -> str:
+    """Render the reasons why the native engine cannot take a spec, which the reference engine will run instead."""
+    obstacles = counted(len(error.problems), "obstacle")
+    head = f"The native engine cannot run this spec ({obstacles}), so the much slower Python engine does.\n"
+    problems = (evolve(problem, notes=()) for problem in error.problems)
+    return "\n".join(
+        [head, *(render_problem(p, colour=colour, width=width, label="obstacle") for p in problems)]
+    )
+
+
+def render_problem(
+    problem: Problem, *, colour: bool = False, width: int = WIDTH, label: str = "error"
+) -> str:
     """Render one problem as text that ends with a newline."""
     pen = _Pen(colour)
-    lines = [f"{pen(f'error[{problem.code}]', RED)}{pen(': ' + escape(_clip(problem.what)), BOLD)}"]
+    lines = [f"{pen(f'{label}[{problem.code}]', RED)}{pen(': ' + escape(_clip(problem.what)), BOLD)}"]
     if problem.at is not None:
         lines += _place(problem.at, pen)
-    for label, style, text in (
+    for heading, style, text in (
         ("why", BLUE, problem.why),
         *(("note", BLUE, note) for note in problem.notes),
         ("instead", GREEN, problem.instead),
     ):
         if text:
-            lines += _paragraph(label, style, text, pen, width)
+            lines += _paragraph(heading, style, text, pen, width)
     return "\n".join(line.rstrip() for line in lines) + "\n"
 
 

@@ -9,7 +9,7 @@ Next to each label is the state of the acting node after the step and, if there 
 A double line marks the start and end of a lasso's loop, and the point of no return.
 
 Labels are never truncated, so they go to the right of the lanes, where they can wrap. The model supplies the content
-through `Step.event` and `Step.lanes`.
+through `Step.event` and `Step.lanes`. For a model with processes, the details of each step follow its label.
 """
 
 from __future__ import annotations
@@ -17,14 +17,18 @@ from __future__ import annotations
 import textwrap
 from typing import Any
 
-from checker.display.show import call, show
+from checker.display.show import show
 from checker.report.lane_states import NONE, StateColumns, lay_out_states
+from checker.report.trace import detail_lines, format_action
 from checker.result.trace import Step, Trace
 
 GUTTER = 5
 """Width of the column of step numbers."""
 
 MIN_LANE, MAX_LANE, MIN_LABEL = 4, 10, 24
+
+DETAILS = 60
+"""The width that the lanes of a model with processes leave for the details of a step, if they can."""
 
 
 def draw(trace: Trace, width: int = 100) -> list[str]:
@@ -34,19 +38,22 @@ def draw(trace: Trace, width: int = 100) -> list[str]:
     if not names or room < MIN_LANE * len(names):
         return []
     pitch = min(MAX_LANE, max(MIN_LANE, max(map(len, names)) + 2, 8), room // len(names))
+    if trace.has_processes:
+        pitch = max(MIN_LANE, min(pitch, (width - GUTTER - DETAILS) // len(names)))
     columns = {lane: GUTTER + 2 + place * pitch for place, lane in enumerate(trace.lanes)}
     label_at = GUTTER + 2 + len(names) * pitch
     labels = [step_label(number, step) for number, step in enumerate(trace.steps)]
     states = lay_out_states(trace, labels, width - label_at)
-    header = _place_all(
-        label_at, [(column, name) for column, name in zip(columns.values(), names, strict=True)]
-    )
-    lines = [
-        (header[:label_at].ljust(label_at) + states.header).rstrip() if states.header else header.rstrip()
-    ]
+    titles = list(zip(columns.values(), names, strict=True))
+    rows = min(len(names), max(map(len, names)) // pitch + 1) if trace.has_processes else 1
+    *lines, header = (_place_all(label_at, titles[row::rows]).rstrip() for row in range(rows))
+    lines.append((header[:label_at].ljust(label_at) + states.header).rstrip() if states.header else header)
     for number, step in enumerate(trace.steps):
         if step.action is not None:
             lines += _row(number, step, columns, label_at, width, labels[number], states)
+        if step.action is not None and trace.has_processes:
+            details = detail_lines(step, trace.steps[number - 1], width - label_at, 2)
+            lines += [_continued(columns, label_at) + detail.text for detail in details]
         if (marker := loop_marker(trace, number)) is not None:
             lines += _rule(marker, columns, label_at, width)
         if (marker := decisive_marker(trace, number)) is not None:
@@ -58,7 +65,7 @@ def step_label(number: int, step: Step) -> str:
     """Return the label of a step. For a delayed message, it names the step that sent it."""
     event = step.event
     if event is None:
-        return call(step.action or "", step.arguments)
+        return format_action(step)
     if event.sent is None or event.sent >= number - 1:
         return event.label
     return f"{event.label} (from {event.sent or 'the start'})"
@@ -118,9 +125,13 @@ def _row(
 
 def _labelled(row: list[str], columns: dict[Any, int], label_at: int, width: int, label: str) -> list[str]:
     """Append a label to a row. A long label wraps onto further rows that continue the lanes."""
-    indent = "".join("│" if place in columns.values() else " " for place in range(label_at))
+    indent = _continued(columns, label_at)
     first, *rest = textwrap.wrap(label, max(width - label_at, 12), break_on_hyphens=False) or [""]
     return [("".join(row) + first).rstrip(), *((indent + line).rstrip() for line in rest)]
+
+
+def _continued(columns: dict[Any, int], label_at: int) -> str:
+    return "".join("│" if place in columns.values() else " " for place in range(label_at))
 
 
 def _arrow(row: list[str], start: int, end: int) -> None:

@@ -77,6 +77,8 @@ def render_brief(result: Result, *, width: int = WIDTH, colour: bool = False, wi
     notes = (
         [*cache_note(result), *describe_larger_bounds(result)] if result.violated else list_caveats(result)
     )
+    if result.violated and result.not_native is not None:
+        notes.append(("note", result.not_native))
     parts.append(lines_of(_labelled(notes, width)))
     for prop in result.violated:
         parts.append(lines_of(_violation(prop, width, brief=True)))
@@ -266,9 +268,9 @@ def _actions(result: Result) -> Table:
         bool(result.violated) or result.stopped is not None
     )
     for action in result.actions:
-        never = action.taken == 0
+        never = action.taken == 0 and not action.optional
         table.add_row(
-            Text(action.name, _OPEN if never else ""),
+            Text(action.title or action.name, _OPEN if never else ""),
             f"{action.taken:,}",
             f"{action.added:,}",
             Text(("not taken so far" if early else "NEVER TAKEN") if never else "", "bold yellow"),

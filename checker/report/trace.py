@@ -21,7 +21,7 @@ import attrs
 from attrs import field, frozen
 
 from checker.display.changes import ABSENT, Change, changes
-from checker.display.show import call, show
+from checker.display.show import call, entries_of, mark_lists, show
 from checker.lang.values import Map
 from checker.result.trace import Step
 
@@ -71,21 +71,39 @@ def step_lines(number: int, step: Step, before: Step | None, width: int, start: 
     prefix = f"{number:>4}  "
     first, *rest = wrapped(step_title(step, start), width, len(prefix), "bold") or [line()]
     lines = [Line(((prefix, "dim"), (first.text.lstrip(), "bold"))), *rest]
+    if step.of_process:
+        return [*lines, *detail_lines(step, before or step, width, 9)]
     if _has_custom_label(step):
-        lines += wrapped(f"by {call(step.action or '', step.arguments)}", width, 9, "dim")
+        lines += wrapped(f"by {format_action(step)}", width, 9, "dim")
     if before is None:
-        return [*lines, *parts_lines(step.state, width, 9)]
-    found = changes(before.state, step.state)
+        return [*lines, *parts_lines(step.visible, width, 9)]
+    found = changes(before.visible, step.visible)
     if not found:
         return [*lines, line(" " * 9 + "nothing changes", "dim")]
     return [*lines, *change_lines(found, width, 9)]
+
+
+def detail_lines(step: Step, before: Step, width: int, indent: int) -> list[Line]:
+    """Format what a step of a model with processes does: its source line, its changes, and where it ends."""
+    return [
+        *wrapped(step.source, width, indent, "dim"),
+        *change_lines(changes(before.visible, step.visible), width, indent),
+        *wrapped(step.outcome, width, indent),
+    ]
+
+
+def format_action(step: Step) -> str:
+    """Format the action of a step as a call."""
+    values = map(mark_lists, (value for _, value in step.arguments), step.types)
+    marked = zip((name for name, _ in step.arguments), values, strict=False)
+    return call(step.action or "", marked if step.types else step.arguments)
 
 
 def step_title(step: Step, start: str = START) -> str:
     """Return the title of a step: its lane label if the model gives one, and otherwise the action call."""
     event = step.event
     if event is None or not _has_custom_label(step):
-        return start if step.action is None else call(step.action, step.arguments)
+        return start if step.action is None else format_action(step)
     if event.at is None:
         return event.label
     moved = event.sender is not None and event.sender != event.at
@@ -129,9 +147,9 @@ def _parts(value: Any) -> list[tuple[str, Any]]:
     """Return the fields of a record or the entries of a map, merging keys that have the same value."""
     if isinstance(value, Map):
         alike: dict[Any, list[str]] = {}
-        for key, item in value.items():
+        for key, item in entries_of(value):
             alike.setdefault(item, []).append(f"[{show(key)}]")
-        if len(alike) == 1 and len(value) > 1:
+        if len(alike) == 1 and len(entries_of(value)) == len(value) > 1:
             return [("each", item) for item in alike]
         return [(" ".join(keys), item) for item, keys in alike.items()]
     if attrs.has(type(value)):

@@ -2,11 +2,12 @@
 
     bool, int        unchanged; an integer beyond 2^53 as {"#bigint": "…"}
     Enum, Sort       strings: the member's name; "n1"
+    str              unchanged
     record           {"field": …}
     sequence         […]
     tuple            {"#tup": […]}
     set              {"#set": […]}, in canonical order
-    Map              {"#map": [[key, value], …]}
+    Map, dict        {"#map": [[key, value], …]}, for a dict only the keys that it has
     Bag              {"#map": [[member, copies], …]}
     None             null; in ITF {"tag": "Nothing", "value": {}}
     X | None         the encoding of X, or null
@@ -22,12 +23,15 @@ offending value. This module does not deal with traces or files.
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from enum import Enum
 from typing import Any
 
 import attrs
 
 from checker.lang.errors import CallError, suggestion
+from checker.lang.freezing import describe
+from checker.lang.plain import ABSENT, Text, is_guessed, is_partial, is_plain, is_text, options_of
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -71,7 +75,7 @@ def encode(value: Any, kind: FiniteType, *, itf: bool = False) -> Any:
         case IntType():
             return value if abs(value) <= MAX_EXACT_INT else {"#bigint": str(value)}
         case EnumType():
-            return value.name
+            return value if isinstance(value, str) and is_text(kind) else _name_of(value)
         case SortType():
             return repr(value)
         case NoneType():
@@ -86,11 +90,26 @@ def encode(value: Any, kind: FiniteType, *, itf: bool = False) -> Any:
             return [inner(item, each) for item in value]
         case SetType(item=each):
             return {"#set": [inner(item, each) for item in sorted_members(value)]}
-        case MapType(key=key_kind, value=value_kind):
-            return {"#map": [[inner(k, key_kind), inner(v, value_kind)] for k, v in value.items()]}
+        case MapType(key=key_kind):
+            each = entry_type(kind)
+            return {
+                "#map": [[inner(k, key_kind), inner(v, each)] for k, v in value.items() if v is not ABSENT]
+            }
         case BagType(item=each):
             counted = sorted(value.items(), key=lambda pair: order(pair[0]))
             return {"#map": [[inner(item, each), copies] for item, copies in counted]}
+
+
+def _name_of(member: Enum) -> str:
+    return str(member.value) if isinstance(member, Text) else member.name
+
+
+def entry_type(kind: MapType) -> FiniteType:
+    """Return the type of the values that a map or dict has for the keys that are present."""
+    if not is_partial(kind):
+        return kind.value
+    options = tuple(option for option in options_of(kind.value) if option.fault(ABSENT) is not None)
+    return options[0] if len(options) == 1 else UnionType(options)
 
 
 def _option_of(value: Any, kind: UnionType) -> FiniteType:
@@ -128,9 +147,11 @@ def _encode_tagged(value: Any, kind: UnionType, option: FiniteType) -> Any:
 def encode_plain(value: Any) -> Any:
     """Encode a constant as JSON. No type is needed, because constants contain no records or identities."""
     if isinstance(value, Enum):
-        return value.name
+        return _name_of(value)
     if isinstance(value, tuple):
         return [encode_plain(item) for item in value]
+    if isinstance(value, Map) and any(item is ABSENT or isinstance(key, Text) for key, item in value.items()):
+        return {"#map": [[encode_plain(k), encode_plain(v)] for k, v in value.items() if v is not ABSENT]}
     if isinstance(value, frozenset):
         return {"#set": [encode_plain(item) for item in sorted(value, key=order)]}
     if value is None or isinstance(value, bool | int):
@@ -147,6 +168,15 @@ def decode(data: Any, kind: FiniteType, path: str = "", *, bounded: bool = True)
     value = _decode(data, kind, path)
     fault = None if bounded else kind.fault(value)
     return value if fault is not None and fault.bound is not None else require_in_bounds(value, kind, path)
+
+
+def decode_recorded(data: Any, kind: FiniteType, path: str = "", *, bounded: bool = True) -> Any:
+    """Like `decode`, for a value that is only compared with those of a model, and so may exceed a guessed type.
+
+    Such a value matches none of the model's until the model itself has outgrown the guess. Then the command
+    starts again, and decodes it with the wider type.
+    """
+    return _decode(data, kind, path) if is_guessed(kind) else decode(data, kind, path, bounded=bounded)
 
 
 def require_in_bounds(value: Any, kind: FiniteType, path: str = "") -> Any:
@@ -169,6 +199,9 @@ def _format_path(path: str, suffix: str) -> str:
 
 
 def _decode(data: Any, kind: FiniteType, path: str) -> Any:
+    is_tagged = isinstance(data, dict) and set(data) == {"tag", "value"}
+    if is_tagged and not isinstance(kind, UnionType) and data["tag"] in tags(UnionType((kind,))):
+        return _decode_tagged(data, kind, path)  # the writer had inferred a union here
     match kind:
         case BoolType():
             return data if isinstance(data, bool) else _reject(data, kind, path)
@@ -200,7 +233,8 @@ def _decode(data: Any, kind: FiniteType, path: str) -> Any:
                     [_decode(item, each, f"{path}{{{n}}}") for n, item in enumerate(elements)], path
                 )
             )
-        case MapType(key=key_kind, value=value_kind):
+        case MapType(key=key_kind):
+            value_kind = entry_type(kind)
             pairs = _decode_pairs(data, kind, path)
             keys = _require_unique(
                 [_decode(key, key_kind, f"{path}[key {n}]") for n, (key, _) in pairs], path
@@ -209,7 +243,8 @@ def _decode(data: Any, kind: FiniteType, path: str) -> Any:
                 _decode(item, value_kind, f"{path}[{key!r}]")
                 for key, (_, (_, item)) in zip(keys, pairs, strict=True)
             ]
-            return Map(zip(keys, values, strict=True))
+            absent = dict.fromkeys(key_kind.members(), ABSENT) if is_partial(kind) else {}
+            return Map(absent | dict(zip(keys, values, strict=True)))
         case BagType(item=each):
             return _decode_bag(data, kind, each, path)
 
@@ -238,14 +273,16 @@ def _decode_int(data: Any, kind: FiniteType, path: str) -> int:
 
 
 def _decode_name(data: Any, kind: EnumType | SortType, path: str) -> Any:
-    name: Callable[[Any], str] = (lambda m: m.name) if isinstance(kind, EnumType) else repr
+    name: Callable[[Any], str] = _name_of if isinstance(kind, EnumType) else repr
     members = {name(member): member for member in kind.members()}
     if not isinstance(data, str):
         _reject(data, kind, path)
+    if data not in members and is_text(kind) and is_guessed(kind):
+        return data
     if data not in members:
         raise CallError(
             "trace/unknown-member",
-            f"{_format_path(path, '')} is {data!r}, which is not a member of `{kind}`",
+            f"{_format_path(path, '')} is {data!r}, which is not a member of `{_describe(kind)}`",
             why="The trace may have been made with other constants, or by another version of the spec.",
             instead=suggestion(data, members),
         )
@@ -293,6 +330,13 @@ def _decode_union(data: Any, kind: UnionType, path: str) -> Any:
             f"{_format_path(path, '')} has the tag {data['tag']!r}, which is not an option of `{kind}`",
             instead=suggestion(str(data["tag"]), tags(kind)),
         )
+    if is_plain(kind) or is_guessed(kind):  # a log, or a writer that had inferred only one option
+        candidates = []
+        for option in kind.options:
+            with suppress(CallError):
+                candidates.append(_decode(data, option, path))
+        if candidates:
+            return min(candidates, key=lambda value: kind.fault(value) is not None)
     return _reject(data, kind, path)
 
 
@@ -328,11 +372,15 @@ def _require_unique(items: list[Any], path: str) -> list[Any]:
     return items
 
 
+def _describe(kind: FiniteType) -> str:
+    return describe(kind) if is_plain(kind) else str(kind)
+
+
 def _reject(data: Any, kind: FiniteType, path: str) -> Any:
     text = repr(data)
     raise CallError(
         "trace/bad-value",
-        f"{_format_path(path, '')} is {text if len(text) <= 60 else text[:59] + '…'}, which is not JSON for: {kind}",
+        f"{_format_path(path, '')} is {text if len(text) <= 60 else text[:59] + '…'}, which is not JSON for: {_describe(kind)}",
         why="Each type has exactly one JSON encoding.",
         instead='See docs/results.md, "Values".',
     )

@@ -134,11 +134,17 @@ class SymmetryUsed:
 
 @frozen
 class ActionResult:
-    """Coverage of one action: how often it was taken, and how many new states it discovered."""
+    """Coverage of one action: how often it was taken, and how many new states it discovered.
+
+    A step of a process has a `title`, which is shown in place of its name. If it is `optional`, such as a
+    timeout, nothing is amiss if it is never taken.
+    """
 
     name: str
     taken: int
     added: int
+    title: str = ""
+    optional: bool = False
 
 
 def _as_stop(text: str | None) -> Diagnostic | None:

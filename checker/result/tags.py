@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from checker.lang.plain import is_text
 from checker.lang.types import EnumType, FiniteType, NoneType, RecordType, SortType, UnionType
 
 NOTHING = "Nothing"
@@ -56,6 +57,8 @@ def itf_tags(kind: UnionType) -> list[str]:
 
 def _tag(option: FiniteType) -> str:
     match option:
+        case EnumType() if is_text(option):
+            return "Str"
         case EnumType(cls=cls) | SortType(cls=cls) | RecordType(cls=cls):
             return cls.__name__
         case _:

@@ -24,6 +24,15 @@ class Event:
     sent: int | None = None
 
 
+class Lane(str):
+    """The lane of a process or a service. Unlike other strings, it is shown without quotes."""
+
+    __slots__ = ()
+
+    def __repr__(self) -> str:
+        return str(self)
+
+
 LaneState = tuple[str | tuple[str, ...], ...]
 """A summary of one lane's state, most important first. Each item is a text or a row of labelled boxes."""
 
@@ -33,7 +42,8 @@ class Step:
     """One state of a trace, with the action and arguments that led to it (`action` is None for the first state).
 
     `types` are the argument types, needed for serialisation. `lanes` summarises the state of each lane, if
-    the model provides such summaries.
+    the model provides such summaries. `shown` is the state as the user wrote it, if that differs. A step of a
+    process has the `source` line at which it begins, and an `outcome` that says where it ends.
     """
 
     action: str | None
@@ -42,6 +52,15 @@ class Step:
     event: Event | None = None
     types: tuple[FiniteType, ...] = ()
     lanes: tuple[LaneState | None, ...] = ()
+    shown: Any = None
+    of_process: bool = False
+    source: str = ""
+    outcome: str = ""
+
+    @property
+    def visible(self) -> Any:
+        """The state to display."""
+        return self.state if self.shown is None else self.shown
 
 
 @frozen
@@ -91,6 +110,7 @@ class Trace(InNotebook):
     counterparts: tuple[Counterpart, ...] = ()
     undrawn: str = ""
     decisive: Decisive | None = None
+    has_processes: bool = False
 
     def __str__(self) -> str:
         steps = len(self.steps) - 1

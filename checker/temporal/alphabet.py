@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Iterable
-from functools import wraps
+from functools import partial, wraps
 from typing import Any
 
 from attrs import define, field
@@ -20,13 +20,16 @@ from attrs import define, field
 from checker.compiler.temporal_labels import Atom, Mark, StepSelector
 from checker.explore.reference import faults
 from checker.explore.system import Arguments, OutOfBudget, State
+from checker.frontend.adapter import Adapter
 from checker.frontend.declarations import Action, Declaration, Property
 from checker.frontend.identity import identity, identity_of_steps
 from checker.lang import source
 from checker.lang.closures import require_unchanged
 from checker.lang.errors import InternalError, SpecError, suggestion
+from checker.lang.freezing import Misfit
 from checker.lang.introspection import signature
 from checker.lang.temporal import Pattern, Taken
+from checker.lang.types import FiniteType
 from checker.temporal.titles import predicate_title, steps_title, whole_title
 
 MAX_MARKS = 4096
@@ -126,7 +129,7 @@ class Letters:
     def _of_action(self, number: int, pattern: Pattern) -> StepSelector:
         require_unchanged(pattern.where)
         action = self.declaration.actions[number]
-        arguments = _arguments(action, pattern)
+        arguments = _arguments(action, pattern, self.declaration.adapter)
         wanted = (
             ()
             if pattern.where is None
@@ -184,18 +187,36 @@ class Letters:
         keywords = {
             name: after if position < 0 else arguments[position] for name, position in chosen.where_parameters
         }
-        return self._evaluate(chosen.where, title, (before,), keywords)
+        parameters = self.declaration.actions[chosen.action].parameters
+        kinds = [self.declaration.state if n < 0 else parameters[n].type for _, n in chosen.where_parameters]
+        return self._evaluate(chosen.where, title, (before,), keywords, kinds)
 
     def _is_true(self, atom: Atom, state: State) -> bool:
-        return self._evaluate(atom.predicate, atom.title, (state,), {})
+        return self._evaluate(atom.predicate, atom.title, (state,), {}, [])
 
     def _evaluate(
-        self, function: Callable[..., bool], title: str, states: tuple[State, ...], keywords: dict[str, Any]
+        self,
+        function: Callable[..., bool],
+        title: str,
+        states: tuple[State, ...],
+        keywords: dict[str, Any],
+        kinds: list[FiniteType],
     ) -> bool:
-        """Evaluate a predicate. Raises SpecError if it raises or returns something other than a bool."""
+        """Evaluate a predicate. Raises SpecError if it raises or returns something other than a bool.
+
+        `kinds` are the types of the keyword arguments.
+        """
         value: Any
+        declaration = self.declaration
         try:
-            value = function(*states, **keywords)
+            if declaration.adapter is None or not declaration.plain or _takes_frozen(function):
+                value = function(*states, **keywords)
+            else:
+                method = wraps(function)(
+                    lambda _, s, *rest: function(s, **dict(zip(keywords, rest, strict=True)))
+                )
+                read = declaration.adapter.reader(method, [declaration.state, *kinds])
+                value = read(declaration.model, *states, *keywords.values())
         except (InternalError, OutOfBudget, SpecError):
             raise  # already has a location, for example in a refinement mapping
         except Exception as error:
@@ -206,10 +227,15 @@ class Letters:
 
         @wraps(function)  # so that errors point at the spec's source, not at this wrapper
         def again(_: Any, state: State) -> bool:
-            return function(state, **keywords)
+            return function(declaration.thaw(state), **keywords)
 
         prop = Property(title, "always", again, "")
         raise faults.not_a_truth_value(self.declaration, prop, value, states)
+
+
+def _takes_frozen(predicate: Callable[..., bool]) -> bool:
+    """True for a predicate that is not the spec's own, but stands in for a step of an abstract model."""
+    return hasattr(getattr(predicate, "__self__", None), "__quorate_stands_in__")
 
 
 # -- validation -----------------------------------------------------------------------------------
@@ -233,7 +259,7 @@ def _arity(function: Callable[..., Any]) -> tuple[int, int]:
     return sum(p.default is p.empty for p in positional), len(positional)
 
 
-def _arguments(action: Action, pattern: Pattern) -> tuple[tuple[int, Any], ...]:
+def _arguments(action: Action, pattern: Pattern, adapter: Adapter | None) -> tuple[tuple[int, Any], ...]:
     """Return a pattern's fixed arguments as (position, value) pairs."""
     names = [parameter.name for parameter in action.parameters]
     if len(pattern.positional) > len(names):
@@ -254,12 +280,19 @@ def _arguments(action: Action, pattern: Pattern) -> tuple[tuple[int, Any], ...]:
             raise SpecError("temporal/arguments", f"`{name}` of `{action.name}` is given twice")
         fixed[names.index(name)] = value
     for position, value in fixed.items():
-        fault = action.parameters[position].type.fault(value)
+        parameter = action.parameters[position]
+        try:
+            if adapter is not None and parameter.type.fault(value) is not None:  # it is not frozen yet
+                freeze = partial(adapter.freeze_argument, parameter)
+                fixed[position] = frozenset(map(freeze, value)) if parameter.subsets else freeze(value)
+            fault = parameter.type.fault(fixed[position])
+        except Misfit as misfit:
+            fault = misfit.fault
         if fault is not None:
             raise SpecError(
                 "temporal/outside-type",
                 f"`{names[position]}` of `{action.name}` is never {fault.value!r}",
-                why=f"It ranges over {action.parameters[position].type}, so no such step can be taken.",
+                why=f"It ranges over {parameter.type}, so no such step can be taken.",
                 instead="Pass one of those values, or omit the argument to match any value.",
             )
     return tuple(sorted(fixed.items(), key=lambda pair: pair[0]))

@@ -11,13 +11,15 @@ Each atom and mark records the first property or assumption that needs it, for u
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from itertools import product
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.display.show import show
 from checker.frontend.declarations import Action, Declaration, Temporal
+from checker.frontend.process_view import ProcessView, format_place
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.temporal import (
@@ -32,6 +34,7 @@ from checker.lang.temporal import (
     conjuncts,
     located,
 )
+from checker.lang.wrappers import as_written
 from checker.temporal.alphabet import Letters
 from checker.temporal.graph import Constraint
 from checker.temporal.normal_form import Normal, both, normal
@@ -108,8 +111,22 @@ def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumpti
                     instead="Write implies(assumption, property) in the temporal property.",
                     at=source.at_function(method.function),
                 )
-            assumptions.append(_with_location(method.function, lambda part=part: _assumed(part, letters)))
+            fair = (
+                _name_process(declaration, part)
+                if source.is_generated(as_written(method.function).__code__.co_filename)
+                else part
+            )
+            assumptions.append(_with_location(method.function, partial(_assumed, fair, letters)))
     return tuple(dict.fromkeys(assumptions))
+
+
+def _name_process(declaration: Declaration, fair: Fair[Any]) -> Fair[Any]:
+    """Title the fairness of a process or of one of its tasks, which would otherwise list its generated actions."""
+    view, first = ProcessView(declaration), fair.steps.patterns[0]
+    step = view.steps[first.action or ""]
+    name = view.instance_of(step, [value for _, value in first.arguments]).name
+    task = f"the tasks at {format_place(step.start.at)} of " if step.start and step.start.gather else ""
+    return evolve(fair, title=f"{task}the process {name}")
 
 
 def action_fairness(action: Action) -> Iterator[Fair[Any]]:

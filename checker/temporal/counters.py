@@ -59,6 +59,8 @@ def differ_only_in_counters(
 
     A field is such a counter if the spec only ever adds to it. This is tested in each of `states`.
     """
+    if source.letters.declaration.plain:  # a placeholder for an integer cannot be frozen
+        return all(first == second for first, second in pairs)
     fields: set[str] = set()
     for first, second in pairs:
         names = (field.name for field in attrs.fields(type(first)))

@@ -20,13 +20,14 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from checker.api import checks_of
-from checker.checking.selection import only_safety, select
+from checker.checking.selection import Selection, only_safety, select
 from checker.display.show import show
 from checker.explore.bounds import holds_out_of_bounds
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK, Checks
 from checker.explore.system import Arguments, Predicate, State, faults_of
-from checker.frontend.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare, redeclare
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model
 from checker.lang.types import Fault
 
@@ -54,6 +55,7 @@ class SpecMachine(RuleBasedStateMachine):
     declaration: ClassVar[Declaration]
     system: ClassVar[ReferenceSystem]
     checks: ClassVar[Checks]
+    selected: ClassVar[Selection]
     current: State = None
     calls: Sequence[str] = ()
 
@@ -89,7 +91,7 @@ class SpecMachine(RuleBasedStateMachine):
         fault = self.system.fault(state, None)
         if fault is not None:
             raise self.system.not_in_type(fault, state, None, -1, ())
-        self.calls = (f"start in {show(state)}",)
+        self.calls = (f"start in {show(self.system.processes.visible(state))}",)
         self._enter(state)
 
     def take(self, action: int, arguments: Arguments) -> None:
@@ -109,6 +111,24 @@ class SpecMachine(RuleBasedStateMachine):
             )
 
     def _enter(self, state: State) -> None:
+        entered = self.declaration
+
+        @restart_if_outgrown
+        def attempt() -> None:
+            self._update_types()
+            is_same = self.declaration is entered
+            self._check_and_expand(state if is_same else self.declaration.freeze(entered.thaw(state)))
+
+        attempt()
+
+    @classmethod
+    def _update_types(cls) -> None:
+        """Declare the model again if a guessed type has been widened."""
+        if (declaration := redeclare(cls.declaration)) is not cls.declaration:
+            cls.declaration, cls.system = declaration, ReferenceSystem(declaration)
+            cls.checks = checks_of(cls.system, cls.selected.properties, cls.selected.deadlock)
+
+    def _check_and_expand(self, state: State) -> None:
         self.current = state
         for predicate in self.checks.always:
             self._assert_holds(predicate, state)
@@ -158,7 +178,7 @@ class SpecMachine(RuleBasedStateMachine):
     def _format_failure(self, name: str, description: str) -> str:
         steps = "\n".join(f"{index:4}  {call}" for index, call in enumerate(self.calls))
         headline = f"`{name}` of {self.declaration.name} is violated"
-        return f"{headline}: {description}\n{steps}\nin the state {show(self.current)}"
+        return f"{headline}: {description}\n{steps}\nin the state {show(self.system.processes.visible(self.current))}"
 
 
 def state_machine(
@@ -179,6 +199,7 @@ def state_machine(
         "__module__": type(model).__module__,
         "declaration": declaration,
         "system": system,
+        "selected": selection,
         "checks": checks_of(system, selection.properties, selection.deadlock),
         "start": initialize(choice=st.deferred(lambda: st.sampled_from(_initial_choices(system))))(_start),
         "nothing_is_enabled": precondition(SpecMachine.is_stuck)(rule()(_rest)),
@@ -191,11 +212,14 @@ def state_machine(
 
 
 def _initial_choices(system: ReferenceSystem) -> list[Choice]:
-    return [Choice(state, f"start({show(state)})") for state in system.initial()]
+    """Return the initial states as Python values, which stay valid when a guessed type is widened."""
+    thaw, visible = system.declaration.thaw, system.processes.visible
+    return [Choice(thaw(state), f"start({show(visible(state))})") for state in system.initial()]
 
 
 def _start(self: SpecMachine, choice: Choice) -> None:
-    self.begin(choice.value)
+    self._update_types()
+    self.begin(self.declaration.freeze(choice.value))
 
 
 def _rest(self: SpecMachine) -> None:

@@ -21,10 +21,15 @@ import attrs
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-from checker.frontend.declarations import Declaration
-from checker.lang.errors import CallError
+from checker.frontend.declarations import Declaration, declare
+from checker.frontend.process_view import ProcessView
+from checker.lang.errors import CallError, SpecError
+from checker.lang.freezing import thaw
+from checker.lang.guesses import Observed
 from checker.lang.hints import Place
+from checker.lang.introspection import is_record_class
 from checker.lang.model import Model, resolver
+from checker.lang.plain import is_plain
 from checker.lang.resolve import Resolver
 from checker.lang.types import (
     BagType,
@@ -49,21 +54,28 @@ Values = SearchStrategy[Any]
 def values(model: Model[Any] | Declaration | Resolver, annotation: Any) -> Values:
     """Return a strategy for an annotation, such as a state class or `Annotated[int, Between(0, "max_ballot")]`.
 
-    `model` supplies the constants that bounds refer to. Raises SpecError if the annotation is not a finite
-    type.
+    `model` supplies the constants that bounds refer to. Plain types yield Python values, and the fields of a
+    class stay within their guessed bounds. Raises SpecError if the annotation is not a finite type.
     """
     if isinstance(model, Declaration):
         model = model.model
-    if isinstance(model, Model):
-        model = resolver(model)
-    if not isinstance(model, Resolver):
+    if not isinstance(model, Model | Resolver):
         raise CallError(
             "call/not-a-model",
             f"expected a model instance, got {model!r}",
             instead="Give an instance of a class derived from Model, as in values(Paxos(acceptors=3), State).",
         )
     what = f"`values(..., {getattr(annotation, '__name__', annotation)})`"
-    return strategy(model.resolve(annotation, Place(what, lambda: None)))
+    place = Place(what, lambda: None)
+    try:
+        kind = (model if isinstance(model, Resolver) else resolver(model)).resolve(annotation, place)
+    except SpecError:
+        if isinstance(model, Resolver) or not (isinstance(annotation, type) and is_record_class(annotation)):
+            raise
+        declaration = declare(model)  # this guesses the bounds that the fields leave out
+        kind = resolver(declaration.model).resolve(annotation, place, seen=Observed())
+        kind = ProcessView(declaration).state_type if kind == declaration.state else kind
+    return strategy(kind).map(lambda value: thaw(kind, value)) if is_plain(kind) else strategy(kind)
 
 
 def strategy(kind: FiniteType) -> Values:

@@ -11,6 +11,7 @@ that loggers add are ignored (`checker.traces.unknown_keys`).
 from __future__ import annotations
 
 import json
+from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from typing import Any
@@ -20,12 +21,15 @@ from attrs import frozen
 from checker.explore.system import Arguments, State
 from checker.files.kinds import describe_json
 from checker.frontend.declarations import Action, Declaration
+from checker.frontend.process_view import ProcessView
 from checker.lang.errors import CallError, suggestion
 from checker.lang.model import Model
 from checker.library.constants import instantiate_recorded
 from checker.traces.log_values import Line, Log, LogValue, poll_while_reading, with_location
 from checker.traces.partial_values import WILDCARD, PartialValue, fits, parse_partial
 from checker.traces.unknown_keys import HEADER_KEYS, STEP_KEYS, check_keys, is_spec_line, select_spec_lines
+
+ActionNames = Mapping[str, Sequence[int]]
 
 KnownArguments = Mapping[int, PartialValue]
 """The logged arguments of an action, by parameter index."""
@@ -122,13 +126,13 @@ def parse_events(
     declaration: Declaration, logs: Sequence[Log], poll: Callable[[], None] = lambda: None
 ) -> list[list[Event]]:
     """Parse the events of each log; raise CallError, with its location, for a malformed line."""
-    events = []
+    events, names = [], _name_actions(declaration)
     for log in logs:
         for line in poll_while_reading(log.lines, poll):
             if not is_spec_line(line):
                 check_keys(line.root, STEP_KEYS, "a line", declaration)
         lines = select_spec_lines(log)[find_header(log) is not None :]
-        events.append([_parse_event(declaration, line) for line in poll_while_reading(lines, poll)])
+        events.append([_parse_event(declaration, names, line) for line in poll_while_reading(lines, poll)])
     if not any(events):
         raise CallError(
             "log/empty",
@@ -148,20 +152,17 @@ def _guess_format(logs: Sequence[Log]) -> str:
     return "" if first is None else f" The input looks like {describe_json(first)}."
 
 
-def _parse_event(declaration: Declaration, line: Line) -> Event:
+def _parse_event(declaration: Declaration, names: ActionNames, line: Line) -> Event:
     piece = line.root
     check_keys(piece, STEP_KEYS, "a line", declaration)
     arguments = _require_object(piece["arguments"]) if "arguments" in line.data else None
     if "action" in line.data:
-        index = _parse_action(declaration, piece["action"])
-        actions: Mapping[int, KnownArguments] = {
-            index: _parse_arguments(declaration.actions[index], arguments)
-        }
+        indices = _parse_action(declaration, names, piece["action"])
     else:
-        actions = _find_candidate_actions(declaration, arguments)
+        indices = range(len(declaration.actions))
     return Event(
         line=line,
-        actions=actions,
+        actions=_find_candidate_actions(declaration, indices, arguments),
         state=parse_partial(_require_object(piece["state"]), declaration.state)
         if "state" in line.data
         else WILDCARD,
@@ -181,9 +182,17 @@ def _require_object(piece: LogValue) -> LogValue:
     return piece
 
 
-def _parse_action(declaration: Declaration, piece: LogValue) -> int:
-    names = [action.name for action in declaration.actions]
-    if piece.data not in names:
+def _name_actions(declaration: Declaration) -> ActionNames:
+    """Return the actions that each name refers to. An action's own name refers to nothing else."""
+    view, shared = ProcessView(declaration), defaultdict(list)
+    for index, action in enumerate(declaration.actions):
+        for name in dict.fromkeys(view.names_of(action.name)):
+            shared[name].append(index)
+    return shared | {action.name: [index] for index, action in enumerate(declaration.actions)}
+
+
+def _parse_action(declaration: Declaration, names: ActionNames, piece: LogValue) -> Sequence[int]:
+    if not isinstance(piece.data, str) or piece.data not in names:
         raise CallError(
             "log/unknown-action",
             f"`{declaration.name}` has no action {json.dumps(piece.data)} under these constants",
@@ -191,7 +200,7 @@ def _parse_action(declaration: Declaration, piece: LogValue) -> int:
             instead=f"{suggestion(str(piece.data), names)} Leave `action` out where it is not known.",
             at=piece.at,
         )
-    return names.index(piece.data)
+    return names[piece.data]
 
 
 def _parse_arguments(action: Action, logged: LogValue | None) -> KnownArguments:
@@ -211,13 +220,15 @@ def _parse_arguments(action: Action, logged: LogValue | None) -> KnownArguments:
     return arguments
 
 
-def _find_candidate_actions(declaration: Declaration, logged: LogValue | None) -> dict[int, KnownArguments]:
-    """Return every action that accepts these arguments; raise CallError if none does."""
+def _find_candidate_actions(
+    declaration: Declaration, indices: Sequence[int], logged: LogValue | None
+) -> dict[int, KnownArguments]:
+    """Return those of the actions that accept these arguments; raise CallError if none does."""
     candidates: dict[int, KnownArguments] = {}
     failure: CallError | None = None
-    for index, action in enumerate(declaration.actions):
+    for index in indices:
         try:
-            candidates[index] = _parse_arguments(action, logged)
+            candidates[index] = _parse_arguments(declaration.actions[index], logged)
         except CallError as error:
             if error.problem.code == "trace/outside-type":
                 raise  # with larger bounds it might be this action

@@ -15,7 +15,7 @@ from attrs import evolve, frozen
 from checker.files.strict_json import decode_shape
 from checker.lang.errors import CallError, Location, QuorateError
 from checker.lang.types import FiniteType
-from checker.result.codec import decode
+from checker.result.codec import decode_recorded
 
 JsonPath = tuple[str | int, ...]
 """The keys and indices that lead to a value nested in JSON."""
@@ -88,7 +88,7 @@ class LogValue:
     def decode(self, kind: FiniteType) -> Any:
         """Decode the value as the given type; raise CallError, with its location, if it does not fit."""
         try:
-            return decode(self.data, kind, self.name)
+            return decode_recorded(self.data, kind, self.name)
         except CallError as error:
             raise with_location(error, self.at) from None
 

@@ -2,6 +2,7 @@
 
     record           {"field": …}, with some of the fields
     Map              {"rm1": …} or {"#map": [[key, value], …]}, with some of the keys
+    dict             the same, with all the keys that it has; with `each`, some of them
     sequence, tuple  all items, each of which may be partial
     set, Bag         all members, or {"#has": […]} for a subset; a set may be a plain list
     anything else    as `checker.result.codec` writes it
@@ -21,6 +22,7 @@ from attrs import frozen
 from checker.display.changes import ABSENT, Change, changes
 from checker.display.show import show
 from checker.files.strict_json import DECODER
+from checker.lang import plain
 from checker.lang.errors import CallError, suggestion
 from checker.lang.types import (
     BagType,
@@ -37,7 +39,7 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.lang.values import Bag, Map, order
-from checker.result.codec import decode, require_in_bounds
+from checker.result.codec import decode_recorded, entry_type, require_in_bounds
 from checker.result.tags import is_nothing, optional, tags
 from checker.traces.log_values import LogValue, with_location
 
@@ -77,7 +79,9 @@ class Parts:
         """Yield the differences in the logged fields or entries."""
         for key, step, part in self.parts:
             below = f"{path}{step}" if path else step.removeprefix(".")
-            if self.record or key in value:
+            if self.record or (
+                key in value and (value[key] is not plain.ABSENT or isinstance(part, Exactly))
+            ):
                 yield from part.differences(getattr(value, key) if self.record else value[key], below)
             else:
                 yield Change(below, PartialText("a value"), ABSENT)
@@ -165,7 +169,7 @@ def parse_partial(piece: LogValue, kind: FiniteType) -> PartialValue:
 def _decode_rewritten(piece: LogValue, data: Any, kind: FiniteType) -> Any:
     """Decode `data`, a rewritten form of `piece`, and report errors at the location of `piece`."""
     try:
-        return decode(data, kind, piece.name)
+        return decode_recorded(data, kind, piece.name)
     except CallError as error:
         raise with_location(error, piece.at) from None
 
@@ -202,10 +206,13 @@ def _parse_map(piece: LogValue, kind: MapType) -> PartialValue:
         entries = [(pairs[n][0].decode(kind.key), pairs[n][1]) for n in range(len(pairs.data))]
     else:
         entries = [(_parse_key(piece[name], name, kind.key), piece[name]) for name in piece.data]
-    parts = {key: parse_partial(inner, kind.value) for key, inner in entries}
+    parts = {key: parse_partial(inner, entry_type(kind)) for key, inner in entries}
     if len(parts) != len(entries):
         piece.decode(kind)  # raises an error for the duplicate key
-    if len(parts) == kind.key.count() and (values := _exact_values(parts.values())) is not None:
+    if plain.is_partial(kind):
+        parts = dict.fromkeys(kind.key.members(), Exactly(plain.ABSENT)) | parts
+    is_whole = len(parts) == kind.key.count() and not any(map(kind.key.fault, parts))
+    if is_whole and (values := _exact_values(parts.values())) is not None:
         return Exactly(Map(zip(parts, values, strict=True)))
     return Parts(tuple((key, f"[{show(key)}]", part) for key, part in parts.items()), record=False)
 
@@ -231,7 +238,7 @@ def _parse_key(piece: LogValue, name: str, kind: FiniteType) -> Any:
             at=piece.key_at,
         )
     try:
-        return decode(data, kind, piece.name)
+        return decode_recorded(data, kind, piece.name)
     except CallError as error:
         raise with_location(error, piece.key_at) from None
 
@@ -254,7 +261,8 @@ def _parse_items(piece: LogValue, kind: FiniteType, items: list[FiniteType]) -> 
     parts = tuple(parse_partial(piece[position], item) for position, item in enumerate(items))
     values = _exact_values(parts)
     if values is None:
-        if isinstance(kind, SeqType) and kind.limit is not None and len(parts) > kind.limit:
+        limit = kind.limit if isinstance(kind, SeqType) and not plain.is_guessed(kind) else None
+        if limit is not None and len(parts) > limit:
             raise CallError(
                 "trace/outside-type",
                 f"`{piece.name}` has {len(parts)} items, outside its type: {kind}",
@@ -268,7 +276,7 @@ def _parse_items(piece: LogValue, kind: FiniteType, items: list[FiniteType]) -> 
 def _check_bounds(piece: LogValue, value: Any, kind: FiniteType) -> Any:
     """Return the value; raise CallError, with its location, if it exceeds the bounds of its type."""
     try:
-        return require_in_bounds(value, kind, piece.name)
+        return value if plain.is_guessed(kind) else require_in_bounds(value, kind, piece.name)
     except CallError as error:
         raise with_location(error, piece.at) from None
 

@@ -13,7 +13,6 @@ from attrs import evolve
 from checker.display.changes import Change
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import OutOfBudget, State
-from checker.frontend.declarations import Declaration
 from checker.result.why.named_steps import explain_refused
 from checker.traces.events import Event, KnownArguments
 from checker.traces.log_values import Line
@@ -75,7 +74,10 @@ def _explain_disabled(system: ReferenceSystem, event: Event, state: State) -> Re
         system.action_names[index]: explain_refused(system, index, state, partial(_matches_argument, known))
         for index, known in event.actions.items()
     }
-    if len(disabled) == 1:
+    if "action" in event.line.data and disabled.keys() <= system.processes.steps.keys():
+        what = f"the spec cannot take `{event.line.data['action']}` here"
+        why = tuple(dict.fromkeys(line for reason in disabled.values() for line in reason.lines))
+    elif len(disabled) == 1:
         [(name, reason)] = disabled.items()
         what, why = f"the spec cannot take `{name}` here", reason.lines
     else:
@@ -128,11 +130,12 @@ def add_missing_steps(search: Search, node: Node, refusals: Sequence[Refusal]) -
 
 
 def select_relevant_fields(
-    declaration: Declaration, state: State, refusals: Sequence[Refusal]
+    system: ReferenceSystem, state: State, refusals: Sequence[Refusal]
 ) -> tuple[tuple[str, Any], ...]:
     """Return the state fields that the failed guards or the differences mention, or all fields if they mention none."""
     guarded = {name for item in refusals for name in item.guard_attributes}
     differing = {re.split(r"[.\[]", change.path)[0] for item in refusals for change in item.differences}
-    fields = [(name, getattr(state, name)) for name, _ in declaration.state.fields]
+    visible = system.processes.visible(state)
+    fields = [(name, getattr(visible, name)) for name, _ in system.processes.state_type.fields]
     chosen = [(n, v) for n, v in fields if n in differing or n in guarded]
     return tuple(chosen or fields)

@@ -17,9 +17,11 @@ from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.system import Arguments, State
-from checker.frontend.declarations import Declaration
+from checker.frontend.declarations import Declaration, redeclare
 from checker.lang.errors import CallError
-from checker.result.codec import decode, require_in_bounds
+from checker.lang.guesses import restart_if_outgrown
+from checker.lang.plain import is_guessed
+from checker.result.codec import decode_recorded, require_in_bounds
 from checker.result.why.named_steps import (
     StepRefused,
     decode_arguments,
@@ -29,6 +31,7 @@ from checker.result.why.named_steps import (
     take_step,
 )
 from checker.traces.conclusion import conclusion
+from checker.traces.partial_values import PartialText
 from checker.traces.recorded import RESULT_SCHEMA as RESULT_SCHEMA
 from checker.traces.recorded import RUN_SCHEMA as RUN_SCHEMA
 from checker.traces.recorded import TRACE_SCHEMA as TRACE_SCHEMA
@@ -77,9 +80,10 @@ class Replay:
 
 
 @with_watchdog
+@restart_if_outgrown
 def replay(declaration: Declaration, recorded: RecordedTrace) -> Replay:
     """Replay a trace in a model; raise CallError if its values do not fit the model's types."""
-    return _Replayer(declaration, recorded).run()
+    return _Replayer(redeclare(declaration), recorded).run()
 
 
 class _Replayer:
@@ -97,15 +101,28 @@ class _Replayer:
             # A counterexample may end in a state that is out of bounds, if the spec itself gets there.
             is_end = number == len(self.recorded.steps) - 1 and self.recorded.loop is None
             kind, path = self.declaration.state, f"steps[{number}].state"
-            state = decode(step["state"], kind, path, bounded=not is_end) if "state" in step else None
+            self._widen_guesses(step)
+            state = (
+                decode_recorded(step["state"], kind, path, bounded=not is_end) if "state" in step else None
+            )
             divergence = self._match_initial(state) if number == 0 else self._replay_step(number, step, state)
             if divergence is not None:
-                if state is not None:
+                if state is not None and not is_guessed(kind):
                     require_in_bounds(state, kind, path)
                 return self._finish(divergence)
             if number == self.recorded.loop:
                 self.loop = len(self.behaviour) - 1
         return self._finish(self._check_lasso())
+
+    def _widen_guesses(self, step: Mapping[str, Any]) -> None:
+        """Raise Outgrown unless the types hold whatever the spec can do in a step. Only then can it be decoded."""
+        if self.behaviour and self.declaration.adapter is not None:
+            before = self.behaviour[-1].state
+            for index, name in enumerate(self.system.action_names):
+                for _, after in (
+                    self.system.transitions(index, before) if step["action"] in (name, None) else ()
+                ):
+                    self.system.fault(after, before)
 
     def _finish(self, divergence: Divergence | None) -> Replay:
         return Replay(
@@ -134,7 +151,7 @@ class _Replayer:
         if state in initial:
             self.behaviour.append(Move(state))
             return None
-        closest = min((tuple(changes(state, other)) for other in initial), key=len, default=())
+        closest = min((self._compare(state, other) for other in initial), key=len, default=())
         subject = "the nearest initial state" if len(initial) > 1 else "the initial state"
         return Divergence(
             0, "the recorded state is not an initial state", (f"{subject} of the spec differs:",), closest
@@ -160,7 +177,7 @@ class _Replayer:
         """Take a step and compare its successor with the recorded state, if there is one."""
         before = self.behaviour[-1].state
         successor = take_step(self.system, index, arguments, before)
-        if state is None:
+        if state is None or (state == successor and is_guessed(self.declaration.state)):
             fault = self.system.fault(successor, before)
             ends_counterexample = number == len(self.recorded.steps) - 1 and self.recorded.property
             if fault is not None and not (fault.bound and ends_counterexample):
@@ -170,7 +187,7 @@ class _Replayer:
         if successor != state:
             what = f"{self.system.describe(index, arguments)} does not lead to the recorded state"
             differs = ("differences, from the recorded value to the spec's:",)
-            return Divergence(number, what, differs, tuple(changes(state, successor)))
+            return Divergence(number, what, differs, self._compare(state, successor))
         self.behaviour.append(Move(state, index, arguments))
         return None
 
@@ -182,13 +199,25 @@ class _Replayer:
         if (move := find_step(self.system, before, state)) is not None:
             self.behaviour.append(move)
             return None
-        differences = (tuple(changes(state, after)) for _, _, after in self.system.successors(before))
+        differences = (self._compare(state, after) for _, _, after in self.system.successors(before))
         closest = min(differences, key=len, default=None)
         differs = () if closest is None else ("the nearest next state of the spec differs:",)
         what = "no action leads to the recorded state"
         return Divergence(
             number, what, differs, closest or (), describe_enabled_steps(self.system, before), refused=True
         )
+
+    def _compare(self, recorded: State, actual: State) -> tuple[Change, ...]:
+        """Return the differences between two states, including where each process is."""
+        view = self.system.processes
+        places = [
+            Change(one.name, PartialText(pair[0]), PartialText(pair[1]))
+            for one in view.instances
+            if (pair := ["; ".join(view.whereabouts(state, [one])) for state in (recorded, actual)])[0]
+            != pair[1]
+        ]
+        differences = (*changes(view.visible(recorded), view.visible(actual)), *places)
+        return differences or tuple(changes(recorded, actual))
 
     # -- lassos --
 
@@ -206,7 +235,7 @@ class _Replayer:
             return None
         why = f"the last state should be state {loop} again, but differs from it in:"
         return Divergence(
-            len(states) - 1, "the loop does not close", (why,), tuple(changes(states[loop], states[-1]))
+            len(states) - 1, "the loop does not close", (why,), self._compare(states[loop], states[-1])
         )
 
     def _describe_step(self, number: int) -> str:

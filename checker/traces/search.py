@@ -11,7 +11,7 @@ are still states of the spec.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from attrs import frozen
 
@@ -20,6 +20,7 @@ from checker.explore.budget import Meter
 from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Arguments, OutOfBudget, State
+from checker.frontend.process_view import IMPLICIT
 from checker.lang.cluster import Cluster
 from checker.traces.events import Event
 from checker.traces.partial_values import PartialValue, fits
@@ -64,6 +65,16 @@ def describe_move(system: ReferenceSystem, move: Move) -> str:
     return system.describe(-1 if move.action is None else move.action, move.arguments)
 
 
+def find_implicit_actions(system: ReferenceSystem) -> list[int]:
+    """Return the actions that a log may always leave out: a process starts, gets a reply, or ends a `gather`."""
+    steps = [system.processes.steps.get(name) for name in system.action_names]
+    return [
+        index
+        for index, step in enumerate(steps)
+        if step and step.start and step.start.kind in IMPLICIT and not step.outcome
+    ]
+
+
 ACTION_BUDGETS = {"network_loses": ("requests",), "node_crashes_while_sending": ("crashes", "requests")}
 """For each environment action, the budgets (`crashes`, `requests`) that can disable it when used up.
 
@@ -97,6 +108,7 @@ class Search:
         self._allows = allows
         self._parents: dict[Node, tuple[Node | None, SearchPath]] = {}
         self._everything = range(len(system.action_names))
+        self._implicit = find_implicit_actions(system)
 
     def run(self) -> SearchPath | None:
         """Return a path that explains every line, or None. `stopped` and `bounds` record why a search was not
@@ -181,14 +193,22 @@ class Search:
     # -- steps --
 
     def _skip_steps(self, state: State) -> Iterator[tuple[SearchPath, State]]:
-        """Yield the states reachable within `skip` unlogged steps, each with a shortest path."""
+        """Yield the states reachable within `skip` unlogged steps, each with a shortest path.
+
+        Implicit steps do not count.
+        """
         seen = {state}
         layer: list[tuple[tuple[PathStep, ...], State]] = [((), state)]
         for steps in range(self.skip + 1):
-            yield from layer
+            for path, before in layer:  # the layer grows meanwhile
+                yield path, before
+                for move in self._moves(before, self._implicit):
+                    if move.state not in seen:
+                        seen.add(move.state)
+                        layer.append(((*path, PathStep(move, None)), move.state))
             next_layer: list[tuple[SearchPath, State]] = []
             for path, before in layer if steps < self.skip else ():
-                for move in self._moves(before):
+                for move in self._moves(before, self._everything):
                     if move.state not in seen:
                         seen.add(move.state)
                         next_layer.append(((*path, PathStep(move, None)), move.state))
@@ -198,15 +218,13 @@ class Search:
         """Yield the steps that match a line, and the empty step if the line only observes a matching state."""
         if event.is_observation and event.matches_state(state):
             yield PathStep(None, event), state
-        for move in self._moves(state, event):
+        for move in self._moves(state, event.actions, event):
             if event.matches_state(move.state):
                 yield PathStep(move, event), move.state
 
-    def _moves(self, state: State, event: Event | None = None) -> Iterator[Move]:
-        """Yield the steps from a state that stay within bounds. With `event`, only its actions and arguments
-        are tried.
-        """
-        for index in self._everything if event is None else event.actions:
+    def _moves(self, state: State, actions: Iterable[int], event: Event | None = None) -> Iterator[Move]:
+        """Yield the steps of some actions that stay within bounds. With `event`, only its arguments are tried."""
+        for index in actions:
             self._record_spent_budgets(index, state)
             for arguments, after in self.system.transitions(
                 index, state, None if event is None else event.argument_filter(index)

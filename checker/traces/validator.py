@@ -18,6 +18,7 @@ from checker.explore.reference.watchdog import Watchdog
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration, declare
 from checker.lang.errors import CallError, suggestion
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
 from checker.result.why.named_steps import describe_enabled_steps
 from checker.traces.events import (
@@ -37,7 +38,14 @@ from checker.traces.refusal import (
     select_relevant_fields,
 )
 from checker.traces.safety import SafetyChecker
-from checker.traces.search import Search, SearchPath, StepFilter, allow_all, describe_move
+from checker.traces.search import (
+    Search,
+    SearchPath,
+    StepFilter,
+    allow_all,
+    describe_move,
+    find_implicit_actions,
+)
 from checker.traces.unknown_keys import describe_ignored, select_spec_lines
 
 FORMAT = "quorate-log"
@@ -84,6 +92,7 @@ def _check_format(log: Log) -> None:
         )
 
 
+@restart_if_outgrown
 def _validate(request: ValidationRequest) -> Validation:
     declaration = declare(instantiate_from_logs(request.cls, request.logs, request.constants))
     system = ReferenceSystem(declaration, poll=request.meter.poll)
@@ -143,6 +152,7 @@ class _Validator:
         """Build a passing result for a path. Callers override the verdict as needed."""
         moves = [taken.move for taken in path if taken.move is not None]
         is_unlogged = [taken.event is None for taken in path if taken.move is not None]
+        implicit = find_implicit_actions(self.system)
         return Validation(
             spec=identify(type(self.declaration.model)),
             constants=tuple((constant.name, constant.value) for constant in self.declaration.constants),
@@ -154,7 +164,7 @@ class _Validator:
             unlogged=tuple(
                 (number, describe_move(self.system, move))
                 for number, move in enumerate(moves)
-                if number and is_unlogged[number]
+                if number and is_unlogged[number] and move.action not in implicit
             ),
             notes=self._notes(),
         )
@@ -188,7 +198,7 @@ class _Validator:
         return evolve(
             result,
             refusals=tuple(refusals),
-            state=select_relevant_fields(self.declaration, node.state, refusals),
+            state=select_relevant_fields(self.system, node.state, refusals),
             available=describe_enabled_steps(self.system, node.state),
             others=len({other.state for other in search.furthest}) - 1,
         )

@@ -188,8 +188,8 @@ def _find_lost_writes(files: Files, info: DatabaseInfo, expected_writes: int | N
     if info.writes < (expected_writes or 0):
         gone = "" if has_content(files.log) else f"{files.log.name} was deleted, or "
         return (
-            f"{files.database} lacks the last writes of this node: it has {info.writes}, and there were {expected_writes}, as "
-            f"{write_count.name} says. Perhaps {gone}one of the files is an older copy. {DATA_LOSS_ADVICE}"
+            f"{files.database} is missing recent writes: it contains {info.writes}, but {write_count.name} records that this "
+            f"node made {expected_writes}. Perhaps {gone}one of the files is an older copy. {DATA_LOSS_ADVICE}"
         )
     if not info.fits:
         return (

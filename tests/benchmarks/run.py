@@ -3,8 +3,8 @@
     python tests/benchmarks/run.py [--runs 3] [--quick] [--section NAME] [--without NAME] [--engine python]
                                    [--output FILE] [--page docs/performance.md]
 
-The sections are `searches`, `large`, `proofs`, `any-size`, `liveness`, `changes`, `histories`, `stores`,
-`catch-up` and `reference`.  By default all are measured.
+The sections are `searches`, `large`, `proofs`, `any-size`, `liveness`, `processes`, `changes`, `histories`,
+`stores`, `catch-up` and `reference`.  By default all are measured.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
 If a program counts other states than the model has, the command ends with exit code 1.  Programs are
@@ -32,6 +32,7 @@ from tests.benchmarks import (
     large,
     liveness,
     page,
+    processes,
     reference_engine,
     stores,
     table,
@@ -48,6 +49,7 @@ SECTIONS = (
     "proofs",
     "any-size",
     "liveness",
+    "processes",
     "changes",
     "histories",
     "stores",
@@ -239,6 +241,9 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
             yield from any_size.section(cache, runs=runs, quick=quick)
         case "liveness":
             yield from lived(runs, cache, quick=quick, without=given.without)
+        case "processes":
+            ready, reasons = available(processes.cases(quick=quick), cache)
+            yield from table.missing(reasons) or processes.comparison(rounds(ready, runs, quick=quick))
         case "histories":
             yield from recorded(runs, cache, quick=quick)
         case "stores":

@@ -25,6 +25,7 @@ DONE = [
     "replicated-cas-counter", "raft-transfer", "raft-lost-disk", "failover", "three-phase-commit-sites",
     "raft-snapshots", "failover-servers", "raft-pre-vote", "raft-reads",
     "raft-membership", "raft-store", "paxos-nodes", "causal-replicas", "zab",
+    "outbox", "cache-aside", "saga",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 

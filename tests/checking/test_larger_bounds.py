@@ -11,6 +11,8 @@ from checker.lang import (
     Between,
     Model,
     Relaxed,
+    Service,
+    Shared,
     Size,
     Sort,
     action,
@@ -18,6 +20,7 @@ from checker.lang import (
     evolve,
     frozen,
     initial,
+    process,
     sometimes,
 )
 from checker.report.text import render_brief
@@ -186,3 +189,33 @@ def test_a_constant_that_is_written_into_a_state_is_no_bound() -> None:
     """As the length of a lease is."""
     names = {name for constants, _ in tried(Lease()) for name in constants}
     assert names == {"most"}
+
+
+class Tally(Service):
+    total: int = 0
+
+    async def add(self) -> None:
+        self.total += 1
+
+
+class Counting(Shared):
+    tally: Tally
+
+
+@frozen
+class WithoutFaults(Model[Counting]):
+    workers: Size[Worker] = 2
+    timeouts: int = 0
+    crashes: int = 0
+
+    @process
+    async def worker(self, s: Counting, me: Worker) -> None:
+        await s.tally.add()
+
+
+@pytest.mark.slow
+def test_faults_of_processes_are_not_bounds():
+    result = check(WithoutFaults(), larger_bounds=True)
+    assert result.holds
+    assert result.larger_bounds == ()
+    assert not check(WithoutFaults(timeouts=1)).holds

@@ -127,7 +127,10 @@ class Careless(Counter):
 @pytest.mark.parametrize(
     ("way", "instead"),
     [
-        (0, "A record is immutable: return evolve(s, n=...)."),
+        (
+            0,
+            "A record is immutable: return evolve(s, n=...). To assign to its fields, derive it from Shared and remove @frozen.",
+        ),
         (1, "A set is immutable: write s.members | {x}."),
         (2, "Did you mean `seen`?"),
         (3, "A sequence is immutable: write (*s.items[:i], x, *s.items[i + 1:])."),

@@ -56,14 +56,60 @@ class Loops(Model[S]):
     @action
     def step(self, s: S) -> S | None:
         n = s.n
-        while n < 3:
-            n += 1
+        if n < 3:
+            n = 3 << 0
         return S(n)
 """
     )
     result = quorate("compile", str(file))
     assert result.exit_code == 2
-    assert "error[subset/statement]" in result.stderr
-    assert "while n < 3:" in result.stderr
+    assert "error[subset/operator]" in result.stderr
+    assert "n = 3 << 0" in result.stderr
     assert "^" in result.stderr
     assert quorate("check", str(file)).exit_code == 0  # CPython runs it
+
+
+OBSTACLES = """
+from checker.lang import Model, Shared, action, always, frozen, process, step
+
+
+class S(Shared):
+    n: int = 0
+
+
+@frozen
+class Rounding(Model[S]):
+    @action
+    def grows(self, s: S) -> None:
+        s.n = round(s.n + 1) % 3
+
+    @always
+    def small(self, s: S) -> bool:
+        return s.n >> 1 < 2
+
+
+@frozen
+class Counting(Model[S]):
+    @process()
+    async def counter(self, s: S) -> None:
+        await step()
+        s.n += 1
+"""
+
+
+@pytest.mark.slow
+def test_every_obstacle_is_announced_and_repeated_in_a_brief_report(quorate, tmp_path):
+    file = tmp_path / "obstacles.py"
+    file.write_text(OBSTACLES)
+    result = quorate("check", f"{file}:Rounding", "--brief", "--workers", "1", "--no-cache")
+    assert result.exit_code == 0
+    assert (result.stderr.count("obstacle[subset/"), result.stderr.count("2 obstacles")) == (2, 1)
+    assert all(f"obstacles.py:{line}:" in "".join(result.stdout.split()) for line in (13, 17))
+
+
+@pytest.mark.slow
+def test_the_lowered_processes_are_shown(quorate, tmp_path):
+    file = tmp_path / "obstacles.py"
+    file.write_text(OBSTACLES)
+    assert "s.n += 1" in quorate("compile", f"{file}:Counting", "--show", "python").stdout
+    assert quorate("compile", f"{file}:Rounding", "--show", "python").exit_code == 2

@@ -223,7 +223,7 @@ def test_ctrl_c_ends_a_proof_with_a_report():
     assert b"interrupted" in out
 
 
-LOOPS = '''"""A loop without end is no formula."""
+LOOPS = '''"""A `try` statement is no formula."""
 
 from checker.lang import Model, action, always, frozen, initial
 
@@ -237,8 +237,10 @@ class S:
 class Loops(Model[S]):
     @initial
     def start(self) -> S:
-        while True:
+        try:
             return S(False)
+        finally:
+            pass
 
     @always
     def ok(self, s: S) -> bool:

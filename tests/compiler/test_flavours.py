@@ -98,7 +98,9 @@ def _compiled(declared: Any, name: str) -> Any:
     compiler = ModelCompiler(evolve(declared, actions=(), initial=(), properties=(), lemmas=()))
     function = next(lemma.function for lemma in declared.lemmas if lemma.name == name)
     state = Local("s", type=compiler.state)
-    made = specialise(compiler.unit, compiler._source(function), {"self": SELF, "s": state}, None)
+    instance = specialise(compiler.unit, compiler._source(function), {"self": SELF, "s": state})
+    assert instance is not None
+    made = instance.function
     program = evolve(compiler.program(None), functions=tuple(compiler.unit.functions))
     verify(program)
     run = Evaluator(program).function(made.name)
@@ -163,12 +165,8 @@ def test_dicts_on_the_way_to_a_map(body: str, tmp_path: Path) -> None:
         "s.n in {s.n: 1}",
     ],
 )
-def test_a_dict_is_no_value(text: str, tmp_path: Path) -> None:
-    """All else that dicts do is refused, with the map to write instead."""
-    with pytest.raises(SpecError) as caught:
-        compiled(f"def tried(self, s: State):\n    return {text}", tmp_path)
-    assert caught.value.problem.code == "subset/mutable"
-    assert caught.value.problem.instead == "Write Map(...) around it."
+def test_a_local_dict_means_what_cpython_makes_of_it(text: str, tmp_path: Path) -> None:
+    assert differences(f"def tried(self, s: State):\n    return {text}", tmp_path) == []
 
 
 def test_a_gap_in_the_compiler_is_told_as_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import textwrap
 from pathlib import Path
 
 import pytest
@@ -429,3 +430,24 @@ def test_a_choice_from_a_set_of_several_is_left_to_cpython(tmp_path: Path) -> No
     found = differences(function, tmp_path)
     assert {len(state.nodes) for state, _, _ in found} == {2}
     assert {result for _, _, result in found} == {"stuck"}
+
+
+ORDINARY_CODE = {
+    "while": "n = s.n\nwhile n < 4:\n    n += 1\nelse:\n    n += s.m\nreturn n",
+    "for-else": "for e in s.log:\n    if e.term > 2:\n        break\nelse:\n    return 9\nreturn e.term",
+    "assigned on one path": "if s.flag:\n    x = 1\nreturn x",
+    "nested def": "def f(x):\n    return x + s.n\nreturn f(1) + (lambda x: x)(2)",
+    "a list with two names": "x = [1]\ny = x\nx += [s.n]\nreturn sum(y)",
+    "a set with two names": "x = {1}\ny = x\nif s.flag:\n    x |= {s.n}\nreturn len(y)",
+    "a dict": "x = {1: 2, s.m: 3}\nx[s.n] = 4\nreturn tuple(x.items()), s.n in x, len(x), x == {1: 2}",
+    "strings": "return f'{s.n}' == '1', s.phase.name < 'C', ROMAN[s.n % 2] == 'I', Phase(1) is s.phase",
+    "optional arithmetic": "x = s.n if s.flag else None\nreturn x + 1",
+    "sorted": "return tuple(sorted(s.log, key=lambda e: e.term, reverse=s.flag)), tuple(sorted(s.votes.values()))",
+    "key of max": "return max(s.votes, key=lambda n: s.votes[n]), min(s.log, key=lambda e: -e.term, default=None)",
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("body", ORDINARY_CODE.values(), ids=ORDINARY_CODE)
+def test_ordinary_code_in_a_spec_with_immutable_values(body: str, tmp_path: Path) -> None:
+    assert differences("def tried(self, s: State):\n" + textwrap.indent(body, "    "), tmp_path) == []

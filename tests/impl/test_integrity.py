@@ -92,16 +92,16 @@ def looked_at_then_restored(folder: Path, older: Path) -> None:
 
 
 HARM = {
-    "the log is deleted": (remove("node.db-wal"), "lacks the last writes"),
+    "the log is deleted": (remove("node.db-wal"), "is missing recent writes"),
     "the log and the count": (remove("node.db-wal", "node.db-writes"), "node.db-writes is missing"),
     "the count": (remove("node.db-writes"), "node.db-writes is missing"),
     "the database": (remove("node.db"), "node.db is missing"),
     "all but the count": (remove("node.db", "node.db-wal"), "node.db is missing"),
     "an older database": (put_back("node.db"), "do not match"),
-    "an older log": (put_back("node.db-wal"), "lacks the last writes|do not match"),
-    "an older database and log": (put_back("node.db", "node.db-wal"), "lacks the last writes"),
+    "an older log": (put_back("node.db-wal"), "is missing recent writes|do not match"),
+    "an older database and log": (put_back("node.db", "node.db-wal"), "is missing recent writes"),
     "an older database alone": (put_back_alone, "node.db-writes is missing"),
-    "an older database without a log": (looked_at_then_restored, "lacks the last writes"),
+    "an older database without a log": (looked_at_then_restored, "is missing recent writes"),
 }
 
 
@@ -153,7 +153,7 @@ def test_after_a_power_cut_a_log_that_is_gone_is_noticed(disk: SQLiteDisk, tmp_p
         if disk._log_begins:  # all of it is in the database
             assert latest(folder) == b"%d" % number
         else:
-            with pytest.raises(DiskError, match="lacks the last writes"):
+            with pytest.raises(DiskError, match="is missing recent writes"):
                 SQLiteDisk(folder, ME)
     assert 2 < len(seen) < 10
 
@@ -182,7 +182,7 @@ def test_a_node_killed_as_its_log_goes_into_the_database_needs_that_log(
         (torn / "node.db").write_bytes(b"".join(mixed))
         assert latest(killed_copy(torn)) == b"6"
         (torn / "node.db-wal").unlink()
-        with pytest.raises(DiskError, match=r"lacks the last writes|are missing, or older|malformed"):
+        with pytest.raises(DiskError, match=r"is missing recent writes|are missing, or older|malformed"):
             SQLiteDisk(torn, ME)
 
 
@@ -203,7 +203,7 @@ def test_a_damaged_log_may_be_moved_away(more: int, disk: SQLiteDisk, tmp_path: 
             SQLiteDisk(folder, ME)
     log.rename(tmp_path / "away")
     if more:
-        with pytest.raises(DiskError, match="lacks the last writes"):
+        with pytest.raises(DiskError, match="is missing recent writes"):
             SQLiteDisk(folder, ME)
     else:
         assert latest(folder) == b"0"

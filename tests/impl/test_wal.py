@@ -145,7 +145,7 @@ def test_a_node_whose_log_is_not_right_does_not_run(harm: str, disk: SQLiteDisk,
             log.unlink()
     before = {file.name: file.read_bytes() for file in folder.iterdir()}
     for _ in range(2):
-        with pytest.raises(DiskError, match=r"(node.db-wal is damaged|lacks the last writes).* Restore"):
+        with pytest.raises(DiskError, match=r"(node.db-wal is damaged|is missing recent writes).* Restore"):
             SQLiteDisk(folder)
     after = {file.name: file.read_bytes() for file in folder.iterdir() if file.name != "node.db-shm"}
     assert after == before

@@ -242,9 +242,7 @@ def refusal(style: Style, folder: Path, text: str) -> tuple[str, str]:
 @pytest.mark.parametrize(
     ("value", "code"),
     [
-        ("int", "type/unbounded-int"),
-        ("tuple[bool, ...]", "type/unbounded-sequence"),
-        ("list[bool]", "type/unsupported"),
+        ("float", "type/unsupported"),
         ("Annotated[bool, Between(0, 1)]", "bound/misplaced"),
         ("Annotated[bool | None, MaxLen(1)]", "bound/misplaced"),
         ("Annotated[int, Between(0, 1)] | bool", "type/ambiguous-union"),

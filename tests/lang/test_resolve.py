@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Callable
 from enum import Enum, Flag, IntEnum
 from pathlib import Path
-from typing import Annotated, Any, Generic, Never, Optional, TypeVar, Union
+from typing import Annotated, Any, Generic, Literal, Never, Optional, TypeVar, Union
 
 import attrs
 import pytest
@@ -151,7 +152,7 @@ class HasComputed:
 
 
 class Plain:
-    """No record at all."""
+    """A mutable class."""
 
 
 @frozen
@@ -273,12 +274,15 @@ def test_a_bound_remembers_how_it_was_written() -> None:
         (Ghost, "sort/no-size", "ghosts: Size[Ghost]"),
         (Process, "sort/no-size", "processes: Size[Process]"),
         (Proxy, "sort/no-size", "proxies: Size[Proxy]"),
-        (str, "type/unsupported", "Enum"),
-        (list[Node], "type/unsupported", "tuple[Item, ...]"),
-        (dict[Node, bool], "type/unsupported", "Map[Key, Value]"),
-        (set[Node], "type/unsupported", "frozenset[Item]"),
+        (str, "type/unbounded-str", "Literal"),
+        (list[Node], "type/unbounded-sequence", "list[Entry]"),
+        (dict[int, bool], "type/unbounded-int", "Between"),
+        (Literal[1, 3], "type/literal-gaps", "[1, 3]"),
+        (Literal[True], "type/literal-gaps", "[True]"),
+        (deque[Node], "type/unsupported", "list[Item]"),
+        (bytes, "type/unsupported", "str"),
         (float, "type/unsupported", "integer"),
-        (Plain, "type/unsupported", "@frozen"),
+        (set[Plain], "type/mutable-record", "frozen=True"),
         (Any, "type/unsupported", "docs/writing-a-spec.md"),
         (Callable[[], bool], "type/unsupported", "docs/writing-a-spec.md"),
         (Rights, "type/unsupported", "Enum"),

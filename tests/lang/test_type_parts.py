@@ -2,8 +2,8 @@
 
 from enum import Enum
 
-from checker.frontend.type_parts import all_parts, direct_parts
 from checker.lang import Sort, frozen
+from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import (
     BagType,
     BoolType,

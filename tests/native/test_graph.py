@@ -237,11 +237,11 @@ def test_what_an_atom_does_wrong_is_the_error_of_cpython() -> None:
 @pytest.mark.parametrize(
     ("predicate", "code"),
     [
-        (lambda s: s.x in {1: 2}, "subset/"),
-        (lambda s: "a" < "b", "subset/"),
+        (lambda s: s.x / 2 > 1, "subset/"),
+        (lambda s: b"a" < b"b", "subset/"),
         (lambda s: Node(9) == Node(1), "subset/"),
     ],
-    ids=["dict", "string", "a member named here"],
+    ids=["division", "bytes", "a member named here"],
 )
 def test_what_is_outside_the_subset_is_a_located_error(predicate: Any, code: str) -> None:
     """So that the reference engine takes over."""

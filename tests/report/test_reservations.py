@@ -61,8 +61,9 @@ def test_warnings_follow_a_violation_in_a_short_report() -> None:
     """A slip that they name may be its cause; what is only of interest to a pass is left out."""
     found = checked("Stuck")
     assert [prop.name for prop in found.violated] == ["is_full"]
-    doubted = evolve(found, warnings=("never taken: `x`.",), not_native="no compiler")
+    doubted = evolve(found, warnings=("never taken: `x`.",))
     assert render_brief(doubted) == render_brief(found) + "\nwarning: never taken: `x`.\n"
+    assert "note: no compiler" in render_brief(evolve(found, not_native="no compiler"))
 
 
 def test_why_generated_code_did_not_run_is_in_short_reports() -> None:

@@ -29,7 +29,7 @@ TOLD_APART = {
 something is asked of every single member of their only sort that has more than one."""
 
 # with the default constants, no sort has two members that could be exchanged
-ALONE = {"retry"}
+ALONE = {"retry", "outbox", "saga"}
 
 NEED_SYMMETRY = {"timestamp-store-own-writes-only"}
 """Specs whose counterexample takes long to find without it."""

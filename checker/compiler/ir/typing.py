@@ -7,9 +7,13 @@ from __future__ import annotations
 
 from typing import Any
 
+from attrs import evolve
+
 from checker.compiler.ir.nodes import INT
+from checker.lang.plain import is_text, python_class, text_class
 from checker.lang.types import (
     BagType,
+    EnumType,
     FiniteType,
     IntType,
     MapType,
@@ -33,12 +37,17 @@ def options(type_: FiniteType) -> tuple[FiniteType, ...]:
 
 
 def is_subtype(source: FiniteType, target: FiniteType) -> bool:
-    """True if `source` is a subtype of `target`, ignoring bounds, so that `Coerce` can convert between them."""
+    """True if `source` is a subtype of `target`, ignoring bounds.
+
+    `Coerce` converts between them, except between two sets of strings; `build.coerce` handles those too.
+    """
     if same_type(source, target):
         return True
     if isinstance(target, UnionType) or isinstance(source, UnionType):
         return all(option_for(option, target) is not None for option in options(source))
     match source, target:
+        case EnumType(), EnumType():
+            return is_text(source) and is_text(target) and strings_of(source) <= strings_of(target)
         case RecordType(), RecordType():
             return source.cls is target.cls and all(
                 is_subtype(a, b) for (_, a), (_, b) in zip(source.fields, target.fields, strict=True)
@@ -79,6 +88,15 @@ def join(left: FiniteType, right: FiniteType) -> FiniteType:
     if is_subtype(right, left):
         return left
     match left, right:
+        case EnumType(), EnumType() if is_text(left) and is_text(right):
+            return EnumType(text_class(strings_of(left) | strings_of(right)))
+        case RecordType(cls=cls, fields=ours), RecordType(fields=theirs) if cls is right.cls:
+            pairs = zip(ours, theirs, strict=True)
+            return RecordType(cls, tuple((name, join(x, y)) for (name, x), (_, y) in pairs))
+        case MapType(), MapType() if left.key == right.key:
+            return evolve(left, value=join(left.value, right.value))
+        case BagType(), BagType():
+            return BagType(join(left.item, right.item), None, None)
         case SeqType(item=a), SeqType(item=b):
             return SeqType(join(a, b), None)
         case SetType(item=a), SetType(item=b):
@@ -108,7 +126,7 @@ def join_all(types: tuple[FiniteType, ...]) -> FiniteType:
 def _union(left: FiniteType, right: FiniteType) -> FiniteType:
     merged = list(options(left))
     for option in options(right):
-        index = next((i for i, existing in enumerate(merged) if _same_class(existing, option)), None)
+        index = next((i for i, existing in enumerate(merged) if same_class(existing, option)), None)
         if index is None:
             merged.append(option)
         else:
@@ -116,11 +134,11 @@ def _union(left: FiniteType, right: FiniteType) -> FiniteType:
     return merged[0] if len(merged) == 1 else UnionType(tuple(merged))
 
 
-def _same_class(left: FiniteType, right: FiniteType) -> bool:
+def same_class(left: FiniteType, right: FiniteType) -> bool:
     """True if two member types of a union have the same Python class and differ only in their contents."""
     if type(left) is not type(right):
         return {type(left), type(right)} == {TupleType, SeqType}
-    return getattr(left, "cls", None) is getattr(right, "cls", None)
+    return getattr(left, "cls", None) is getattr(right, "cls", None) or (is_text(left) and is_text(right))
 
 
 # -- open map types, whose keys are unbounded: `Map[int, bool]` ------------------------------------
@@ -153,6 +171,21 @@ def close_map_type(type_: FiniteType, actual: FiniteType) -> FiniteType:
 def is_ordered(type_: FiniteType) -> bool:
     """True if values of a type support `<`: integers and tuples of ordered types."""
     return isinstance(type_, IntType) or (isinstance(type_, TupleType) and all(map(is_ordered, type_.items)))
+
+
+def strings_of(type_: EnumType) -> set[str]:
+    """Return the strings of a string type."""
+    return {member.value for member in type_.cls}
+
+
+def is_string(type_: FiniteType) -> bool:
+    """True for the type of a `str`, and for an Enum whose members are strings."""
+    return isinstance(type_, EnumType) and (is_text(type_) or issubclass(type_.cls, str))
+
+
+def is_named_tuple(type_: FiniteType) -> bool:
+    """True for the record type of a NamedTuple."""
+    return isinstance(type_, RecordType) and issubclass(python_class(type_.cls), tuple)
 
 
 def holds_identity(value: Any) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import re
 from types import FrameType
 from typing import Any
@@ -57,6 +58,13 @@ def advice(error: Exception) -> str:
     """Return a suggested fix for an exception; empty if there is nothing to add to Python's message."""
     if isinstance(error, FrozenInstanceError):
         return _suggest_for_assignment(error)
+    if isinstance(error, dataclasses.FrozenInstanceError):
+        return (
+            "A frozen dataclass is immutable: write dataclasses.replace(x, field=...), or remove frozen=True to "
+            "change it in place."
+        )
+    if isinstance(error, AttributeError) and str(error) == "can't set attribute":
+        return "A NamedTuple is immutable: write x._replace(field=...), or make it a dataclass."
     if isinstance(error, AttributeError) and error.name is not None:
         owner = type(error.obj).__name__
         if isinstance(error.obj, type) and error.name in own_annotations(error.obj):
@@ -122,7 +130,10 @@ def _suggest_for_assignment(error: FrozenInstanceError) -> str:
             f"A model holds only constants, and variables belong in the state: make `{name}` a field of its record, and "
             f"return evolve(s, {name}=...)."
         )
-    return f"A record is immutable: return evolve(s, {names.get('name') or 'field'}=...)."
+    return (
+        f"A record is immutable: return evolve(s, {names.get('name') or 'field'}=...). To assign to its fields, "
+        "derive it from Shared and remove @frozen."
+    )
 
 
 def _is_sort(value: Any) -> bool:

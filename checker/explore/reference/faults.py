@@ -15,14 +15,18 @@ from checker.display.show import call, show
 from checker.explore.reference.advice import advice
 from checker.explore.system import Arguments, State
 from checker.frontend.declarations import Action, Declaration, Property
+from checker.frontend.misuse import MisuseError
 from checker.frontend.owners import is_spec_file
 from checker.frontend.parameters import Parameter
+from checker.frontend.process_view import ProcessView
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import InternalError, Location, SpecError
+from checker.lang.plain import python_class
 from checker.lang.protocol import NodeProtocol
 from checker.lang.types import Fault
 from checker.lang.world import Asking, Firing, Starting
+from checker.lang.wrappers import as_written
 
 __all__ = [
     "describe_exception",
@@ -41,11 +45,19 @@ __all__ = [
 ]
 
 
-def _context_notes(state: State, arguments: Arguments, action: Action) -> tuple[str, ...]:
+def _context_notes(
+    declaration: Declaration, state: State, arguments: Arguments, action: Action
+) -> tuple[str, ...]:
     names = [parameter.name for parameter in action.parameters]
-    notes = [f"It happened in {call(action.name, list(zip(names, arguments, strict=False)))}"]
+    view, step = ProcessView(declaration), call(action.name, list(zip(names, arguments, strict=False)))
+    if action.name in view.steps:
+        instance = view.instance_of(view.steps[action.name], arguments)
+        return (
+            f"It happened in the state {show(view.visible(state))}, in which {'; '.join(view.whereabouts(state, [instance]))}.",
+        )
+    notes = [f"It happened in {step}"]
     if state is not None:
-        notes.append(f"in the state {show(state)}.")
+        notes.append(f"in the state {show(view.visible(state))}.")
     return (" ".join(notes),)
 
 
@@ -79,21 +91,29 @@ def raised(
     declaration: Declaration, action: Action, error: Exception, state: State, arguments: Arguments
 ) -> SpecError:
     """Return the error for an exception in an action or in the domain of one of its parameters."""
-    if isinstance(error, InternalError | MemoryError):
+    if isinstance(error, InternalError | MemoryError | MisuseError):
         raise error
     at = source.at_raise(error, is_spec_file)
     if at is None and isinstance(declaration.model, NodeProtocol):
         return _bad_step(declaration, action, error, state, arguments)
+    subject = f"the action `{action.name}`"
+    why = "An action returns the next state, or None where it is not enabled; it never raises."
+    instead = "Test for the case first and return None, or fix the expression shown here."
+    if (step := ProcessView(declaration).steps.get(action.name)) is not None:
+        subject, why = (
+            f"the process `{step.process.name}`",
+            "No `raise` statement causes it, and nothing catches it.",
+        )
+        instead = "Test for the case first, or fix the expression shown here."
     return _in_state(
         state,
         SpecError(
             "action/raises",
-            f"the action `{action.name}` of `{declaration.name}` raised {_format_exception(error)}",
-            why="An action returns the next state, or None where it is not enabled; it never raises.",
-            instead=advice(error)
-            or "Test for the case first and return None, or fix the expression shown here.",
+            f"{subject} of `{declaration.name}` raised {_format_exception(error)}",
+            why=why,
+            instead=advice(error) or instead,
             at=at or source.at_function(action.function),
-            notes=_context_notes(state, arguments, action),
+            notes=_context_notes(declaration, state, arguments, action),
         ),
     )
 
@@ -133,7 +153,7 @@ def _bad_step(
             why="A handler returns the node's next state and a tuple of Send, SetTimer, CancelTimer or Reply.",
             instead="Return node, () for no effects, and node, (Send(to, message),) for one.",
             at=source.at_function(handler),
-            notes=_context_notes(state, arguments, action),
+            notes=_context_notes(declaration, state, arguments, action),
         ),
     )
 
@@ -147,7 +167,7 @@ def _find_producer(
     """
     source_action = action or declaration.initial[0]
     if not isinstance(declaration.model, Cluster) or is_spec_file(
-        source_action.function.__code__.co_filename
+        as_written(source_action.function).__code__.co_filename
     ):
         return None
     cls = type(declaration.model)
@@ -202,7 +222,7 @@ def predicate_raised(
     declaration: Declaration, prop: Property, error: Exception, states: tuple[State, ...]
 ) -> SpecError:
     """Return the error for an exception in a property, a boundary or a @final predicate."""
-    if isinstance(error, InternalError | MemoryError):
+    if isinstance(error, InternalError | MemoryError | MisuseError):
         raise error
     return _in_state(
         states[-1],
@@ -212,7 +232,7 @@ def predicate_raised(
             why="A predicate is True or False in every reachable state.",
             instead=advice(error) or "Guard the expression: `x is None or ...`.",
             at=source.at_raise(error, is_spec_file) or source.at_function(prop.function),
-            notes=(f"It happened in the state {show(states[-1])}.",),
+            notes=(f"It happened in the state {show(ProcessView(declaration).visible(states[-1]))}.",),
         ),
     )
 
@@ -226,7 +246,7 @@ def undecided(declaration: Declaration, prop: Property, states: tuple[State, ...
         "outlives the call.",
         instead="Compute the answer from the state; record any history it needs in the state.",
         at=source.at_function(prop.function),
-        notes=(f"It happened in the state {show(states[-1])}.",),
+        notes=(f"It happened in the state {show(ProcessView(declaration).visible(states[-1]))}.",),
     )
 
 
@@ -261,7 +281,7 @@ def wrong_type(
         if isinstance(value, list | tuple | set | frozenset)
         else f"Return evolve(s, ...) or a new {expected}(...).",
         at=source.at_last_line(action.function, *call_arguments),
-        notes=_context_notes(state, arguments, action),
+        notes=_context_notes(declaration, state, arguments, action),
     )
 
 
@@ -274,8 +294,8 @@ def outside_type(
 ) -> SpecError:
     """Return the error for a successor or initial state with a value that is not of its declared type."""
     field = fault.path.partition("[")[0].partition("{")[0].partition(".")[0]
-    at: Location | None = source.at_field(declaration.state.cls, field)
-    notes = _context_notes(state, arguments, action) if action and state is not None else ()
+    at: Location | None = source.at_field(python_class(declaration.state.cls), field)
+    notes = _context_notes(declaration, state, arguments, action) if action and state is not None else ()
     name = f"`{action.name}`" if action else "an initial state"
     declared = f"The field is declared in {at}." if at else ""
     instead = "Fix the value, or the annotation of the field."
@@ -304,7 +324,9 @@ def unhashable(
     """Return the error for a state that contains a mutable value, such as a list, dict or set."""
     path, culprit = _find_mutable(state, "") or ("", state)
     name = f"`{action.name}`" if action else "an initial state"
-    at = source.at_field(declaration.state.cls, path.lstrip(".").partition(".")[0].partition("[")[0])
+    at = source.at_field(
+        python_class(declaration.state.cls), path.lstrip(".").partition(".")[0].partition("[")[0]
+    )
     if action is not None:
         call_arguments = (declaration.model, *(() if before is None else (before,)), *arguments)
         at = source.at_last_line(action.function, *call_arguments) or at
@@ -316,7 +338,7 @@ def unhashable(
         why="States are stored and compared later, so they must be immutable.",
         instead=f"Write {instead} around it." if instead else "Use the immutable values of the language.",
         at=at,
-        notes=_context_notes(before, arguments, action) if action and before is not None else (),
+        notes=_context_notes(declaration, before, arguments, action) if action and before is not None else (),
     )
 
 
@@ -356,5 +378,5 @@ def nondeterministic(
         "file or variable that outlives the call.",
         instead="Make the choice a parameter, so that every value is explored.",
         at=source.at_function(domain or action.function),
-        notes=_context_notes(state, arguments, action),
+        notes=_context_notes(declaration, state, arguments, action),
     )

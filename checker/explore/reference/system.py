@@ -8,6 +8,7 @@ action's result, and reruns actions (always at first, then on a sample) to detec
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import cached_property
 from random import Random
 
 from attrs import evolve
@@ -18,6 +19,7 @@ from checker.explore.reference.validity import checker_of
 from checker.explore.reference.witnesses import ALWAYS_TWICE, SAMPLE_MASK, Enumerator, Witnesses
 from checker.explore.system import Arguments, OutOfBudget, Predicate, State, Transition
 from checker.frontend.declarations import Action, Declaration, Property
+from checker.frontend.process_view import ProcessView
 from checker.lang.errors import SpecError
 from checker.lang.types import Fault
 
@@ -89,6 +91,8 @@ class ReferenceSystem:
             raise faults.nondeterministic(self.declaration, source, None, arguments)
         if state is not None and type(state) is not self.declaration.state.cls:
             raise faults.wrong_type(self.declaration, source, state, None, arguments)
+        if self.declaration.adapter is not None and state is not None and self.declaration.state.fault(state):
+            self.declaration.widen(state, initial=True)
         return state
 
     def validate_initial(self) -> None:
@@ -172,7 +176,7 @@ class ReferenceSystem:
 
     def fault(self, state: State, before: State | None) -> Fault | None:
         """Return the first type or bound error in a state, or None. Fields shared with the valid state
-        `before` are skipped.
+        `before` are skipped. Raises Outgrown if the state only exceeds a guess.
         """
         for name, fault_of in self._fields:
             value = getattr(state, name)
@@ -180,6 +184,7 @@ class ReferenceSystem:
                 continue
             error = fault_of(value)
             if error is not None:
+                self.declaration.widen(state)
                 return error.under(name)
         return None
 
@@ -223,10 +228,17 @@ class ReferenceSystem:
 
     # -- errors --
 
+    @cached_property
+    def processes(self) -> ProcessView:
+        """The processes of the model, for messages."""
+        return ProcessView(self.declaration)
+
     def describe(self, action: int, arguments: Arguments) -> str:
         """Format an action call for display. A negative index denotes an initial state."""
         if action < 0:
             return "an initial state"
+        if self.action_names[action] in self.processes.steps:
+            return self.processes.describe(self.action_names[action], arguments)
         names = self.parameter_names[action]
         return call(self.action_names[action], list(zip(names, arguments, strict=True)))
 

@@ -24,6 +24,7 @@ from checker.explore.system import State
 from checker.frontend.declarations import Property
 from checker.lang import source
 from checker.lang.introspection import type_parameters_in_scope
+from checker.lang.wrappers import as_written, call_as_written
 
 PROBE = "__quorate_probe__"
 """The name of the probe function in instrumented code."""
@@ -56,14 +57,14 @@ def _find_unevaluated_conclusion(
     In `not P or Q`, the conclusion is Q. Returns None if the property is not vacuous or cannot be analysed.
     """
     evaluated: set[int] = set()
-    instrumented = _instrument(prop.function, evaluated.add)
+    instrumented = _instrument(as_written(prop.function), evaluated.add)
     if instrumented is None:
         return None
     probed, conclusions = instrumented
     single_states: Iterable[tuple[State, ...]] = ((state,) for state in states)
     for arguments in _steps(system, states) if prop.kind == "step" else single_states:
         try:
-            probed(system.model, *arguments)
+            probed(*call_as_written(prop.function, (system.model, *arguments))[1])
         except Exception:
             return None  # the function's behaviour cannot be reproduced from its source
         if evaluated:

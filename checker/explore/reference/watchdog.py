@@ -71,7 +71,10 @@ class Overdue(OutOfBudget):
 
     @property
     def reason(self) -> Diagnostic:
-        """The limit that was reached, and where the spec was. The traceback is known only once this is caught."""
+        """Why the search stopped, with the function of the spec that was interrupted.
+
+        That function is found in the traceback, so read this only after the exception has been caught.
+        """
         place = find_interrupted_call(self)
         if place is None:
             return self.why or Diagnostic(StopReason.ENDLESS_LOOP, "a function of the spec never returns")

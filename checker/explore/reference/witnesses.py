@@ -15,7 +15,7 @@ from checker.explore.reference.validity import checker_of
 from checker.explore.system import Arguments, State
 from checker.frontend.declarations import Action, Declaration
 from checker.frontend.parameters import Parameter
-from checker.lang.types import FiniteType, SetType
+from checker.lang.freezing import thaw
 from checker.lang.values import Bag, Map, order
 
 Witnesses = Callable[[State], Iterable[Arguments]]
@@ -70,11 +70,11 @@ class Enumerator:
 
     def _collection(self, action: Action, parameter: Parameter) -> Domain:
         """Return a function that gives the collection a parameter ranges over: a state field or a method's result."""
-        if parameter.field is not None:
-            name = parameter.field
-            return lambda state, earlier: getattr(state, name)
         function, model = parameter.function, self._declaration.model
-        assert function is not None
+        if function is None:
+            name = parameter.field
+            assert name is not None
+            return lambda state, earlier: getattr(state, name)
         names = [earlier.name for earlier in action.parameters]
         positions = [-1 if name == "" else names.index(name) for name in parameter.arguments]
         runs = 0
@@ -99,13 +99,15 @@ class Enumerator:
 
     def _checked(self, action: Action, parameter: Parameter, collect: Domain) -> Domain:
         """Wrap a domain so that its members are checked against the parameter's type. Partial maps are allowed."""
-        fault_of = checker_of(_item(parameter))
+        fault_of = checker_of(parameter.item)
 
         def checked(state: State, earlier: Arguments) -> Any:
             domain = collect(state, earlier)
             for value in domain:
                 fault = fault_of(value)
                 if fault is not None and not fault.partial:
+                    if (adapter := self._declaration.adapter) is not None:
+                        adapter.widen_argument(parameter, thaw(parameter.item, value), state)
                     raise faults.outside_parameter(self._declaration, action, parameter, fault)
             return domain
 
@@ -134,14 +136,6 @@ class Enumerator:
 
 def _is_listed(parameter: Parameter) -> bool:
     return parameter.over_type and parameter.type.count() <= MAX_LISTED
-
-
-def _item(parameter: Parameter) -> FiniteType:
-    """Return the element type of a parameter's domain."""
-    if parameter.subsets:
-        assert isinstance(parameter.type, SetType)
-        return parameter.type.item
-    return parameter.type
 
 
 def _nested(domains: Sequence[Domain], state: State, earlier: Arguments) -> Iterator[Arguments]:

@@ -26,10 +26,11 @@ from checker.frontend.inference.fields import Types, add_fields
 from checker.frontend.owners import is_trusted_module, is_user_class, is_user_function
 from checker.frontend.per_class import once_per_class
 from checker.frontend.references import MISSING, resolve
-from checker.frontend.type_parts import all_parts
 from checker.frontend.walker import Origin, Walker, attributes_read, contents
 from checker.lang import source
 from checker.lang.hints import is_alias
+from checker.lang.plain import python_class
+from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType, SortType
 from checker.lang.values import Sort, number_of, order
 
@@ -139,7 +140,9 @@ class MemberUseFinder(Walker):
         self.add_class(type(declaration.model))
         for part in types:
             if isinstance(part, RecordType | SortType):
-                self.add_class(part.cls)
+                self.add_class(python_class(part.cls))
+            if isinstance(part, RecordType) and declaration.plain:  # the default state names no class
+                self.look(python_class(part.cls), f"a default of `{part}`")
 
     def look(self, value: Any, root: str) -> None:
         """Walk a function or another value; `root` describes it in messages."""

@@ -12,6 +12,8 @@ only one item matches. Only the sampling in `validation` can test whether that i
 from __future__ import annotations
 
 import ast
+import copy
+from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from opcode import opmap
 from types import CodeType, FunctionType
@@ -19,8 +21,8 @@ from typing import Literal
 
 from checker.frontend.bytecode import names_in, nested_code
 from checker.frontend.inference.fields import FieldTypes, Types
-from checker.frontend.type_parts import all_parts
 from checker.lang import source
+from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     FiniteType,
     MapType,
@@ -30,6 +32,8 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
+
+Definition = source.Definition | ast.Lambda
 
 BY_KEY = {"min", "max", "sorted"}
 """Functions that break ties between equal keys by input order."""
@@ -70,11 +74,47 @@ def find_order_choices(function: FunctionType, fields: Mapping[str, Types]) -> I
                 code.co_firstlineno,
             )
         return
+    if source.is_generated(code.co_filename):
+        definition = _without_copied_items(definition)
     reader = _OrderAnalysis(fields, definition)
     for node in ast.walk(definition):
         description = reader.describe_choice(node) or reader.describe_position_use(node)
         if description is not None:
             yield description, getattr(node, "lineno", code.co_firstlineno)
+
+
+def _without_copied_items(definition: Definition) -> Definition:
+    """Return a generated step in which each loop uses its variable directly, as the user's code does.
+
+    The lowering copies the variable to the user's name for it, and to the parameters of inlined calls. A copy that
+    is read after the loop stays, because it does keep the last item. So does a variable that has other values too.
+    """
+    definition = copy.deepcopy(definition)
+    loops = [node for node in ast.walk(definition) if isinstance(node, ast.For)]
+    for item in {loop.target.id for loop in loops if isinstance(loop.target, ast.Name)}:
+        inside = [node for loop in loops if _is_name(loop.target, item) for node in ast.walk(loop)]
+        outside = set(ast.walk(definition)).difference(inside)
+        escaping = {node.id for node in outside if isinstance(node, ast.Name)}
+        stores = [node for node in inside if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)]
+        escaping |= {
+            name
+            for name, count in Counter(node.id for node in stores).items()
+            if count > sum(node.id == item for node in stores)
+        }
+        copies = {item}
+        for node in sorted(
+            (node for node in inside if isinstance(node, ast.Assign)), key=lambda node: node.lineno
+        ):
+            match node:
+                case ast.Assign([ast.Name(name)], ast.Name(value)) if (
+                    value in copies and name not in escaping
+                ):
+                    copies.add(name)
+                    node.value = ast.Constant(None)
+        for part in inside:
+            if isinstance(part, ast.Name) and part.id in copies:
+                part.id = item
+    return definition
 
 
 def _may_choose(code: CodeType) -> bool:
@@ -107,6 +147,8 @@ class _OrderAnalysis(FieldTypes):
                     return f"picks an item by its position in `{name}(...)`"
             case ast.For(iter=argument) if self._keeps_first_or_last(node) and not self.is_ordered(argument):
                 return "keeps the first or last item of a loop"
+            case ast.For(iter=argument) if _appends_item(node) and self.is_unordered(argument):
+                return "appends to a list in the order of an unordered collection"
             case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name), args=argument) if (
                 name in POSITIONAL_FUNCTIONS
             ):
@@ -244,6 +286,25 @@ def _is_ordered_by_name(collection: FiniteType) -> bool:
         return any(map(_is_ordered_by_name, collection.options))
     keys = collection.key if isinstance(collection, MapType) else collection
     return any(isinstance(part, SortType) for part in all_parts(keys))
+
+
+def _appends_item(loop: ast.For) -> bool:
+    """True if a loop adds its variable to one list in a field, as `s.queue.append(node)` does."""
+    items = {node.id for node in ast.walk(loop.target) if isinstance(node, ast.Name)}
+
+    def mentions_item(*nodes: ast.AST) -> bool:
+        return any(
+            isinstance(part, ast.Name) and part.id in items for node in nodes for part in ast.walk(node)
+        )
+
+    for node in ast.walk(loop):
+        match node:
+            case ast.Call(
+                ast.Attribute(ast.Attribute(ast.Name()) as field, "append" | "insert" | "extend"), args
+            ):
+                if mentions_item(*args) and not mentions_item(field):
+                    return True
+    return False
 
 
 def _is_name(node: ast.expr, name: str) -> bool:

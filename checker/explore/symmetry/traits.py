@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from checker.frontend.type_parts import direct_parts
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     BagType,
     FiniteType,

@@ -17,7 +17,7 @@ from checker.frontend.marks import KINDS, role_of
 from checker.frontend.per_class import once_per_class
 from checker.frontend.references import static_value
 from checker.lang import source
-from checker.lang.errors import Problem, SpecError, note
+from checker.lang.errors import Errors, Problem, SpecError, note
 
 _Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef | ast.AnnAssign | ast.Assign
 
@@ -29,13 +29,15 @@ def check_body(cls: type[Any]) -> None:
     if definition is None:
         return
     file, node = definition
-    for first, second in _redefinitions(node.body):
-        raise _redefinition_error(cls, file, first, second)
-    _check_field_overrides(cls, file, node)
+    errors = Errors(_redefinition_error(cls, file, *pair) for pair in _redefinitions(node.body))
+    with errors.collect():
+        _check_field_overrides(cls, file, node)
     last = {_name(statement): statement for statement in node.body}
     for name, statement in last.items():
         if isinstance(statement, ast.FunctionDef | ast.AsyncFunctionDef) and vars(cls).get(name) is not None:
-            _check_decorators(cls, file, statement)
+            with errors.collect():
+                _check_decorators(cls, file, statement)
+    errors.raise_all()
 
 
 def _redefinitions(body: Sequence[ast.stmt]) -> Iterator[tuple[_Definition, _Definition]]:
@@ -133,7 +135,7 @@ def _check_decorators(cls: type[Any], file: str, method: ast.FunctionDef | ast.A
             at=source.at_name(file, method, method.name),
         )
     for inner in source.statements(method.body):
-        if not isinstance(inner, ast.FunctionDef) or not (marks := _marks_above(cls, inner)):
+        if not isinstance(inner, source.Definition) or not (marks := _marks_above(cls, inner)):
             continue
         takes_self = bool(inner.args.args) and inner.args.args[0].arg == "self"
         names = (node for node in ast.walk(method) if isinstance(node, ast.Name))

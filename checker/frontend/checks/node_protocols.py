@@ -11,13 +11,12 @@ from collections.abc import Callable, Iterator
 from difflib import get_close_matches
 from typing import Annotated, Any, Never, TypeVar, get_args, get_origin
 
-import attrs
 from attrs import frozen
 
 from checker.lang import source
 from checker.lang.bounds import Durability
 from checker.lang.cluster import Cluster
-from checker.lang.errors import SpecError
+from checker.lang.errors import Errors, SpecError
 from checker.lang.extensions import is_specific_type, method_hints
 from checker.lang.hints import (
     bases_with_arguments,
@@ -30,8 +29,9 @@ from checker.lang.hints import (
     type_arguments,
     type_arguments_in,
 )
-from checker.lang.introspection import signature
+from checker.lang.introspection import is_record_class, signature
 from checker.lang.model import Model
+from checker.lang.plain import field_names
 from checker.lang.protocol import HANDLERS, C, H, M, N, NodeProtocol, R, S, T
 
 _NAMES = {
@@ -48,10 +48,15 @@ def check_node_protocol(cls: type[Any]) -> None:
     """Raise SpecError for a mistake in a model's node protocol, if it has one."""
     if not issubclass(cls, NodeProtocol):
         return
-    _check_boot(cls)
+    errors = Errors()
+    with errors.collect():
+        _check_boot(cls)
     for name, types in HANDLERS.items():
-        _check_handler(cls, name, types)
-    _check_durability(cls)
+        with errors.collect():
+            _check_handler(cls, name, types)
+    with errors.collect():
+        _check_durability(cls, errors)
+    errors.raise_all()
 
 
 def _check_boot(cls: type[Any]) -> None:
@@ -224,27 +229,28 @@ class Mark:
     field: str
 
 
-def _check_durability(cls: type[Any]) -> None:
+def _check_durability(cls: type[Any], errors: Errors) -> None:
     """Check that each field of a node's state is durable or volatile, and that no nested marker contradicts it."""
     hint = type_arguments(cls, NodeProtocol).get(S)
     state = get_origin(hint) or hint
-    if not (isinstance(state, type) and attrs.has(state)):
+    if not (isinstance(state, type) and is_record_class(state)):
         return
     marks = durability(state)
     hints = field_hints(state)
-    for attribute in attrs.fields(state):
-        name = attribute.name
+    for name in field_names(state):
         if name not in marks:
-            raise SpecError(
+            error = SpecError(
                 "protocol/unmarked-field",
                 f"field `{name}` of `{state.__name__}` is marked neither durable nor volatile",
                 why="A crash keeps the durable fields of a node and resets the volatile ones.",
                 instead=f"Write {name}: Durable[...] or Volatile[...] around its type.",
-                at=source.at_field(state, name),
+                at=source.at_field(state, name) or source.at_class(state),
             )
+            errors.add(error)
+            continue
         for mark in _nested_marks(hints[name], state, name, ()):
             if mark.durable != marks[name]:
-                raise _nested_mark_error(mark, state, name)
+                errors.add(_nested_mark_error(mark, state, name))
 
 
 def _nested_marks(hint: Any, cls: type[Any], name: str, ancestors: tuple[Any, ...]) -> Iterator[Mark]:
@@ -257,7 +263,7 @@ def _nested_marks(hint: Any, cls: type[Any], name: str, ancestors: tuple[Any, ..
     for part in get_args(hint):
         yield from _nested_marks(part, cls, name, ancestors)
     record = get_origin(hint) or hint
-    if isinstance(record, type) and attrs.has(record) and record not in ancestors:
+    if is_record_class(record) and record not in ancestors:
         arguments = own_arguments(hint)
         for field, inner in field_hints(record).items():
             yield from _nested_marks(substitute(inner, arguments), record, field, (*ancestors, record))

@@ -7,6 +7,8 @@ this rule looks for such calls in the code of each marked method, and in the met
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from inspect import iscoroutinefunction
+from itertools import islice
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -18,7 +20,7 @@ from checker.frontend.marks import Marked
 from checker.frontend.owners import is_quorate_module
 from checker.frontend.references import lookup
 from checker.frontend.walker import Namespace, Origin, Walker
-from checker.lang.errors import Location, SpecError
+from checker.lang.errors import Errors, Location, SpecError
 
 _MODULES = {
     "time": "the clock",
@@ -72,8 +74,10 @@ def check_purity(cls: type[Any], marked: Marked, value_classes: Iterable[type[An
     walker = _PurityWalker(cls, marked)
     for namespace in (cls, *value_classes):
         walker.add_namespace(namespace)
-    for name, (function, _) in marked.items():
-        walker.walk(function, Origin(name))
+    for name, (function, role) in marked.items():
+        if role.kind != "process":  # the lowering checks the code that a process can really reach
+            walker.walk(function, Origin(name))
+    walker.errors.raise_all()
 
 
 class _PurityWalker(Walker):
@@ -85,11 +89,14 @@ class _PurityWalker(Walker):
     def __init__(self, model: type[Any], marked: Marked) -> None:
         super().__init__()
         self._model, self._marked = model, marked
+        self.errors = Errors()
 
     def find_attribute(self, namespace: Namespace, name: str) -> list[Any]:
         assert isinstance(namespace, type)
         owners = namespace.__mro__ if namespace is self._model else user_classes(namespace)
         methods = [method for owner in owners if (method := unwrap(vars(owner).get(name)))]
+        # Only a process can run a coroutine. The state has a field with the name of each process.
+        methods = [method for method in methods if not iscoroutinefunction(method)]
         return methods[:1] if namespace is self._model else methods  # a variant may replace an impure method
 
     def visit(self, value: Any, origin: Origin) -> None:
@@ -101,8 +108,8 @@ class _PurityWalker(Walker):
             self.read_attribute(name, origin)
         if is_quorate_module(value.__module__):  # such as `Cluster`, which calls the handlers of a protocol
             return
-        for read in external_reads(value):
-            raise self._error(origin.root, value, read)
+        for read in islice(external_reads(value), 1):
+            self.errors.add(self._error(origin.root, value, read))
         references = scan(value.__code__).references
         self.follow([lookup(value, use.name) for use in references if use.scope == "global"], origin)
 
@@ -128,7 +135,7 @@ def external_reads(function: FunctionType) -> Iterator[ExternalRead]:
             continue
         for depth in range(len(reference.path) + 1):
             value = getattr(value, reference.path[depth - 1], None) if depth else value
-            if not isinstance(value, ModuleType) and (what := _describe_impurity(value)):
+            if not isinstance(value, ModuleType) and (what := describe_impurity(value)):
                 yield ExternalRead(
                     what, ".".join((reference.name, *reference.path[:depth])), reference.location(depth)
                 )
@@ -139,10 +146,10 @@ def _is_suspect(value: Any) -> bool:
     """True if a global, or one of its attributes, may read something outside the model."""
     if isinstance(value, ModuleType):
         return value.__name__ in _MODULES or value.__name__ in ("datetime", "uuid", "numpy")
-    return _describe_impurity(value) != "" or getattr(value, "__module__", None) == "datetime"
+    return describe_impurity(value) != "" or getattr(value, "__module__", None) == "datetime"
 
 
-def _describe_impurity(value: Any) -> str:
+def describe_impurity(value: Any) -> str:
     """Describe the external input that a function or object reads; return "" if it reads none."""
     owner = getattr(value, "__self__", None)
     module = getattr(value, "__module__", None)

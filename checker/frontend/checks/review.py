@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any
 
 from checker.frontend.checks.class_bodies import check_body, find_shadowed
@@ -16,33 +17,41 @@ from checker.frontend.checks.value_classes import classes_of, value_notes
 from checker.frontend.classes import modules_of
 from checker.frontend.marks import Marked
 from checker.frontend.owners import is_user_class
-from checker.lang.errors import Problem
+from checker.lang.errors import Errors, Problem
 from checker.lang.model import Model
+from checker.lang.plain import python_class
 from checker.lang.types import FiniteType, RecordType
 
 _diagnostics: dict[type[Any], tuple[Problem, ...]] = {}
 
 
 def review(
-    cls: type[Model[Any]], state: RecordType, marked: Marked, types: Sequence[FiniteType]
+    cls: type[Model[Any]], state: RecordType, marked: Marked, types: Sequence[FiniteType], errors: Errors
 ) -> tuple[Problem, ...]:
-    """Return notes about a model and its value classes. Raises SpecError for a definite mistake.
+    """Return notes about a model and its value classes. Add definite mistakes to `errors`.
 
     `types` are the types of the constants and of the action parameters.
     """
     if cls not in _diagnostics:
         values = classes_of([state, *types])
-        mixin_notes = check_stray_marks(cls, [state, *types])
-        check_node_protocol(cls)
-        check_extensions(cls)
-        check_names(cls, marked)
-        for value_class in filter(is_user_class, values):
-            check_body(value_class)
-        check_purity(cls, marked, values)
+        mixin_notes: list[Problem] = []
+        checks: list[Callable[[], None]] = [
+            lambda: mixin_notes.extend(check_stray_marks(cls, [state, *types])),
+            partial(check_node_protocol, cls),
+            partial(check_extensions, cls),
+            partial(check_names, cls, marked),
+            *(partial(check_body, value_class) for value_class in filter(is_user_class, values)),
+            partial(check_purity, cls, marked, values),
+        ]
+        for check in checks:
+            with errors.collect():
+                check()
+        if errors:
+            return ()
         files = [file for module in modules_of(cls) if (file := getattr(module, "__file__", None))]
         _diagnostics[cls] = (
             *mixin_notes,
-            *find_unused(cls, state.cls, marked),
+            *find_unused(cls, python_class(state.cls), marked),
             *value_notes(values),
             *(note for file in files for note in find_shadowed(file)),
         )

@@ -15,12 +15,13 @@ from checker.frontend.classes import modules_of, user_classes
 from checker.frontend.marks import role_of
 from checker.frontend.owners import is_user_class
 from checker.frontend.references import static_value
-from checker.frontend.type_parts import all_parts
 from checker.lang import source
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import records_in_type_arguments
 from checker.lang.model import Universe
+from checker.lang.plain import python_class
 from checker.lang.temporal import Always, Formula, Now
+from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, RecordType, SortType
 from checker.lang.wrappers import strip_wrappers
 
@@ -31,7 +32,11 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[Probl
     A mixin or named formula that its own file never uses only gets a note, because another file may use it.
     The notes are returned.
     """
-    values = [kind.cls for kind in all_parts(*types) if isinstance(kind, RecordType | EnumType | SortType)]
+    values = [
+        python_class(kind.cls)
+        for kind in all_parts(*types)
+        if isinstance(kind, RecordType | EnumType | SortType)
+    ]
     values += sorted(records_in_type_arguments(cls), key=lambda record: record.__qualname__)
     modules = modules_of(cls)
     classes = _with_nested(
@@ -178,4 +183,4 @@ _WHY = "Actions and properties are looked up on the model only, so this one woul
 def _header(kind: str, name: str) -> str:
     """Format the decorator and `def` line of a method with the given role."""
     parameters = "self" if kind in ("initial", "temporal", "fairness") else "self, s: State"
-    return f"@{kind} def {name}({parameters})"
+    return f"@{kind} {'async ' * (kind == 'process')}def {name}({parameters})"

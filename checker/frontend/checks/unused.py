@@ -27,7 +27,7 @@ from checker.lang import source
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
 from checker.lang.hints import durability, readable_hints, type_arguments
-from checker.lang.introspection import own_annotations, signature
+from checker.lang.introspection import is_plain_class, own_annotations, signature
 from checker.lang.model import Model, Universe
 from checker.lang.protocol import HANDLERS, C, M, NodeProtocol, T
 from checker.lang.temporal import Formula
@@ -160,7 +160,12 @@ def _check_missing_mark(
             f"`{name}` is marked with `final` of typing, which has no effect here: import final from quorate",
             at,
         )
-    what = {"action": "an action", "initial": "an initial state", "temporal": "a temporal property"}
+    what = {
+        "action": "an action",
+        "initial": "an initial state",
+        "temporal": "a temporal property",
+        "process": "a process",
+    }
     return note(
         "unused/unmarked-method",
         f"`{name}` looks like {what.get(mark, 'a property')}, and nothing calls it: is @{mark} missing?",
@@ -175,12 +180,16 @@ def likely_mark(cls: type[Any], function: FunctionType, state: type[Any]) -> str
         hints = method_hints(cls, function)
     except SpecError:
         return ""
+    if inspect.iscoroutinefunction(function):
+        return "process" if names else ""
     if not hints:
         return "always" if names else ""
     result = hints.get("return")
     takes_state = any((get_origin(hints.get(name)) or hints.get(name)) is state for name in names)
     if takes_state and result is bool:
         return "always"
+    if takes_state and is_plain_class(state) and not source.returns_value(function):
+        return "action"
     if (get_origin(result) or result) is Formula:
         return "temporal"
     result_types = {get_origin(part) or part for part in (result, *get_args(result))}

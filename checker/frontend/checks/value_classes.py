@@ -6,13 +6,12 @@ from collections.abc import Iterable, Iterator
 from enum import Enum
 from typing import Any
 
-import attrs
-
 from checker.frontend.owners import is_user_class
-from checker.frontend.type_parts import all_parts
 from checker.lang import source
 from checker.lang.errors import Problem, note
 from checker.lang.introspection import own_annotations
+from checker.lang.plain import field_names, python_class
+from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, RecordType
 
 _SHOWN = "shown_as"
@@ -21,7 +20,9 @@ _SHOWN = "shown_as"
 
 def classes_of(kinds: Iterable[FiniteType]) -> dict[type[Any], None]:
     """Return the record and Enum classes nested anywhere in the given types, in order of appearance."""
-    return {kind.cls: None for kind in all_parts(*kinds) if isinstance(kind, RecordType | EnumType)}
+    return {
+        python_class(kind.cls): None for kind in all_parts(*kinds) if isinstance(kind, RecordType | EnumType)
+    }
 
 
 def value_notes(classes: Iterable[type[Any]]) -> Iterator[Problem]:
@@ -46,7 +47,7 @@ def _check_enum_aliases(cls: type[Enum]) -> Iterator[Problem]:
 
 def _check_untyped_attributes(cls: type[Any]) -> Iterator[Problem]:
     """Report unannotated attributes of a record, which are not fields and so not part of the state."""
-    fields = {field.name for field in attrs.fields(cls)}
+    fields = set(field_names(cls))
     for owner in cls.__mro__:
         if not is_user_class(owner):
             continue

@@ -8,8 +8,6 @@ from enum import Enum
 from types import FunctionType
 from typing import Any, get_args
 
-import attrs
-
 from checker.frontend.inference.hints import (
     ClassObject,
     Hint,
@@ -24,6 +22,7 @@ from checker.frontend.inference.hints import (
 from checker.frontend.per_class import once_per_class
 from checker.frontend.references import MISSING
 from checker.lang.hints import field_hints, readable_hints, substitute, type_arguments
+from checker.lang.introspection import is_record_class
 from checker.lang.values import Bag, Map
 
 
@@ -50,7 +49,7 @@ _METHODS = ("method_descriptor", "wrapper_descriptor", "_lru_cache_wrapper", "bu
 @once_per_class
 def _fields(cls: type[Any]) -> dict[str, Hint]:
     """Return the field annotations of a record class; empty for any other class."""
-    return field_hints(cls) if attrs.has(cls) else {}
+    return field_hints(cls) if is_record_class(cls) else {}
 
 
 def _substitute_arguments(hint: Hint, cls: type[Any], option: Hint) -> Hint:

@@ -12,6 +12,7 @@ from checker.compiler.ir.nodes import Coerce, Expr, Literal
 from checker.lang.types import FiniteType, NoneType, RecordType
 from checker.native.emit.body import AssignSink, Body, Sink
 from checker.native.emit.value import Value, dereference
+from checker.native.layout.bounds import list_bound_sites
 
 
 class ReturnSink(Sink):
@@ -84,6 +85,12 @@ class SuccessorSink(Sink):
         body.write(self.exit_statement)
 
     def _call(self, body: Body, state: Value) -> None:
+        sites = list_bound_sites(body.types.layouts, self.state)
+        if cases := " ".join(f"case {n}:" for n, site in enumerate(sites, start=1) if site.is_open):
+            # CPython widens a guessed bound; the search must not treat it as reached.
+            body.write(
+                f"switch ({body.test_out_of_bounds(state.with_type(self.state))}) {{ {cases} {body.escape()} }}"
+            )
         if self.before is not None:
             self.before(body, state)
         body.write(f"{self.call}(worker, {state.address});")

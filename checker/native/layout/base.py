@@ -16,8 +16,8 @@ from typing import Any
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.program import Choice, Program
 from checker.compiler.ir.traversal import iter_subexpressions
-from checker.frontend.type_parts import all_parts
 from checker.lang.errors import InternalError
+from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     BagType,
     BoolType,

@@ -12,9 +12,13 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.lang.plain import is_partial, is_text
 from checker.lang.types import (
+    MAX_STRINGS,
+    STRINGS_BOUND,
     BagType,
     FiniteType,
+    Guess,
     IntType,
     MapType,
     RecordType,
@@ -32,14 +36,18 @@ from checker.native.layout.shapes import count_values, storage_bits
 
 @frozen
 class BoundSite:
-    """A bounded value inside a type: the path to it, and the text of its bound."""
+    """A bounded value inside a type: the path to it, and the text of its bound.
+
+    `is_open` is true for a guessed bound that CPython can still widen.
+    """
 
     path: str
     bound: str
+    is_open: bool = False
 
     def with_prefix(self, prefix: str) -> BoundSite:
         """Return a copy with `prefix` prepended to the path."""
-        return BoundSite(prefix + self.path, self.bound)
+        return BoundSite(prefix + self.path, self.bound, self.is_open)
 
     def __str__(self) -> str:
         return f"{self.path}: {self.bound}"
@@ -47,12 +55,10 @@ class BoundSite:
 
 def list_bound_sites(layouts: BaseLayouts, type_: FiniteType) -> list[BoundSite]:
     """List the bound sites of a type in the order in which they are checked."""
+    if is_text(type_) and type_.count() >= MAX_STRINGS:  # only CPython can produce one string too many
+        return [BoundSite("", STRINGS_BOUND)]
     handler = _SITES.get(layouts.representation(type_))
     return handler(layouts, type_) if handler else []
-
-
-def _format_origin(text: str) -> str:
-    return f" ({text})" if text else ""
 
 
 def _nested_sites(layouts: BaseLayouts, type_: FiniteType, prefix: str) -> list[BoundSite]:
@@ -73,7 +79,7 @@ def _union_sites(layouts: BaseLayouts, type_: UnionType) -> list[BoundSite]:
 
 def _sequence_sites(layouts: BaseLayouts, type_: SeqType) -> list[BoundSite]:
     length = (
-        [BoundSite("", f"length <= {type_.limit}{_format_origin(type_.text)}")]
+        [BoundSite("", f"length <= {type_.limit}{type_.origin}", type_.guess is Guess.OPEN)]
         if type_.limit is not None
         else []
     )
@@ -93,20 +99,26 @@ def _size_site(type_: SetType | BagType) -> list[BoundSite]:
     universe_size = count_values(type_.item) if isinstance(type_, SetType) else None
     if type_.capacity is None or (universe_size is not None and universe_size <= type_.capacity):
         return []
-    return [BoundSite("", f"size <= {type_.capacity}{_format_origin(type_.text)}")]
+    return [BoundSite("", f"size <= {type_.capacity}{type_.origin}", type_.guess is Guess.OPEN)]
+
+
+def _map_sites(layouts: BaseLayouts, type_: MapType) -> list[BoundSite]:
+    """List the bound sites of a map. Those of the keys of a dict come last; only CPython can reach them."""
+    keys = _nested_sites(layouts, type_.key, "[]") if is_partial(type_) else []
+    return _nested_sites(layouts, type_.value, "[]") + keys
 
 
 def _bag_sites(layouts: BaseLayouts, type_: BagType) -> list[BoundSite]:
     copies = (
-        []
-        if type_.max_count is None
-        else [BoundSite("[]", f"copies <= {type_.max_count}{_format_origin(type_.text)}")]
+        [] if type_.max_count is None else [BoundSite("[]", f"copies <= {type_.max_count}{type_.origin}")]
     )
     return [*_nested_sites(layouts, type_.item, "{}"), *_size_site(type_), *copies]
 
 
 _SITES: dict[str, Callable[[BaseLayouts, Any], list[BoundSite]]] = {
-    "int": lambda layouts, type_: [BoundSite("", str(type_))] if type_.low is not None else [],
+    "int": lambda layouts, type_: (
+        [BoundSite("", str(type_), type_.guess is Guess.OPEN)] if type_.low is not None else []
+    ),
     "record": _fields_sites,
     "tuple": _tuple_sites,
     "union": _union_sites,
@@ -114,7 +126,7 @@ _SITES: dict[str, Callable[[BaseLayouts, Any], list[BoundSite]]] = {
     "bits": _set_sites,
     "words": _set_sites,
     "array": _set_sites,
-    "map": lambda layouts, type_: _nested_sites(layouts, type_.value, "[]"),
+    "map": _map_sites,
     "bag": _bag_sites,
 }
 """For each C representation that can hold out-of-bounds values, the function that lists its bounds."""
@@ -142,7 +154,7 @@ def _emit_check(layouts: BaseLayouts, type_: FiniteType, lvalue: str, base: int)
     if isinstance(type_, IntType):
         test = _test_out_of_bounds(type_, lvalue)
         return f"if ({test}) return {base + 1};" if test else ""
-    if not list_bound_sites(layouts, type_):
+    if is_text(type_) or not list_bound_sites(layouts, type_):
         return ""
     call = layouts.call("bound", type_, layouts.argument(type_, lvalue))
     plus = f"{base} + " if base else ""

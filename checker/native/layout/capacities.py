@@ -14,8 +14,8 @@ from collections.abc import Iterable, Sized
 
 from checker.compiler.ir import nodes as ir
 from checker.compiler.ir.nodes import Expr, Literal, MakeSeq, MakeSet
-from checker.frontend.type_parts import all_parts
 from checker.lang.errors import SpecError
+from checker.lang.type_parts import all_parts
 from checker.lang.types import BagType, FiniteType, MapType, SeqType, SetType, SortType
 from checker.native.layout.shapes import MAX_UNIVERSE, Shapes, count_values
 

@@ -13,7 +13,7 @@ from typing import Any
 
 import attrs
 
-from checker.frontend.type_parts import all_parts, direct_parts
+from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import (
     BagType,
     BoolType,

@@ -268,4 +268,4 @@ class DiskSearch(NativeSearch):
         super().__exit__(kind, error, trace)
         self._scheduler.writer.abandon()
         self._scheduler.files.close()
-        self._resources.close()
+        self._resources.__exit__(kind, error, trace)

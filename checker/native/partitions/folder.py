@@ -9,6 +9,7 @@ from attrs import evolve
 
 from checker.explore.storage import DiskOptions
 from checker.lang.errors import CallError
+from checker.lang.guesses import Outgrown
 from checker.native.cache import hash_source
 from checker.native.compiled_model import NativeModel
 from checker.native.library import Options
@@ -36,6 +37,9 @@ def claim_folder(disk: DiskOptions, model: NativeModel, spec: str, options: Opti
             partition_files.clear(folder)
         try:
             yield saved
+        except Outgrown:  # the stored states have the old layout, and the search starts again
+            (folder / checkpoint.NAME).unlink(missing_ok=True)
+            raise
         finally:
             if not checkpoint.exists(folder):
                 partition_files.remove(folder, made=saved.made_folder)

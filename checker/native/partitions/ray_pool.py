@@ -38,7 +38,7 @@ class RayPool:
 
     @property
     def ready(self) -> bool:
-        """See `WorkerPool`."""
+        """True once every Ray actor has started and reported where it runs."""
         return bool(self.names)
 
     @classmethod
@@ -61,14 +61,17 @@ class RayPool:
         return pool
 
     def call(self, method: str, arguments: Sequence[tuple[Any, ...]], **options: Any) -> list[Any]:
-        """See `WorkerPool`."""
+        """Call a method on every actor, each with its own arguments, and wait for the results."""
         return self._results([
             getattr(actor, method).remote(*values, **options)
             for actor, values in zip(self.actors, arguments, strict=True)
         ])  # fmt: skip
 
     def batches(self) -> list[list[Any]]:
-        """See `WorkerPool`. Returns object references, so the data does not pass through this process."""
+        """Return the batches of successors that are addressed to each worker.
+
+        They are Ray object references, so the data does not pass through this process.
+        """
         count = len(self.actors)
         if count == 1:
             return [list(outgoing) for outgoing in self.call("collect", [()])]
@@ -76,7 +79,7 @@ class RayPool:
         return [list(column) for column in zip(*outgoing, strict=True)]
 
     def close(self) -> None:
-        """See `WorkerPool`."""
+        """Kill all actors."""
         import ray
 
         for actor in self.actors:

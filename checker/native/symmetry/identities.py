@@ -10,8 +10,8 @@ from collections.abc import Sequence
 from math import factorial, prod
 
 from checker.explore.symmetry import traits
-from checker.frontend.type_parts import all_parts
 from checker.lang.errors import InternalError
+from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, SortType, UnionType
 from checker.native.layout.canonical import canonical_options
 from checker.native.layout.layouts import Layouts

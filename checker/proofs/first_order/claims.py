@@ -214,16 +214,13 @@ class Claims:
         except Unsupported:
             return FALSE  # sound: ignoring an action only makes deadlock freedom harder to prove
 
-    def stays_in_bounds(self, action: str) -> Iterator[tuple[str, Claim]]:
-        """Yield (description, claim) pairs stating that an action respects each field's bounds and the boundary."""
+    def stays_in_bounds(self, action: str) -> Iterator[tuple[str | None, Claim]]:
+        """Yield (field, claim) pairs stating that an action respects each field's bounds. None is the boundary."""
         for step in self.steps(action).steps:
-            leaves = {
-                f"the bounds of `{name}`": condition
-                for name, condition in self.model.overflows(step.successor).items()
-            }
-            for description, condition in {**leaves, "the boundary": self._beyond_boundary(step)}.items():
+            leaves = [*self.model.overflows(step.successor).items(), (None, self._beyond_boundary(step))]
+            for name, condition in leaves:
                 for claim in _split_claim(BOUNDS, action, step.taken, condition):
-                    yield description, claim
+                    yield name, claim
 
     def starts_within_boundary(self) -> Iterator[Claim]:
         """Yield the claims that the initial states lie within the boundary."""

@@ -176,14 +176,15 @@ def _conditions(model: Model[Any]) -> dict[str, str]:
 def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> QuorumFamily:
     """Return the quorum family for the quorum-size constant `name`.
 
-    Its `Provided` condition must mention the size of exactly one sort, which supplies the members.
+    A quorum is a set of members of one sort: the sort whose `Size` constant is in the `Provided` condition.
     """
     named = sorted(identifiers_in(condition) & set(sizes))
     if len(named) != 1:
         raise SpecError(
             CODE,
-            f"the condition of `{name}`, {condition!r}, must mention the size of exactly one sort",
-            why="A `Provided` constant is treated as the size of a quorum of that sort.",
+            f"cannot tell which sort `{name}` counts: its condition {condition!r} uses "
+            f"{'several `Size` constants' if named else 'no `Size` constant'}",
+            why="The prover treats a `Provided` constant as the size of a quorum, and needs to know its members' sort.",
             instead=f'Name one size: Provided("{name} <= {next(iter(sizes), "nodes")}").',
         )
     return QuorumFamily(named[0], name)

@@ -24,6 +24,7 @@ from itertools import islice
 from attrs import define, field
 
 from checker.explore.search import DEADLOCK
+from checker.lang.plain import is_guessed
 from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import FIRST, MORE, QUICK, ClaimProof, Effort
@@ -56,6 +57,8 @@ class InductionResult:
     obligations: tuple[Obligation, ...] = ()
     bounds: tuple[str, ...] = ()
     """Descriptions of the bounds that a behaviour might exceed. The proof holds only within them."""
+    exceeded_guess: str = ""
+    """Describes a guessed bound that a behaviour might exceed. The user has not accepted it, so nothing is proved."""
     unneeded: tuple[str, ...] = ()
     """The lemmas that were not checked, because no goal depends on them."""
 
@@ -292,27 +295,30 @@ class InductionProver:
                 conditions.append(Condition(claim, hypotheses, boundary))
         return conditions
 
-    def find_exceeded_bounds(self, result: InductionResult) -> tuple[str, ...]:
-        """Describe the bounds that initial states and actions are not proved to stay within."""
-        exceeded: dict[str, None] = {}
-        pending: deque[str] = deque()
+    def record_exceeded_bounds(self, result: InductionResult) -> None:
+        """Record the bounds that initial states and actions are not proved to stay within."""
+        exceeded: dict[str, str | None] = {}
+        pending: deque[tuple[str, str | None]] = deque()
 
         def queries() -> Iterator[list[Condition]]:
             for claim in self.claims.starts_within_boundary():
-                pending.append("an initial state may lie beyond the boundary")
+                pending.append(("an initial state may lie beyond the boundary", None))
                 yield self._conditions(result, claim)
             for action in self.claims.actions:
-                for bound, claim in self.claims.stays_in_bounds(action):
+                for name, claim in self.claims.stays_in_bounds(action):
+                    bound = "the boundary" if name is None else f"the bounds of `{name}`"
                     text = f"`{action}` may leave {bound}"
                     if text not in exceeded:
-                        pending.append(text)
+                        pending.append((text, name))
                         yield self._conditions(result, claim)
 
         for answer in self._prove_each(queries(), QUICK):
-            text = pending.popleft()
+            text, name = pending.popleft()
             if isinstance(answer, str):
-                exceeded[text] = None
-        return tuple(exceeded)
+                exceeded[text] = name
+        guessed = {name for name, kind in self.claims.model.program.state.fields if is_guessed(kind)}
+        result.bounds = tuple(exceeded)
+        result.exceeded_guess = next((text for text, name in exceeded.items() if name in guessed), "")
 
 
 def _alternation_depth(formula: Formula, universal: bool = True) -> int:

@@ -13,11 +13,12 @@ from typing import Any, cast
 
 from attrs import evolve, frozen
 
-from checker.frontend.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration
 from checker.lang.arithmetic import evaluate_condition
 from checker.lang.errors import QuorateError
 from checker.lang.hints import Place
 from checker.proofs.first_order.free_constants import FreeConstants
+from checker.proofs.guessed_types import declare_with_caps
 from checker.temporal.refinement.abstract import abstracts_of
 
 SIZES = (1, 2, 3, 4)
@@ -88,7 +89,7 @@ def _with_each_quorum(
                 evaluate_condition(condition, {**values, **quorums}, _PLACE) for condition in free.conditions
             ):
                 continue
-            instance = declare(evolve(cast(Any, declaration.model), **changes, **quorums))
+            instance = declare_with_caps(evolve(cast(Any, declaration.model), **changes, **quorums))
         except (QuorateError, ValueError):  # outside the type of a constant, or refused by a validator
             continue
         yield instance

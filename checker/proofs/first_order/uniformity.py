@@ -19,12 +19,13 @@ import attrs
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
 from checker.frontend.bytecode import names_in
-from checker.frontend.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration
 from checker.lang import source
 from checker.lang.errors import QuorateError, SpecError
 from checker.lang.types import SortType
 from checker.proofs.first_order.errors import CODE, INSTEAD
 from checker.proofs.first_order.free_constants import FreeConstants, identifiers_in
+from checker.proofs.guessed_types import declare_with_caps
 
 IGNORED_FIELDS = ("at", "doc", "text", "sources")
 """The fields that are ignored in the comparison: source locations and source text."""
@@ -151,7 +152,7 @@ def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaratio
             if name in free
         }
         try:
-            return declare(type(model)(**{**values, **other}))
+            return declare_with_caps(type(model)(**{**values, **other}))
         except Exception as error:  # a spec's constructor may raise anything
             failed = error
     raise SpecError(

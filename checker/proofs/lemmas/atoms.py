@@ -30,6 +30,7 @@ from checker.compiler.ir.nodes import (
 )
 from checker.compiler.ir.traversal import binders, iter_subexpressions, rewrite_bottom_up
 from checker.compiler.ir.typing import same_type
+from checker.lang.plain import is_text
 from checker.lang.types import FiniteType, SetType
 
 
@@ -163,7 +164,9 @@ def constant_term(value: Any, source: str, type_: FiniteType, word: str = "") ->
 
 
 def identical(term: Term, value: Term) -> Atom:
-    """Build the atom `term is value`, for Enum members and None."""
+    """Build the atom `term is value`, for Enum members and None. A string is compared with `==`."""
+    if is_text(value.type):
+        return equal(term, value)
     expr = Equal(term.expr, as_type(value, term.type), type=BOOL)
     words = (*term.words, *value.words)
     return Atom(f"{term.source} is {value.source}", f"{term.source} is not {value.source}", expr,

@@ -20,7 +20,7 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.frontend.declarations import declare
+from checker.frontend.declarations import Declaration, declare
 from checker.proofs.lemmas.atoms import Atom, SignedAtom
 from checker.proofs.lemmas.evaluator import Evaluator, Frame, frames
 from checker.proofs.lemmas.hitting_sets import Clause, Table, minimal_clauses
@@ -63,17 +63,20 @@ class ClauseSearch:
         self._until = until
         self._stopped = stopped
         seconds = max(0.0, until - time.monotonic()) / 4
-        random_states = _random_states(instance)
+        declaration = declare(instance.model)
+        states, random_states = instance.states, _random_states(declaration)
+        if declaration.plain:
+            states = tuple(map(declaration.thaw, states))
         evaluator = Evaluator(scope, instance.model)
         variable_sets = {part for frame in frames(scope) for part in frame.subsets}
         candidates = [atom for atom in generate_atoms(scope) if atom.uses in variable_sets]
-        atoms = evaluator.select_evaluable(candidates, [*instance.states, *random_states])
+        atoms = evaluator.select_evaluable(candidates, [*states, *random_states])
         try:
-            self._reached = TruthTables(evaluator, atoms, instance.states, seconds)
+            self._reached = TruthTables(evaluator, atoms, states, seconds)
             self._random = TruthTables(evaluator, atoms, random_states, seconds)
         except Exception:  # a method of the spec raised in a state outside the pilot sample
             atoms = [atom for atom in atoms if not atom.may_raise]
-            self._reached = TruthTables(evaluator, atoms, instance.states, seconds)
+            self._reached = TruthTables(evaluator, atoms, states, seconds)
             self._random = TruthTables(evaluator, atoms, random_states, seconds)
 
     def simplest(self, limit: int) -> list[FrameClause]:
@@ -115,12 +118,12 @@ def _is_disequality(frame: Frame, literal: SignedAtom) -> bool:
     return literal.atom.source in (f"{first} == {second}", f"{second} == {first}")
 
 
-def _random_states(instance: Instance) -> list[Any]:
+def _random_states(declaration: Declaration) -> list[Any]:
     """Return a deterministic sample of well-typed states, which need not be reachable."""
     rng = Random(0)
-    state_type = declare(instance.model).state
     try:
-        return [random_value(state_type, rng) for _ in range(RANDOM_STATES)]
+        states = [random_value(declaration.state, rng) for _ in range(RANDOM_STATES)]
+        return list(map(declaration.thaw, states)) if declaration.plain else states
     except Exception:
         return []  # an unbounded type, or a class that rejects some values
 

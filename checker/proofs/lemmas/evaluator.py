@@ -16,6 +16,7 @@ from attrs import frozen
 from checker.lang.model import Model
 from checker.lang.values import order
 from checker.proofs.lemmas.atoms import Atom, Variable
+from checker.proofs.lemmas.awaits import namespace_of
 from checker.proofs.lemmas.scope import Scope
 
 MAX_ATOMS_PER_GROUP = 48
@@ -64,7 +65,7 @@ class Evaluator:
     def __init__(self, scope: Scope, model: Model[Any]) -> None:
         self._scope = scope
         self._model = model
-        self._namespace = dict(scope.namespace)
+        self._namespace = {**scope.namespace, **namespace_of(scope)}
         variables = [v for frame in frames(scope) for v in frame.variables]
         self.values = {variable.name: self._values_of(variable) for variable in variables}
 

@@ -21,6 +21,7 @@ from checker.explore.search import Checks, Search
 from checker.frontend.declarations import Declaration, declare
 from checker.lang.bounds import SizeOf
 from checker.lang.errors import CallError, SpecError
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.hints import field_hints
 from checker.lang.model import Model
 
@@ -60,6 +61,7 @@ def small_instance(
     )
 
 
+@restart_if_outgrown
 def reachable_states(
     model: Model[Any],
     *,

@@ -19,10 +19,12 @@ from attrs import frozen
 from checker.compiler.ir.nodes import Local
 from checker.compiler.ir.program import Program
 from checker.frontend.declarations import Declaration
+from checker.frontend.lowering.lowered import Lowering, lowering_of
 from checker.lang.errors import CallError, SpecError
 from checker.lang.hints import Place, evaluate_hint, is_alias, sort_sizes
-from checker.lang.introspection import own_annotations
+from checker.lang.introspection import own_annotations, signature
 from checker.lang.model import Universe, constants_of, resolver
+from checker.lang.plain import python_class
 from checker.lang.types import (
     BagType,
     FiniteType,
@@ -35,6 +37,7 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
+from checker.lang.wrappers import as_written
 from checker.proofs.lemmas.atoms import Term, Variable
 
 MAX_INTEGERS = 8
@@ -71,16 +74,23 @@ class Scope:
     state: Term
     annotation: str
     domains: tuple[Domain, ...]
+    lowering: Lowering | None
 
     def class_name(self, cls: type[Any]) -> str | None:
         """Return the name of a class in the model's module, or None if it is not visible there."""
-        return cls.__name__ if self.namespace.get(cls.__name__) is cls else None
+        return cls.__name__ if self.namespace.get(cls.__name__) is python_class(cls) else None
+
+
+def written_class(cls: type[Any]) -> type[Any]:
+    """Return the user's own class for a model with processes, and any other model class unchanged."""
+    lowering = lowering_of(cls)
+    return cls if lowering is None else lowering.original
 
 
 def visible_names(cls: type[Any]) -> dict[str, Any]:
     """Return the global names of the model's module and of the modules of its base classes."""
     namespace: dict[str, Any] = {}
-    for base in cls.__mro__:
+    for base in written_class(cls).__mro__:
         if issubclass(base, Universe) and not base.__module__.startswith("checker.lang"):
             namespace = {**vars(sys.modules[base.__module__]), **namespace}
     return namespace
@@ -88,7 +98,7 @@ def visible_names(cls: type[Any]) -> dict[str, Any]:
 
 def missing_imports(cls: type[Any], source: str) -> list[str]:
     """Return the import lines that the model's module needs for the names in a lemma's source."""
-    own, namespace = vars(sys.modules[cls.__module__]), visible_names(cls)
+    own, namespace = vars(sys.modules[written_class(cls).__module__]), visible_names(cls)
     missing: dict[str, set[str]] = {}
     for name in set(re.findall(r"[A-Za-z_]\w*", source)) - set(own):
         module = getattr(namespace.get(name), "__module__", None)
@@ -99,21 +109,23 @@ def missing_imports(cls: type[Any], source: str) -> list[str]:
 
 def scope_of(program: Program, declaration: Declaration) -> Scope:
     """Build the scope for lemmas of a model."""
-    cls = type(declaration.model)
+    cls = written_class(type(declaration.model))
     namespace = visible_names(cls)
     name, annotation = _state_parameter(declaration)
     state = Term(name, Local(name, type=program.state), weight=0)
     taken = {name, "self", *namespace}
-    return Scope(program, cls, namespace, state, annotation, tuple(_domains(program, declaration, taken)))
+    domains = tuple(_domains(program, declaration, taken))
+    return Scope(program, cls, namespace, state, annotation, domains, lowering_of(declaration.model))
 
 
 def _state_parameter(declaration: Declaration) -> tuple[str, str]:
     """Return the name and annotation of the spec's state parameter, taken from a property if there is one."""
-    cls = type(declaration.model)
+    cls = written_class(type(declaration.model))
     properties = [member.function for member in (*declaration.properties, *declaration.final)]
     functions = [*properties, *[member.function for member in declaration.actions]]
     for function in (member for member in functions if member.__module__ == cls.__module__):
-        name, hint = next(iter(own_annotations(function).items()))
+        name = list(signature(as_written(function)).parameters)[1]
+        hint = own_annotations(as_written(function)).get(name, declaration.state.cls)
         return name, hint if isinstance(hint, str) else getattr(hint, "__name__", str(hint))
     return "s", declaration.state.cls.__name__
 

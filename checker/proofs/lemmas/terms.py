@@ -7,12 +7,16 @@ for the members of sorts, and enumerates small types: `Prepared(a)`, `Decided(Ou
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator, Sequence
+from inspect import signature
 from itertools import product
+from typing import Any
 
 import attrs
 
 from checker.compiler.ir.nodes import BOOL, As, Expr, Field, Get, Is, Item, MakeRecord, MakeTuple, Not
+from checker.lang.plain import ABSENT, Absent, is_mutable, is_partial, is_text, options_of, python_class
 from checker.lang.types import (
     BoolType,
     EnumType,
@@ -25,7 +29,8 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
-from checker.proofs.lemmas.atoms import Guard, Term, Variable, as_type, constant_term
+from checker.proofs.lemmas.atoms import Atom, Guard, Term, Variable, as_type, constant_term
+from checker.proofs.lemmas.awaits import await_name, format_test, is_frame
 from checker.proofs.lemmas.scope import Scope
 
 MAX_VALUES = 24
@@ -80,11 +85,17 @@ class Terms:
                 yield term
 
     def _entries(self, term: Term, type_: MapType) -> Iterator[Term]:
-        """Yield the map's entry for every key that can be written as a term."""
+        """Yield the map's entry for every key that can be written as a term.
+
+        A missing key of a dict is written as None, so a dict whose values can be None is skipped.
+        """
+        if is_partial(type_) and NoneType() in options_of(type_.value):
+            return
         for key in self.values(type_.key):
             subscript = key.source[1:-1] if isinstance(type_.key, TupleType) else key.source
+            lookup = f".get({key.source})" if is_partial(type_) else f"[{subscript}]"
             expr = Get(term.expr, as_type(key, type_.key), type=type_.value)
-            entry = _child_term(term, f"{term.source}[{subscript}]", expr, key.words)
+            entry = _child_term(term, term.source + lookup, expr, key.words)
             yield attrs.evolve(entry, uses=entry.uses | key.uses)
 
     def optional(self, parts: Iterable[Term]) -> Iterator[Term]:
@@ -96,7 +107,9 @@ class Terms:
         for part in parts:
             if isinstance(part.type, UnionType):
                 for option in part.type.options:
-                    if isinstance(option, RecordType | IntType) and not self._is_expressible(option):
+                    if isinstance(option, RecordType | IntType) and (
+                        is_frame(self._scope, part) or not self._is_expressible(option)
+                    ):
                         yield from self._inside(part, option, part.type)
 
     def _inside(self, part: Term, option: FiniteType, type_: UnionType) -> Iterator[Term]:
@@ -117,14 +130,25 @@ class Terms:
 
         Return None if a lemma cannot write that test.
         """
-        none = next((member for member in type_.options if isinstance(member, NoneType)), None)
+        none = next((member for member in type_.options if member in (NoneType(), EnumType(Absent))), None)
         if none is not None and len(type_.options) == 2:
             return Guard(f"{part.source} is None", Is(part.expr, none, type=BOOL))
-        name = self._scope.class_name(option.cls) if isinstance(option, RecordType) else None
-        if name is None:
+        test = self.class_test(part, option) if isinstance(option, RecordType) else None
+        return None if test is None else Guard(test.negated, Not(test.expr, type=BOOL))
+
+    def class_test(self, part: Term, option: RecordType) -> Atom | None:
+        """Build the test that a union value is a record of this class; None if a lemma cannot write it."""
+        scope = self._scope
+        if scope.lowering is not None and is_frame(scope, part):
+            source = format_test(scope, part, option.cls)
+            words: tuple[str, ...]
+            words, weight = ("at", await_name(scope.lowering, option.cls)), part.weight
+        elif (name := scope.class_name(option.cls)) is not None:
+            source = f"isinstance({part.source}, {name})"
+            words, weight = (*part.words, "is", name.lower()), part.weight + 1
+        else:
             return None
-        other = Not(Is(part.expr, option, type=BOOL), type=BOOL)
-        return Guard(f"not isinstance({part.source}, {name})", other)
+        return Atom(source, f"not {source}", Is(part.expr, option, type=BOOL), part.uses, words, weight)
 
     # -- values --
 
@@ -160,7 +184,14 @@ class Terms:
                 return []
 
     def members(self, type_: EnumType) -> list[Term]:
-        """Return a term for each member of an Enum."""
+        """Return a term for each member of an Enum, or each string of a string type."""
+        if type_.cls is Absent:
+            return [constant_term(ABSENT, "None", type_, "none")]
+        if is_text(type_):
+            return [
+                constant_term(m, json.dumps(m.value, ensure_ascii=False), type_, m.value)
+                for m in type_.members()
+            ]
         name = self._scope.class_name(type_.cls)
         if name is None:
             return []
@@ -176,8 +207,8 @@ class Terms:
         return [constant_term(n, str(n), type_, str(n).replace("-", "minus_")) for n in inside]
 
     def _records(self, type_: RecordType) -> Iterator[Term]:
-        name = self._scope.class_name(type_.cls)
-        if name is None:
+        name, cls = self._scope.class_name(type_.cls), python_class(type_.cls)
+        if name is None or not (cls is type_.cls or _takes_its_fields(cls, type_)):
             return
         choices = self._combinations([part for _, part in type_.fields])
         for fields in choices:
@@ -200,6 +231,15 @@ class Terms:
         for terms in values:
             total *= len(terms)
         return list(product(*values)) if total <= MAX_VALUES else []
+
+
+def _takes_its_fields(cls: type[Any], type_: RecordType) -> bool:
+    """True if a plain class has hashable instances, and a constructor whose arguments are its fields in order."""
+    parameters = signature(cls).parameters.values()
+    positional = [
+        parameter.name for parameter in parameters if parameter.kind is parameter.POSITIONAL_OR_KEYWORD
+    ]
+    return not is_mutable(type_) and positional == [name for name, _ in type_.fields]
 
 
 def _has_same_range(left: FiniteType, right: FiniteType) -> bool:

@@ -303,6 +303,20 @@ class SymbolicModel:
         """Return the Python values of a step's parameters under an assignment."""
         return tuple(self.decode(assignment, choice.type, value) for choice, value in step.choices)
 
+    def may_be_stuck(self, name: str, *states: Any) -> bool:
+        """True if the property `name` can be stuck in these concrete states.
+
+        For any other name, the question is about the actions and the `final` predicates.
+        """
+        if any(self.program.state.fault(state) is not None for state in states):
+            return True  # a state outside its bounds has no exact encoding
+        values = [lift(self.program.state, state) for state in states]
+        named = [predicate for predicate in self.program.properties if predicate.name == name]
+        stuck = [self.encode(predicate, *values).stuck for predicate in named or self.program.final]
+        if not named:
+            stuck += [step.stuck for step in self.steps(values[0])]
+        return self.circuit.any(stuck) != FALSE
+
     def is_true(self, assignment: Mapping[int, bool], lit: Lit) -> bool:
         """Evaluate a literal under an assignment."""
         return holds(self.circuit.evaluate(assignment, [lit]), lit)

@@ -14,6 +14,9 @@ from checker.display.show import call, show
 from checker.explore.exploration import Move
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Action, Declaration, Property
+from checker.frontend.process_view import ProcessView
+from checker.lang import source
+from checker.lang.wrappers import as_written
 from checker.result.why.walker import Reason, walk
 
 P = ParamSpec("P")
@@ -43,8 +46,24 @@ def omit_on_timeout(explain: Callable[P, list[str]]) -> Callable[P, list[str]]:
 @omit_on_timeout
 def explain_false(declaration: Declaration, prop: Property, behaviour: Sequence[Move]) -> list[str]:
     """Explain why an invariant is false in the last state of a behaviour."""
-    outcome = walk(prop.function, (declaration.model, behaviour[-1].state))
-    lines = format_reason(outcome.reason) if outcome and outcome.reason else ["it returned False."]
+    view, last = ProcessView(declaration), behaviour[-1]
+    function, state, lines = prop.function, last.state, []
+    if view.lowering is not None and source.is_generated(as_written(function).__code__.co_filename):
+        if hasattr(view.lowering.original, prop.name):  # an @at_end property
+            function, state = getattr(view.lowering.original, prop.name), declaration.thaw(state)
+            lines.append("all processes have ended")
+        else:
+            lines += view.list_failures(
+                state, None if last.action is None else declaration.actions[last.action].name
+            )
+    outcome = walk(function, (declaration.model, state))
+    lines += (
+        format_reason(outcome.reason)
+        if outcome and outcome.reason
+        else []
+        if lines
+        else ["it returned False."]
+    )
     if len(behaviour) > 1:
         lines.append(f"true until step {len(behaviour) - 1}, {_format_step(declaration, behaviour[-1])}")
     else:
@@ -72,7 +91,11 @@ def explain_step(declaration: Declaration, prop: Property, behaviour: Sequence[M
 def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
     """Explain a deadlock by showing, for each action, the guard that disables it."""
     lines = ["no action is enabled here for any arguments, and the state is not declared @final:"]
-    for action in declaration.actions:
+    view = ProcessView(declaration)
+    if view.instances:
+        lines = ["no process can continue, and no action is enabled:"]
+        lines += [f"  {line}" for line in view.whereabouts(state)]
+    for action in (action for action in declaration.actions if action.name not in view.steps):
         if any(not parameter.over_type for parameter in action.parameters):
             lines.append(f"  {action.name}: a parameter has no possible value, or its guard is false")
             continue
@@ -81,6 +104,8 @@ def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
         prefix = "" if not arguments else "for instance "
         lines.append(f"  {prefix}{_format_call(action, arguments)}: {guard[0]}")
         lines += [f"    {line}" for line in guard[1:]]
+    if view.instances:
+        lines.append("if a process may wait forever, say so: @process(daemon=True)")
     lines.append("if the protocol may end here, say so: @final def done(self, s: ...) -> bool")
     return lines
 
@@ -97,9 +122,14 @@ def diagnose_disabled(
     declaration: Declaration, action: Action, state: Any, arguments: tuple[Any, ...]
 ) -> Disabled:
     """Find the guard that disables an action for these arguments."""
+    view = ProcessView(declaration)
+    if action.name in view.steps:
+        return Disabled(
+            tuple(view.whereabouts(state, [view.instance_of(view.steps[action.name], arguments)]))
+        )
     try:
         outcome = walk(action.function, (declaration.model, state, *arguments))
-        if outcome is not None and not outcome.returned:
+        if outcome is not None and not outcome.returned and not declaration.plain:
             return Disabled(("not enabled: it ends without returning anything; is a `return` missing?",))
         if outcome is not None and outcome.value is not None:
             return Disabled(("a fault action, which the model's bounds rule out in this state",))
@@ -171,10 +201,12 @@ def _format_step(declaration: Declaration, move: Move) -> str:
     """Format a step as the sequence chart labels it, or else as a call of its action."""
     assert move.action is not None
     action = declaration.actions[move.action]
+    if action.name in (view := ProcessView(declaration)).steps:
+        return view.describe(action.name, move.arguments)
     arguments = dict(zip((parameter.name for parameter in action.parameters), move.arguments, strict=True))
     try:
-        lanes = declaration.model.lanes(move.state)
-        event = draw_event(declaration.model, action.name, arguments, move.state) if lanes else None
+        lanes = declaration.drawing.lanes(move.state)
+        event = draw_event(declaration.drawing, action.name, arguments, move.state) if lanes else None
     except (Exception, OutOfBudget):  # the code that draws the trace reports errors in the model's hints
         event = None
     if event is None:

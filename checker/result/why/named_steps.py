@@ -16,7 +16,7 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Arguments, State, System
 from checker.frontend.declarations import Action, Declaration
 from checker.lang.errors import nearest
-from checker.result.codec import decode
+from checker.result.codec import decode_recorded
 from checker.result.why.explain import Disabled, diagnose_disabled
 
 MAX_AVAILABLE = 12
@@ -55,7 +55,7 @@ def decode_arguments(action: Action, data: Mapping[str, Any], prefix: str = "") 
             f"take `{action.name}`", [f"its parameters are: {expected}; the trace gives: {actual}"]
         )
     return tuple(
-        decode(data[parameter.name], parameter.type, prefix + parameter.name)
+        decode_recorded(data[parameter.name], parameter.type, prefix + parameter.name)
         for parameter in action.parameters
     )
 
@@ -84,6 +84,10 @@ def explain_refused(
     `matches` takes the position of a parameter and a value. A log may specify only some of the arguments.
     """
     action = system.declaration.actions[index]
+    if (step := system.processes.steps.get(action.name)) is not None:
+        own = [one for one in system.processes.instances if one.process == step.process]
+        own = [one for one in own if all(matches(0, me) for me in one.identity)]
+        return Disabled(tuple(system.processes.whereabouts(state, own)) if own else ("no such process",))
     candidates = system.available(index, state)
     for position, parameter in enumerate(action.parameters):
         candidates = [arguments for arguments in candidates if matches(position, arguments[position])]

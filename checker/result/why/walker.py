@@ -18,8 +18,9 @@ from typing import Any
 from attrs import field, frozen
 
 from checker.lang import source
-from checker.lang.introspection import signature
+from checker.lang.introspection import is_record_class, signature
 from checker.lang.values import order
+from checker.lang.wrappers import as_written, call_as_written
 
 MAX_CALL_DEPTH = 6
 """Maximum depth to which calls of other predicates are followed."""
@@ -86,8 +87,9 @@ class Walk:
 
 def walk(function: Callable[..., Any], arguments: tuple[Any, ...], depth: int = 0) -> Walk | None:
     """Interpret a call of `function`; return None if its source is unavailable or cannot be interpreted."""
+    function, arguments = call_as_written(function, arguments)
     definition = source.function_node(function)
-    if definition is None:
+    if definition is None or source.is_generated(function.__code__.co_filename):
         return None
     node = definition[1]
     try:
@@ -385,7 +387,7 @@ def _is_empty(node: ast.expr) -> bool:
 
 
 def _is_short(value: Any) -> bool:
-    return not hasattr(value, "__attrs_attrs__")
+    return not is_record_class(type(value))
 
 
 def call_without_guards(function: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
@@ -395,7 +397,7 @@ def call_without_guards(function: Callable[..., Any], arguments: tuple[Any, ...]
     step that was probably intended.
     """
     definition = source.function_node(function)
-    if definition is None:
+    if definition is None or as_written(function) is not function:  # the result would not be frozen
         return None
     try:
         bound = signature(function).bind(*arguments)

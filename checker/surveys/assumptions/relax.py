@@ -3,7 +3,7 @@
 Three kinds of assumption are detected automatically:
 
 - constant: a constant marked `Relaxed` that does not already have its relaxed value
-- fairness: an action's fairness, part of a `@fairness` method, or a premise of a temporal property; each
+- fairness: the fairness of an action or process, part of a `@fairness` method, or a premise of a temporal property; each
   method that returns one of these is a separate assumption, named after the method
 - durable: a field of a node's state that survives a crash
 
@@ -24,6 +24,7 @@ from attrs import evolve, frozen
 
 from checker.frontend.constants import with_shared_constants
 from checker.frontend.declarations import Action, Constant, Declaration, Fairness, declare
+from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import records
 from checker.lang.errors import CallError, SpecError, suggestion
@@ -157,7 +158,14 @@ def _fairness_of_methods(declaration: Declaration) -> Iterator[Assumption]:
     together form one.
     """
     helpers = _helpers(declaration.model)
+    lowering = lowering_of(declaration.model)
     for method in declaration.fairness:
+        if lowering is not None and not hasattr(lowering.original, method.name):
+            process = method.name.rpartition("_is_fair")[0]
+            others = tuple(other for other in declaration.fairness if other is not method)
+            description = f"no fairness of the process {process}"
+            yield Assumption("fairness", process, description, evolve(declaration, fairness=others))
+            continue
         used = [name for name in helpers if _uses(declaration, method, name)]
         for name in used:
             yield _drop_helper(declaration, name)

@@ -12,12 +12,14 @@ from typing import Any, cast, get_origin
 
 import attrs
 
+from checker.frontend.constants import constant_fault
 from checker.frontend.declarations import Declaration, Refinement, constant_types, declare, describe
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_constant
 from checker.lang.errors import SpecError, suggestion
 from checker.lang.hints import Place, function_hints, sort_sizes
 from checker.lang.model import Model, constants_of
+from checker.lang.plain import python_class
 from checker.lang.records import is_frozen
 
 
@@ -81,7 +83,7 @@ def _constants(declaration: Declaration, refinement: Refinement) -> dict[str, An
 def _check_constant_types(refinement: Refinement, constants: dict[str, Any]) -> None:
     types = constant_types(refinement.abstract, constants)
     for name, value in constants.items():
-        fault = types[name].fault(value)
+        fault = constant_fault(types[name], value)
         if fault is None:
             continue
         raise SpecError(
@@ -112,7 +114,7 @@ def _check_sort_sizes(declaration: Declaration, refinement: Refinement, constant
 def _check_return_type(declaration: Declaration, refinement: Refinement, abstract: Declaration) -> None:
     """Check that the mapping's return annotation is the state type of the abstract model."""
     hint = function_hints(refinement.function).get("return")
-    if (get_origin(hint) or hint) is abstract.state.cls:
+    if (get_origin(hint) or hint) is python_class(abstract.state.cls):
         return
     annotation = "nothing" if hint is None else f"`{getattr(hint, '__name__', hint)}`"
     state = abstract.state.cls.__name__

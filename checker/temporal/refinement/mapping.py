@@ -12,9 +12,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from attrs import evolve
+
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Arguments, Predicate, State
 from checker.frontend.declarations import Declaration, Refinement
+from checker.lang.freezing import Misfit
+from checker.lang.plain import python_class
 from checker.temporal.refinement import errors
 
 MAX_IMAGES = 100_000
@@ -41,6 +45,7 @@ class Mapping:
         self.name = refinement.name
         self._images: dict[State, State] = {}
         self._runs = 0
+        self._function = self._frozen_mapping()
         self._successors: dict[State, frozenset[State]] = {}
         self._remembered = 0
         self._initial: frozenset[State] | None = None
@@ -74,8 +79,25 @@ class Mapping:
             abstract = self._images[state] = self._compute_image(state)
         return abstract
 
+    def _frozen_mapping(self) -> Callable[..., Any]:
+        """Return the mapping as a function from frozen states to frozen states."""
+        function, adapter = self.refinement.function, self.declaration.adapter
+
+        def finish(image: Any, state: State) -> State:
+            if not self.abstract.plain or type(image) is not python_class(self.abstract.state.cls):
+                return image
+            try:
+                return self.abstract.freeze(image)
+            except Misfit as misfit:
+                fault = evolve(misfit.fault, path=misfit.fault.path.lstrip("."))
+                raise errors.outside(self.declaration, self.refinement, self.abstract, fault, state) from None
+
+        if adapter is not None and adapter.plain:
+            return adapter.reader(function, [self.declaration.state], finish)
+        return lambda model, state: finish(function(model, state), state)
+
     def _compute_image(self, state: State) -> State:
-        function, model = self.refinement.function, self.declaration.model
+        function, model = self._function, self.declaration.model
         self._runs += 1
         try:
             value = function(model, state)

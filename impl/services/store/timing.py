@@ -62,9 +62,10 @@ def is_better_candidate(step: Step, node: Node, leader: NodeId | None) -> bool:
 
 
 def heartbeats(server: StoreState, sent: int) -> list[Input]:
-    """Return a timeout that makes the leader send its new entries now, or an empty list.
+    """Return the inputs that fire the leader's heartbeat timer early, so that new entries are replicated at once.
 
-    `sent` is the last index already sent. New entries wait until that index is committed.
+    `sent` is the index of the last entry that was sent. The result is empty unless this server is the leader,
+    has later entries, and has committed that index; entries that arrive in the meantime go out as one batch.
     """
     should_send = server.role is Role.LEADER and len(server.log) > sent <= server.commit_index
     return [Input("", Timeout(Timer.HEARTBEAT))] if should_send else []

@@ -56,8 +56,8 @@ def test_the_remedy_fits_the_line(tmp_path: Path, line: str, instead: str) -> No
 
 
 def test_a_property_without_return_is_told_so(tmp_path: Path) -> None:
-    """As one that asserts in place of answering."""
-    text = counter("@always\ndef low(self, s: State) -> bool:\n    assert s.x < 9")
+    """As one that returns on only some paths."""
+    text = counter("@always\ndef low(self, s: State) -> bool:\n    if s.x > 9:\n        return False")
     assert told(tmp_path, text).startswith("Return the condition, on every path through the function")
 
 

@@ -11,7 +11,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from checker.frontend.type_parts import all_parts
+from checker.lang.type_parts import all_parts
 from checker.lang.types import BagType, FiniteType, IntType, MapType, SeqType, SetType, UnionType
 from checker.lang.values import Bag
 from checker.native.layout.canonical import canonical_key, canonical_options, option_index

@@ -12,9 +12,9 @@ from hypothesis import strategies as st
 
 from checker.explore.bounds import general_path
 from checker.frontend.declarations import declare
-from checker.frontend.type_parts import all_parts
 from checker.lang.errors import SpecError
 from checker.lang.model import Model
+from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     BagType,
     FiniteType,

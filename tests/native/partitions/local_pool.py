@@ -16,21 +16,21 @@ class LocalPool:
 
     @property
     def ready(self) -> bool:
-        """See `WorkerPool`."""
+        """Always true, because the workers run in this process."""
         return True
 
     def call(self, method: str, arguments: Sequence[tuple[Any, ...]], **options: Any) -> list[Any]:
-        """See `WorkerPool`."""
+        """Call a method on each worker in turn, with its own arguments."""
         return [
             getattr(worker, method)(*given, **options)
             for worker, given in zip(self._workers, arguments, strict=True)
         ]
 
     def batches(self) -> list[list[Any]]:
-        """See `WorkerPool`."""
+        """Return the batches of successors that are addressed to each worker."""
         found = [worker.collect() for worker in self._workers]
         return [list(column) for column in zip(*found, strict=True)]
 
     def close(self) -> None:
-        """See `WorkerPool`."""
+        """Drop the workers."""
         self._workers = []

@@ -171,7 +171,10 @@ def _projection_rule(name: str) -> Rule:
 
 
 def _operand_rule(name: str) -> Rule:
-    """Build a bounds rule that checks one operand, `name`, against the bounds of the node's own type."""
+    """Build the bounds rule for a node that converts or slices its operand `name`.
+
+    The result is in bounds if that operand fits the result's type.
+    """
     return lambda analysis, node, facts: analysis.fits_type(getattr(node, name), node.type, facts)
 
 

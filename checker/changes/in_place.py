@@ -1,0 +1,147 @@
+"""Mutates code that a subclass of the model cannot override: coroutines, and the methods of mutable state classes.
+
+While such a mutant is checked, the user's function runs the mutated code. So the lowering, the compiler and the
+replay of the real coroutines all see the same change. The mutated source keeps its line numbers.
+"""
+
+from __future__ import annotations
+
+import ast
+import gc
+import inspect
+import itertools
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from types import CodeType, FunctionType
+from typing import Any, get_args, get_origin
+
+from checker.changes.operators import Position
+from checker.frontend.bytecode import names_in, nested_code
+from checker.frontend.classes import methods_in, unwrap, user_classes
+from checker.frontend.lowering.assembly import lower
+from checker.frontend.lowering.lowered import Lowering, lowering_of
+from checker.frontend.marks import marked_methods
+from checker.frontend.owners import is_user_function
+from checker.frontend.per_class import once_per_class
+from checker.frontend.references import free_paths, lookup, member
+from checker.lang import source
+from checker.lang.errors import Location
+from checker.lang.hints import all_type_arguments, field_hints
+from checker.lang.introspection import is_plain_class, is_record_class
+
+READY_MADE = "specs.services"
+"""The package of the library's services. They model the environment, and are not mutated."""
+
+_serial = itertools.count(1)
+
+
+@once_per_class
+def _state_classes(cls: type[Any]) -> list[type[Any]]:
+    """Return the classes that the annotations of a model's state mention, directly or not."""
+    hints, classes = list(all_type_arguments(cls).values()), []
+    for hint in hints:
+        hints += get_args(hint)
+        origin = get_origin(hint) or hint
+        if isinstance(origin, type) and origin not in classes:
+            classes.append(origin)
+            hints += field_hints(origin).values() if is_record_class(origin) and user_classes(origin) else ()
+    return classes
+
+
+def is_imperative(cls: type[Any]) -> bool:
+    """True if the steps of a model can change its state in place."""
+    return any(one in (list, set, dict) or _is_plain(one) for one in _state_classes(cls))
+
+
+def _is_plain(cls: type[Any]) -> bool:
+    return is_plain_class(cls) and bool(user_classes(cls))
+
+
+def lowering_for(cls: type[Any]) -> Lowering | None:
+    """Return the lowering of the user's class, or None if it has no processes."""
+    has_processes = any(role.kind == "process" for _, role in marked_methods(cls).values())
+    return lowering_of(lower(cls)) if has_processes else None
+
+
+def patchable(
+    cls: type[Any], steps: Sequence[FunctionType], checks: Sequence[FunctionType]
+) -> list[FunctionType]:
+    """Return the functions that processes inline, and the methods of plain classes that `steps` may call.
+
+    Whatever `checks` may call is left out, because a mutant must not change what is checked.
+    """
+    lowering = lowering_for(cls)
+    inlined = _functions_with(lowering.inlined) if lowering else []
+    owners = [owner for one in _state_classes(cls) if _is_plain(one) for owner in user_classes(one)]
+    methods = [function for owner in owners for function in methods_in(owner).values()]
+    called = _reached([*steps, *inlined], methods).intersection(methods)
+    observed = _reached(checks, [method for method in methods if not inspect.iscoroutinefunction(method)])
+    functions = {
+        function.__code__: function
+        for function in {*inlined, *called} - observed
+        if is_user_function(function)
+        and not f"{function.__globals__['__name__']}.".startswith(f"{READY_MADE}.")
+    }
+    return sorted(functions.values(), key=lambda one: (one.__code__.co_filename, one.__code__.co_firstlineno))
+
+
+def _functions_with(codes: Iterable[CodeType]) -> list[FunctionType]:
+    """Return the functions that run these code objects. The wrappers that one decorator makes share theirs."""
+    return [holder for holder in gc.get_referrers(*codes) if isinstance(holder, FunctionType)]
+
+
+def _reached(roots: Iterable[FunctionType], methods: Sequence[FunctionType]) -> set[FunctionType]:
+    """Return the user's functions that `roots` may call. A method counts as called if its name is mentioned."""
+    reached = list(roots)
+    for function in reached:
+        names = names_in(function.__code__)
+        callees: list[FunctionType | None] = [method for method in methods if method.__name__ in names]
+        for name, *path in free_paths(function):
+            values = itertools.accumulate(path, member, initial=lookup(function, name))
+            callees += map(unwrap, values)
+        reached += {callee for callee in callees if callee and is_user_function(callee)}.difference(reached)
+    return set(reached)
+
+
+def mutated_code(code: CodeType, place: Position, instead: str) -> tuple[CodeType, str] | None:
+    """Compile a function with `instead` at a position of its file. Return its code and the file's new text.
+
+    Return None if the result cannot replace `code`.
+    """
+    kind, first, start, last, end = place
+    assert last is not None
+    lines = [line.encode() for line in source.module_text(code.co_filename).split("\n")]
+    padding = "\n" * (last - first)
+    text = f"({instead}{padding})" if issubclass(kind, ast.expr) else instead + padding
+    lines[first - 1 : last] = [lines[first - 1][:start] + text.encode() + lines[last - 1][end:]]
+    text = b"\n".join(lines).decode()
+    try:
+        module = compile(text, f"<mutant {next(_serial)}>", "exec", dont_inherit=True)
+    except SyntaxError:  # quotes inside an f-string, before Python 3.12
+        return None
+    key = code.co_qualname, code.co_firstlineno, code.co_freevars
+    matches = (
+        one for one in nested_code(module) if (one.co_qualname, one.co_firstlineno, one.co_freevars) == key
+    )
+    return next(((one, text) for one in matches), None)
+
+
+@contextmanager
+def patched(cls: type[Any], function: FunctionType, place: Position, instead: str) -> Iterator[type[Any]]:
+    """Temporarily mutate a function. Yield a new subclass of the model, for which nothing is cached yet."""
+    original = function.__code__
+    compiled = mutated_code(original, place, instead)
+    assert compiled is not None
+    code, text = compiled
+    origins = [Location(original.co_filename, line + 1) for line in range(text.count("\n") + 1)]
+    source.register_generated(code.co_filename, text, origins)
+    functions = _functions_with([original])
+    try:
+        for one in functions:
+            one.__code__ = code
+        yield type(
+            cls.__name__, (cls,), {"__module__": cls.__module__, "__doc__": cls.__doc__, "__slots__": ()}
+        )
+    finally:
+        for one in functions:
+            one.__code__ = original

@@ -1,0 +1,91 @@
+"""Compares the steps of two versions with plain types or processes, by their effect on the shared state."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+
+import attrs
+
+from checker.changes.counterparts import field_names_in
+from checker.changes.footprint import footprint
+from checker.changes.one_sided_steps import list_changes
+from checker.changes.same_property import method_name, properties_of
+from checker.changes.written import as_written, role_in
+from checker.checking.drawn_trace import trace_of
+from checker.explore.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
+from checker.frontend.declarations import Declaration
+from checker.lang.errors import SpecError
+from checker.result.difference import OneSided
+
+MAX_STATES = 10_000
+"""Maximum number of states of each version to expand. Only the Python engine can compare them."""
+
+
+class SharedSteps:
+    """Finds histories of the shared state that only one version has. It ignores fields that only one has."""
+
+    def __init__(self, old: Declaration, new: Declaration, stopped: Callable[[], bool]) -> None:
+        self.old, self.new = Graph(old, MAX_STATES, stopped), Graph(new, MAX_STATES, stopped)
+        self.fields = [name for name in shared_fields(new) if name in shared_fields(old)]
+        self.common = field_names_in(old.state) & field_names_in(new.state)
+
+    def compare(self) -> tuple[OneSided | None, OneSided | None, str | None]:
+        """Return the first new-only step, the first old-only step, and a message if the comparison is incomplete."""
+        if not self.fields:
+            return None, None, "behaviours were not compared: the states have no field in common"
+        view = view_of(self.fields, lambda names: [name for name in names if name in self.common])
+        sides: list[OneSided | None] = [None, None]
+        caveat = None
+        for index, (own, other, title) in enumerate(
+            [(self.new, self.old, "old"), (self.old, self.new, "new")]
+        ):
+            try:
+                moves = unmatched_behaviour(own, other, view)
+            except TooLarge:
+                caveat = (
+                    f"not all behaviours were compared: the limit is {MAX_STATES:,} states, or the timeout"
+                )
+                continue
+            except SpecError as error:
+                caveat = f"not all behaviours were compared: {error.problem.what}"
+                continue
+            if moves is None:
+                continue
+            why = [f"the {title} version cannot start in this state"]
+            if len(moves) > 1:
+                before, after = moves[-2].state, moves[-1].state
+                shared = attrs.evolve(before, **{name: getattr(after, name) for name in self.fields})
+                heading = (
+                    f"after the same changes to the shared state, the {title} version cannot make this one:"
+                )
+                why = [heading, *list_changes(before, shared)]
+            sides[index] = OneSided(trace_of(own.declaration, moves, "behaviour"), tuple(why))
+        return sides[0], sides[1], caveat
+
+    def observers(self, names: Sequence[str]) -> tuple[str, ...]:
+        """Return the properties in `names` that read fields whose histories differ between the versions.
+
+        A property that is evaluated only at the end does not see a history, and is never returned.
+        """
+        new = self.new.declaration
+        methods = {name: method_name(properties_of(new)[name]) for name in names}
+        return tuple(
+            name
+            for name, method in methods.items()
+            if role_in(new, method) not in (None, "at_end")
+            and self._differ_in(footprint(as_written(new), method).attributes & self.common)
+        )
+
+    def _differ_in(self, reads: set[str]) -> bool:
+        def select(names: list[str]) -> list[str]:
+            return [name for name in names if name in reads] or [
+                name for name in names if name in self.common
+            ]
+
+        view = view_of([name for name in self.fields if name in reads], select)
+        for own, other in (self.new, self.old), (self.old, self.new):
+            with suppress(TooLarge, SpecError):
+                if unmatched_behaviour(own, other, view):
+                    return True
+        return False

@@ -1,0 +1,75 @@
+"""Describes a model with processes as its author wrote it. Versions are compared in these terms, because the
+generated actions and frames change with every `await`.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections import Counter
+from typing import Any
+
+from attrs import evolve
+
+from checker.changes.counterparts import classes_in
+from checker.changes.in_place import lowering_for
+from checker.frontend.declarations import Declaration
+from checker.frontend.lowering.lowered import lowering_of
+from checker.frontend.marks import marked_methods
+from checker.lang import source
+from checker.lang.model import Role, constants_of
+from checker.lang.plain import python_class
+
+
+def as_written(declaration: Declaration) -> Declaration:
+    """Return a declaration with the user's model, and without generated actions, fairness and final states.
+
+    It serves to read the source, and cannot be searched.
+    """
+    lowering = lowering_of(declaration.model)
+    if lowering is None:
+        return declaration
+    own = marked_methods(lowering.original)
+    groups: dict[str, Any] = {
+        group: tuple(item for item in getattr(declaration, group) if item.name in own)
+        for group in ("actions", "fairness", "final")
+    }
+    return evolve(declaration, model=lowering.original(**constants_of(declaration.model)), **groups)
+
+
+def written_class(declaration: Declaration) -> type[Any]:
+    """Return the user's class of a declared model."""
+    lowering = lowering_of(declaration.model)
+    return type(declaration.model) if lowering is None else lowering.original
+
+
+def python_classes(declaration: Declaration) -> list[type[Any]]:
+    """Return the user's classes that occur in the state."""
+    classes = [python_class(cls) for cls in classes_in(declaration.state)]
+    written = (next(base for base in cls.__mro__ if not _is_generated(base)) for cls in classes)
+    return [cls for cls in written if cls is not object]
+
+
+def _is_generated(cls: type[Any]) -> bool:
+    return source.is_generated(getattr(sys.modules.get(cls.__module__), "__file__", None) or "")
+
+
+def role_in(declaration: Declaration, name: str) -> str | None:
+    """Return the kind of the decorator on one of the user's methods; None for a generated method."""
+    marked = marked_methods(written_class(declaration))
+    return marked[name][1].kind if name in marked else None
+
+
+def process_roles(declaration: Declaration) -> dict[str, Role]:
+    """Return the options of each process, by name."""
+    marked = marked_methods(written_class(declaration))
+    return {name: role for name, (_, role) in marked.items() if role.kind == "process"}
+
+
+def assertions(declaration: Declaration) -> Counter[str]:
+    """Return the conditions that the processes assert."""
+    lowering = lowering_for(written_class(declaration))
+    nodes = filter(None, map(source.code_node, lowering.inlined if lowering else ()))
+    return Counter(
+        ast.dump(inner.test) for node in nodes for inner in ast.walk(node) if isinstance(inner, ast.Assert)
+    )

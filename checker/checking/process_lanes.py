@@ -1,0 +1,118 @@
+"""Lays out the trace of a model with processes: a lane for each instance, each service, and the ordinary actions."""
+
+from __future__ import annotations
+
+import linecache
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import attrs
+from attrs import evolve
+
+from checker.display.show import call, show
+from checker.explore.exploration import Move
+from checker.explore.twin.records import ReplayedCall, ReplayedStep
+from checker.explore.twin.replay import replay_trace
+from checker.frontend.declarations import Declaration
+from checker.frontend.lowering.lowered import Outcome, ProcessStep
+from checker.frontend.process_view import FAULTS, ProcessView, details_of, format_locals, format_place
+from checker.lang.plain import python_class
+from checker.lang.processes import Service
+from checker.lang.values import Map
+from checker.result.trace import Event, Lane, Step, Trace
+
+Path = tuple[Any, ...]
+"""The field names and keys that lead from the state to a service."""
+
+
+ACTIONS = Lane("actions")
+
+
+def add_process_lanes(
+    declaration: Declaration, view: ProcessView, behaviour: Sequence[Move], trace: Trace
+) -> Trace:
+    """Give a trace its lanes, and each step its label and notes."""
+    services = dict(pair for step in trace.steps for pair in _find_services(step.visible, (), ""))
+    steps = []
+    for step, replayed in zip(trace.steps, replay_trace(declaration, behaviour), strict=True):
+        step = evolve(step, lanes=())  # the model's own summaries belong to other lanes
+        if step.action in view.steps:
+            steps.append(_narrate(view, step, replayed, services))
+        else:
+            label = " ".join([step.action or "", *(show(value) for _, value in step.arguments)])
+            steps.append(evolve(step, event=Event(ACTIONS, label)) if step.action else step)
+    has_actions = any(action.name not in view.steps for action in declaration.actions)
+    lanes = (*(Lane(one.name) for one in view.instances), *services.values(), *[ACTIONS] * has_actions)
+    return evolve(trace, steps=tuple(steps), lanes=lanes, has_processes=True)
+
+
+def _find_services(value: Any, path: Path, name: str) -> Iterator[tuple[Path, Lane]]:
+    if issubclass(python_class(type(value)), Service):
+        yield path, Lane(name or "state")
+    if attrs.has(type(value)):
+        for field in attrs.fields(type(value)):
+            inner = f"{name}.{field.name}" if name else field.name
+            yield from _find_services(getattr(value, field.name), (*path, field.name), inner)
+    elif isinstance(value, Map | tuple):
+        for key, item in value.items() if isinstance(value, Map) else enumerate(value):
+            yield from _find_services(item, (*path, show(key)), f"{name}[{show(key)}]")
+
+
+def _service_of(replayed: ReplayedCall, services: dict[Path, Lane]) -> Lane | None:
+    """Return the lane of a call. Keys are compared as text, because the replay's are not frozen."""
+    for path, lane in services.items():
+        keys = zip(path, replayed.service, strict=False)
+        if len(path) == len(replayed.service) and all(ours in (key, show(key)) for ours, key in keys):
+            return lane
+    return None
+
+
+def _narrate(
+    view: ProcessView, step: Step, replayed: ReplayedStep | None, services: dict[Path, Lane]
+) -> Step:
+    """Describe a step of a process. Without a replay, there are no arguments and results of calls to show."""
+    taken, arguments = view.steps[step.action or ""], [value for _, value in step.arguments]
+    instance, start = view.instance_of(taken, arguments), taken.start
+    made = replayed.call if replayed else None
+    own, service = Lane(instance.name), _service_of(made, services) if made else None
+    parts = [_format_call(taken, made, service) if made else _format_wait(taken), FAULTS.get(taken.outcome)]
+    label = ", ".join(filter(None, [*parts, *details_of(taken, arguments)]))
+    if service is None or start is None or taken.outcome in (Outcome.LOST, Outcome.EXPIRES):
+        event = Event(own, label)
+    else:
+        event = Event(own, label, service) if start.kind == "reply" else Event(service, label, own)
+    line = start and f"{format_place(start.at)}  {linecache.getline(start.at.file, start.at.line).strip()}"
+    frame = instance.read(step.state, taken.process.field)
+    end, values = view.awaits.get(type(frame)), tuple(view.locals_of(frame))
+    if replayed is not None and replayed.end is not None:
+        end, values = replayed.end, replayed.locals
+    if taken.outcome in (Outcome.LATE, Outcome.DROPPED):
+        after = ""
+    elif start is not None and start.gather is not None and not (replayed and replayed.end):
+        after = "the task ends" if replayed else ""
+    elif end is None:
+        after = f"{instance.name} {view.status(frame, step.action)}"
+    elif end.kind in ("start", "reply"):
+        after = ("restarts" if end.kind == "start" else "awaits the reply") + format_locals(values)
+    else:
+        where = f"`{end.label}`" if end.label else f"line {end.at.line}"
+        is_elsewhere = not end.label and (start is None or start.at.file != end.at.file)
+        after = f"now at {format_place(end.at) if is_elsewhere else where}{format_locals(values)}"
+    return evolve(step, event=event, of_process=True, source=line or "", outcome=after)
+
+
+def _format_call(step: ProcessStep, made: ReplayedCall, service: Lane | None) -> str:
+    text = call(f"{service or 'service'}.{made.method}", made.arguments)
+    if step.start is not None and step.start.kind == "reply":
+        text = f"resumes after {text}"
+    if not made.took_effect or (made.raised is None and made.result is None):
+        return text
+    return f"{text} raises {made.raised}" if made.raised else f"{text} → {show(made.result)}"
+
+
+def _format_wait(step: ProcessStep) -> str:
+    if step.start is None or step.outcome is not Outcome.NORMAL:
+        return ""
+    if step.start.label:
+        return f"leaves `{step.start.label}`"
+    return {"start": "starts", "call": "calls a service"}.get(step.start.kind, "resumes")

@@ -1,0 +1,117 @@
+"""Compiles the result of a function at each `return`, and enforces the rules for the result of an action."""
+
+from __future__ import annotations
+
+import ast
+
+from attrs import frozen
+
+from checker.compiler import build
+from checker.compiler.context import Context
+from checker.compiler.errors import aliasing_error
+from checker.compiler.heap import CONSTANT, DRAFT, SEALED, Place, Ref, Source
+from checker.compiler.ir.nodes import BOOL, Equal, Expr, Literal, Stuck
+from checker.compiler.ir.typing import is_open, is_subtype, options
+from checker.compiler.reads import read_reference
+from checker.compiler.scope import Scope
+from checker.compiler.sharing import reference_to, sources_of
+from checker.lang.types import NOTHING, NoneType
+
+ORIGINAL = "%original"
+"""The hidden variable that holds the state which an action was given."""
+
+
+def compile_return_value(ctx: Context, scope: Scope, node: ast.Return | None) -> Expr:
+    """Compile the value of a `return` statement, or the implicit None at the end of a function."""
+    expression, where = None if node is None else node.value, node or ctx.source.node
+    if expression is None:
+        value: Expr = Literal(None, type=NoneType(), at=ctx.at(node) if node is not None else None)
+    else:
+        value = ctx.expr(expression, scope, ctx.result)
+    if isinstance(ctx.rules, StepRules):
+        return ctx.rules.successor(ctx, scope, value, expression, where)
+    if expression is not None:
+        outside = {"", CONSTANT, SEALED, *scope.heap.borrowed}
+        if scope.heap.partners(sources_of(ctx, expression, scope)) & outside:
+            ctx.shared_results.append(expression)
+        return value if ctx.result is None else ctx.coerce(value, scope, ctx.result, ctx.at(expression))
+    if ctx.result is None:
+        return value
+    if not is_subtype(value.type, ctx.result):
+        type_ = NOTHING if is_open(ctx.result) else ctx.result
+        return Stuck(f"`{ctx.source.title}` ends without a result", type=type_, at=ctx.at(where))
+    return build.coerce(value, ctx.result)
+
+
+@frozen
+class StepRules:
+    """How an action or @initial method produces its successor. `checker.frontend.adapter` defines the rules.
+
+    With `draft`, the successor is the state that the method has changed. With `may_discard`, it can change the
+    state and still return None.
+    """
+
+    initial: bool
+    draft: bool
+    may_discard: bool
+
+    def successor(
+        self, ctx: Context, scope: Scope, value: Expr, node: ast.expr | None, where: ast.AST
+    ) -> Expr:
+        """Build the successor, or None, from the value that is returned."""
+        assert ctx.result is not None
+        at = ctx.at(node or where)
+        if self.draft and isinstance(value.type, NoneType):
+            sources = [Source((), Place(DRAFT), exact=True)] if DRAFT in scope.names else []
+            self._check_exclusive(ctx, scope, sources, where)
+            result = ctx.share(value, "unused", lambda _: self._changed_draft(ctx, scope, where))
+            return build.coerce(result, ctx.result)
+        if node is not None and not isinstance(value.type, NoneType):
+            self._check_exclusive(ctx, scope, sources_of(ctx, node, scope), node)
+            if ctx.unit.pinned and not self.initial and reference_to(ctx, node, scope) != Ref(Place(DRAFT)):
+                raise aliasing_error(
+                    "this returns a new state, but processes hold on to parts of the old one", at
+                )
+        result = ctx.coerce(value, scope, ctx.result, at)
+        may_be_none = any(isinstance(option, NoneType) for option in options(value.type))
+        if self.initial or self.may_discard or not may_be_none or _is_untouched(scope):
+            return result
+        unchanged = Equal(_draft(ctx, scope, where), _original(scope), type=BOOL, at=at)
+        stuck = Stuck("the action changes the state and returns None", type=ctx.result, at=at)
+
+        def check(result: Expr) -> Expr:
+            is_state = (
+                build.FALSE
+                if isinstance(value.type, NoneType)
+                else build.negation(build.equal(result, build.NONE))
+            )
+            return build.conditional(build.disjunction([is_state, unchanged]), result, stuck, at)
+
+        return ctx.share(result, "result", check)
+
+    def _changed_draft(self, ctx: Context, scope: Scope, where: ast.AST) -> Expr:
+        if self.initial:
+            return _draft(ctx, scope, where) if DRAFT in scope.names else _original(scope)
+        if _is_untouched(scope):
+            return build.NONE
+        state = _draft(ctx, scope, where)
+        return build.conditional(Equal(state, _original(scope), type=BOOL), build.NONE, state, ctx.at(where))
+
+    @staticmethod
+    def _check_exclusive(ctx: Context, scope: Scope, sources: list[Source], node: ast.AST) -> None:
+        if ctx.unit.exclusive and "" in scope.heap.partners(sources):
+            raise aliasing_error("after this step, the state may hold one object in two places", ctx.at(node))
+
+
+def _original(scope: Scope) -> Expr:
+    return scope.cell(ORIGINAL)
+
+
+def _is_untouched(scope: Scope) -> bool:
+    return DRAFT not in scope.names or (
+        scope.cell(DRAFT) == _original(scope) and DRAFT not in scope.heap.stale
+    )
+
+
+def _draft(ctx: Context, scope: Scope, node: ast.AST) -> Expr:
+    return read_reference(ctx, Ref(Place(DRAFT)), scope, node)

@@ -1,0 +1,229 @@
+"""Runs real asyncio tasks on an event loop that lets a task continue only when it is told to.
+
+Every task's coroutine is wrapped in a driver, which parks it at each await where the model can end a step. So
+`gather`, `wait_for`, `timeout` and `sleep` are asyncio's own, and nothing is patched.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import inspect
+from collections.abc import Callable, Coroutine, Generator, Iterator
+from contextlib import suppress
+from types import AsyncGeneratorType, CoroutineType, FrameType, GeneratorType
+from types import coroutine as coroutine_from_generator
+from typing import Any
+
+from attrs import define, field
+
+from checker.frontend.lowering.lowered import WaitKind
+
+MAX_CLEANUP_AWAITS = 50
+"""Maximum number of times that a task is cancelled when the loop is closed. Its `finally` blocks may await."""
+
+
+@define(eq=False)
+class Pause:
+    """An await at which a thread is suspended. A `subject` is the call, or the condition, that it waits for."""
+
+    kind: WaitKind
+    subject: Any = None
+    label: str = ""
+
+    def __await__(self) -> Generator[Pause, None, None]:
+        yield self
+
+
+@define(eq=False)
+class Thread:
+    """A process, or one task of a `gather`. It has several `coroutines` while the `wait_for` of Python 3.11 runs.
+
+    It continues when `gate` is resolved, and has none while its `gather` is unfinished. `timers` are its
+    timeouts, outermost first. `error` is the exception that ended it. It `is_cancelling` from the expiry of a
+    timeout until it has left all timeouts.
+    """
+
+    parent: Thread | None = None
+    coroutines: list[Coroutine[Any, Any, Any]] = field(factory=list)
+    pause: Pause | None = None
+    gate: asyncio.Future[None] | None = None
+    timers: list[tuple[asyncio.TimerHandle, Callable[[], object]]] = field(factory=list)
+    children: list[Thread] = field(factory=list)
+    error: BaseException | None = None
+    is_cancelling: bool = False
+
+    def timeouts(self) -> list[tuple[asyncio.TimerHandle, Callable[[], object]]]:
+        """Return the timers that can still fire, innermost first."""
+        self.timers = [timer for timer in self.timers if not timer[0].cancelled()]
+        self.is_cancelling &= bool(self.timers)
+        return self.timers[::-1]
+
+    def frames(self) -> list[FrameType]:
+        """Return the frames of the suspended coroutines, outermost first."""
+        return [frame for coroutine in self.coroutines for frame in _frames(coroutine)]
+
+
+def _frames(awaited: Any) -> Iterator[FrameType]:
+    while awaited is not None:
+        if isinstance(awaited, CoroutineType):
+            frame, awaited = awaited.cr_frame, awaited.cr_await
+        elif isinstance(awaited, AsyncGeneratorType):
+            frame, awaited = awaited.ag_frame, awaited.ag_await
+        elif isinstance(awaited, GeneratorType):
+            return
+        else:  # the result of `asend` or `athrow` has no attribute for its generator
+            parts = gc.get_referents(awaited)
+            frame, awaited = None, next((p for p in parts if isinstance(p, AsyncGeneratorType)), None)
+        if frame is not None:
+            yield frame
+
+
+class ControlledLoop(asyncio.SelectorEventLoop):
+    """An event loop without a clock. `mover` is the thread whose step is being taken, and `errors` have ended tasks."""
+
+    def __init__(self) -> None:
+        self.errors: list[Exception] = []
+        self._is_busy = False
+        self._current = self.mover = Thread()
+        self._tasks: list[asyncio.Task[Any]] = []
+        super().__init__()
+        self.set_exception_handler(lambda loop, context: None)
+
+    # -- the interface of an event loop --
+
+    def call_soon(self, *arguments: Any, **keywords: Any) -> asyncio.Handle:  # type: ignore[override]
+        """Schedule a callback, and note that `settle` has more to do."""
+        self._is_busy = True
+        return super().call_soon(*arguments, **keywords)
+
+    def call_at(  # type: ignore[override]
+        self, when: float, callback: Any, *arguments: Any, context: Any = None
+    ) -> asyncio.TimerHandle:
+        """Give the running thread a timer, which only `expire` fires."""
+        handle = asyncio.TimerHandle(when, callback, arguments, self, context)
+        self._current.timers.append((handle, lambda: callback(*arguments)))
+        return handle
+
+    def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
+        """Start a task of the running thread's `gather`, or the task in which its `wait_for` runs an awaitable."""
+        callers = (frame.f_code for frame in _callers())
+        if next(filter({asyncio.gather.__code__, asyncio.wait_for.__code__}.__contains__, callers), None) is (
+            asyncio.wait_for.__code__
+        ):
+            return self.start(self._current, coro)
+        self._current.children.append(child := Thread(self._current))
+        return self.start(child, coro)
+
+    # -- control --
+
+    def start(self, thread: Thread, coroutine: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
+        """Run a coroutine as part of a thread. A new thread is parked before its first statement."""
+        thread.coroutines.append(coroutine)
+        self._tasks.append(super().create_task(self._drive(thread, coroutine)))
+        return self._tasks[-1]
+
+    def settle(self) -> None:
+        """Run until every task is suspended."""
+        while self._is_busy:
+            self._is_busy = False
+            self.stop()  # `run_forever` then makes one iteration
+            self.run_forever()
+
+    def resume(self, thread: Thread, error: BaseException | None = None) -> None:
+        """Let a parked thread run to its next await. With an `error`, its await raises that."""
+        assert thread.gate is not None
+        self.mover = thread
+        thread.gate.set_result(None) if error is None else thread.gate.set_exception(error)
+        self.settle()
+
+    def expire(self, thread: Thread, number: int) -> None:
+        """Fire one of a thread's timeouts, counting outwards from 0."""
+        handle, fire = thread.timeouts()[number]
+        self.mover, gate, thread.is_cancelling = thread, thread.gate, True
+        handle.cancel()
+        fire()
+        self.settle()
+        if gate is not None and not gate.done():
+            # Before Python 3.12, `wait_for` no longer cancels a `gather` that has finished.
+            self.resume(thread, TimeoutError())
+
+    def close(self) -> None:
+        """Unwind all tasks, which would otherwise run the user's `finally` blocks whenever they are collected."""
+        for _ in range(MAX_CLEANUP_AWAITS):
+            for task in self._tasks:
+                task.cancel()
+            self.settle()
+            if not (pending := [task for task in self._tasks if not task.done()]):
+                break
+        for task in pending:
+            with suppress(RuntimeError):  # it ignores the cancellation
+                task.get_coro().close()
+        super().close()
+
+    # -- the driver --
+
+    async def _drive(self, thread: Thread, coroutine: Coroutine[Any, Any, Any]) -> Any:
+        awaited: Any = Pause("start") if thread.coroutines == [coroutine] else None
+        error: BaseException | None = None
+        try:
+            while True:
+                if awaited is not None:
+                    error = await self._suspend(thread, coroutine, awaited)
+                self._current = thread
+                awaited = (coroutine.send(None) if error is None else coroutine.throw(error)) or Pause(
+                    "sleep"
+                )
+        except StopIteration as stop:
+            return stop.value
+        except BaseException as raised:
+            if thread.coroutines[0] is coroutine:
+                thread.error = raised
+                if isinstance(raised, Exception) and not isinstance(raised, TimeoutError):
+                    self.errors.append(raised)
+            raise
+        finally:
+            thread.coroutines.remove(coroutine)
+
+    async def _suspend(
+        self, thread: Thread, coroutine: Coroutine[Any, Any, Any], awaited: Pause | asyncio.Future[Any]
+    ) -> BaseException | None:
+        """Wait for what a coroutine has yielded. Return the exception that its await raises, if any."""
+        if isinstance(awaited, Pause):
+            return await self._park(thread, awaited)
+        if [*_frames(coroutine)][-1].f_code is asyncio.sleep.__code__:
+            _, wake = thread.timers.pop()
+            if (error := await self._park(thread, Pause("sleep"))) is None:
+                wake()
+            return error
+        if thread.coroutines[-1] is coroutine:  # otherwise its `wait_for` has just started another
+            thread.pause, thread.gate = Pause("join"), None
+        error = await _outcome(awaited, was_yielded=True)
+        if self.mover.parent is thread:  # a task has finished the `gather`, and its caller moves separately
+            return await self._park(thread, Pause("join")) or error
+        return error
+
+    async def _park(self, thread: Thread, pause: Pause) -> BaseException | None:
+        thread.pause, thread.gate = pause, self.create_future()
+        return await _outcome(thread.gate)
+
+
+@coroutine_from_generator
+def _outcome(
+    future: asyncio.Future[Any], *, was_yielded: bool = False
+) -> Generator[Any, None, BaseException | None]:
+    """Wait for a future, and return its exception. One that a coroutine has yielded is passed on to the task."""
+    try:
+        yield from [future] if was_yielded else future
+    except GeneratorExit:
+        raise
+    except BaseException as error:
+        return error
+    return None
+
+
+def _callers() -> Iterator[FrameType]:
+    frame = inspect.currentframe()
+    while frame is not None:
+        yield frame
+        frame = frame.f_back

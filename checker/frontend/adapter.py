@@ -1,0 +1,367 @@
+"""Lets engines call a spec that uses plain types: thaws the arguments, calls the function, and freezes the result.
+
+The wrappers also enforce the rules that make such a function a pure function of the frozen state: it changes
+nothing but its draft, and its result does not depend on the order of a dict or set.
+"""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from functools import cached_property, wraps
+from typing import Any, TypeVar
+
+from checker.frontend import misuse
+from checker.frontend.lowering.lowered import GUARD, lowering_of
+from checker.frontend.outside_state import Outside, call_confined, find_outside
+from checker.frontend.parameters import Parameter
+from checker.lang import source
+from checker.lang.cluster import Cluster
+from checker.lang.freezing import Freezing, Misfit, freeze, thaw
+from checker.lang.guesses import Observed
+from checker.lang.model import Model, constants_of
+from checker.lang.plain import is_mutable, python_class
+from checker.lang.records import evolve
+from checker.lang.resolve import Resolver
+from checker.lang.thawed import Iteration, seal
+from checker.lang.type_parts import all_parts
+from checker.lang.types import FiniteType, RecordType
+from checker.lang.values import Map, order
+from checker.lang.wrappers import mark_adapted
+
+T = TypeVar("T")
+Function = Callable[..., Any]
+
+HANDLERS = ("start", "receive", "timeout", "request", "recover", "remember")
+"""The methods to which a `Cluster` passes parts of the state before the step."""
+
+
+class Adapter:
+    """Converts between the frozen values of one declaration and the Python values of its spec.
+
+    Unless `plain`, the two are the same, and the adapter only widens guessed bounds. `guesses` is true if
+    any type is guessed or inferred.
+    """
+
+    def __init__(
+        self, model: Model[Any], state: RecordType, types: Resolver, *, plain: bool, guesses: bool
+    ) -> None:
+        self.plain, self.guesses = plain, guesses
+        self._model, self._state, self._types = model, state, types
+        self._lowering = lowering_of(model)
+        self._may_widen = True
+        self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
+
+    def is_current(self) -> bool:
+        """True unless a guess has been widened since the model was declared."""
+        return self._types.is_current()
+
+    def saturate(self) -> None:
+        """Widen all guessed integers and sizes to their caps. Raises Outgrown if that changes a type."""
+        assert self._types.guesses is not None
+        self._types.guesses.saturate()
+        self.require_current()
+
+    def require_current(self) -> None:
+        """Raise Outgrown if a guess has been widened since the model was declared."""
+        self._types.widen(None, Observed(), None)
+
+    @contextmanager
+    def without_widening(self) -> Iterator[None]:
+        """Treat guesses like explicit bounds in this block, because its states may be unreachable."""
+        before, self._may_widen = self._may_widen, False
+        try:
+            yield
+        finally:
+            self._may_widen = before
+
+    # -- values --
+
+    def freeze_state(self, value: Any, *, initial: bool = False) -> Any:
+        """Return the frozen form of a state. Raises Outgrown, or Misfit if it has none."""
+        freezing = Freezing(exclusive=self._lowering is not None)
+        return self._freeze(self._state, value, freezing, lambda: self.widen_state(value, initial=initial))
+
+    def freeze_argument(self, parameter: Parameter, value: Any, state: Any = None) -> Any:
+        """Return the frozen form of a member of a parameter's domain in `state`. Raises Outgrown or Misfit."""
+        return self._freeze(
+            parameter.item, value, Freezing(), lambda: self.widen_argument(parameter, value, state)
+        )
+
+    def widen_state(self, value: Any, *, initial: bool = False) -> None:
+        """Raise Outgrown if a Python state has outgrown a guess."""
+        if self._may_widen:
+            self._types.widen(value, Observed(), None if initial else value, given=initial)
+
+    def widen_argument(self, parameter: Parameter, value: Any, state: Any) -> None:
+        """Raise Outgrown if a Python value in a parameter's domain has outgrown a guess. `state` is frozen."""
+        if self._may_widen:
+            frontier = None if state is None else thaw(self._state, state)
+            self._types.widen(value, parameter.observed or Observed(), frontier)
+
+    @staticmethod
+    def _freeze(kind: FiniteType, value: Any, freezing: Freezing, widen: Callable[[], None]) -> Any:
+        try:
+            frozen = freeze(kind, value, freezing)
+        except Misfit:
+            widen()
+            raise
+        if freezing.exceeds:
+            widen()
+        return frozen
+
+    @cached_property
+    def default_state(self) -> Any:
+        """The frozen form of `State()`, from which an @initial method that takes a state starts."""
+        cls = python_class(self._state.cls)
+        return self._successor(cls, cls(), None)
+
+    # -- functions --
+
+    def action(self, function: Function, parameters: Sequence[Parameter], *, draft: bool) -> Function:
+        """Wrap an action. With `draft`, its successor is the state that it has changed."""
+        kinds = [self._state, *(parameter.type for parameter in parameters)]
+        guard = getattr(function, GUARD, None)
+        may_discard = source.is_generated(function.__code__.co_filename)
+        mutable = [n for n, kind in enumerate(kinds) if n and any(map(is_mutable, all_parts(kind)))]
+
+        def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration) -> Any:
+            values = self._thaw_all(kinds, frozen, iteration)
+            pinned = list(self._pinned(values[0]))
+            result = self._call(function, model, values)
+            for position in mutable:
+                if _has_changed(kinds[position], values[position], frozen[position]):
+                    raise misuse.changed_argument(function, parameters[position - 1].name, frozen[0])
+            if result is None and not draft:
+                if not may_discard and _has_changed(self._state, values[0], frozen[0]):
+                    raise misuse.discarded_changes(function, frozen[0])
+                return None
+            after = values[0] if result is None else result
+            successor = self._successor(function, after, frozen[0])
+            if pinned:
+                self._require_same_objects(function, pinned, after, frozen[0])
+            return None if draft and successor == frozen[0] else successor
+
+        def run(model: Any, *frozen: Any) -> Any:
+            if guard is not None and not guard(*frozen):
+                return None
+            return _in_both_orders(function, frozen[0], lambda iteration: attempt(model, frozen, iteration))
+
+        return self._adapted(run, function, kinds)
+
+    def initial(self, function: Function, parameters: Sequence[Parameter], *, draft: bool) -> Function:
+        """Wrap an @initial method. With `draft` it takes the default state, and may return nothing."""
+        kinds = [*[self._state] * draft, *(parameter.type for parameter in parameters)]
+        returns_state = source.returns_value(function)
+
+        def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration) -> Any:
+            values = self._thaw_all(kinds, (self.default_state, *frozen) if draft else frozen, iteration)
+            result = self._call(function, model, values)
+            if result is None and draft and not returns_state:
+                result = values[0]
+            return None if result is None else self._successor(function, result, None)
+
+        def run(model: Any, *frozen: Any) -> Any:
+            return _in_both_orders(function, None, lambda iteration: attempt(model, frozen, iteration))
+
+        return self._adapted(run, function, kinds[draft:])
+
+    def reader(
+        self, function: Function, kinds: Sequence[FiniteType], finish: Function = lambda result, _: result
+    ) -> Function:
+        """Wrap a method that must not change its arguments, which have the types `kinds`.
+
+        `finish` converts its result, and also gets the frozen state among the arguments, or None.
+        """
+
+        def attempt(model: Any, frozen: Sequence[Any], state: Any, iteration: Iteration) -> Any:
+            values = self._thaw_all(kinds, frozen, iteration)
+            result = self._call(function, model, values)
+            if any(map(_has_changed, kinds, values, frozen)):
+                raise misuse.changed_state(function, state)
+            sites = dict(iteration.sites)
+            result = finish(result, state)
+            iteration.sites = sites
+            return result
+
+        def run(model: Any, *frozen: Any) -> Any:
+            state = next((value for value in reversed(frozen) if type(value) is self._state.cls), None)
+            return _in_both_orders(
+                function, state, lambda iteration: attempt(model, frozen, state, iteration)
+            )
+
+        return self._adapted(run, function, kinds)
+
+    def domain(self, parameter: Parameter, parameters: Sequence[Parameter], action: Function) -> Function:
+        """Return a function that lists the frozen values of a parameter that ranges over a field or a function."""
+
+        def finish(members: Any, state: Any) -> Any:
+            if not isinstance(members, Collection):
+                return members  # the engine reports it
+            try:
+                return tuple(sorted((self.freeze_argument(parameter, m, state) for m in members), key=order))
+            except Misfit as misfit:
+                raise misuse.outside_parameter(action, parameter.name, misfit, state) from None
+
+        if (field := parameter.field) is not None:
+            kind = dict(self._state.fields)[field]
+            return mark_adapted(lambda _, state: finish(thaw(kind, getattr(state, field)), state), None, None)
+        assert parameter.function is not None
+        types = {"": self._state, **{earlier.name: earlier.type for earlier in parameters}}
+        kinds = [types[name] for name in parameter.arguments]
+        read, guard = self.reader(parameter.function, kinds, finish), getattr(parameter.function, GUARD, None)
+        if guard is None:
+            return read
+        return self._adapted(
+            lambda model, *frozen: read(model, *frozen) if guard(*frozen) else (), parameter.function, kinds
+        )
+
+    def formula(self, function: Function, parameters: Sequence[Parameter]) -> Function:
+        """Wrap a method that builds a temporal formula from its parameters."""
+        kinds = [parameter.type for parameter in parameters]
+        return self._adapted(
+            lambda model, *frozen: function(model, *self._thaw_all(kinds, frozen)), function, kinds
+        )
+
+    def drawing(self, parameters: dict[str, Sequence[Parameter]]) -> Model[Any]:
+        """Return a copy of the model whose drawing hooks take frozen values. `parameters` is keyed by action."""
+        model, state = self._model, self._state
+
+        def lane_event(action: str, arguments: dict[str, Any], after: Any) -> Any:
+            kinds = {parameter.name: parameter.type for parameter in parameters[action]}
+            thawed = {name: thaw(kinds[name], value) for name, value in arguments.items()}
+            return model.lane_event(action, thawed, thaw(state, after))
+
+        def thawing(hook: Function) -> Function:
+            return wraps(hook)(
+                lambda *given: hook(*(thaw(state, v) if type(v) is state.cls else v for v in given))
+            )
+
+        hooks = {
+            name: thawing(hook) for name in ("lanes", "lane_state") if callable(hook := getattr(model, name))
+        }
+        return _with_methods(model, {**hooks, "lane_event": lane_event})
+
+    def _adapted(self, wrapper: Function, function: Function, kinds: Sequence[FiniteType]) -> Function:
+        return mark_adapted(wraps(function)(wrapper), function, lambda frozen: self._thaw_all(kinds, frozen))
+
+    # -- one call --
+
+    def _thaw_all(
+        self, kinds: Sequence[FiniteType], frozen: Sequence[Any], iteration: Iteration | None = None
+    ) -> list[Any]:
+        """Thaw the arguments of a call. Parameters and messages in flight stay hashable, since sets hold them."""
+        values = []
+        for kind, part in zip(kinds, frozen, strict=True):
+            value = thaw(kind, part, iteration)
+            if kind is not self._state:
+                value = value if value is part else seal(value)
+            elif isinstance(self._model, Cluster):
+                value = evolve(value, links=seal(value.links))
+            values.append(value)
+        return values
+
+    def _call(self, function: Function, model: Any, values: Sequence[Any]) -> Any:
+        isolated = self._isolated
+        result = call_confined(
+            function, [isolated if model is self._model else model, *values], self._outside
+        )
+        for name in self._mutable:
+            if getattr(isolated, name) != getattr(self._model, name):
+                del self._isolated
+                raise misuse.changed_constant(function, name)
+        return result
+
+    @cached_property
+    def _outside(self) -> Outside:
+        return find_outside(type(self._model), self._state)
+
+    @cached_property
+    def _isolated(self) -> Model[Any]:
+        """The model with its own mutable constants. In a `Cluster`, handlers get copies that they may change."""
+        model = copy.deepcopy(self._model) if self._mutable else self._model
+        if not isinstance(model, Cluster):
+            return model
+
+        def isolate(name: str, handler: Function) -> Function:
+            def handle(*arguments: Any) -> Any:
+                result = handler(*map(copy.deepcopy, arguments))
+                is_step = name not in ("recover", "remember") and type(result) is tuple and len(result) == 2
+                return (result[0], seal(result[1])) if is_step else result
+
+            return handle
+
+        return _with_methods(model, {name: isolate(name, getattr(model, name)) for name in HANDLERS})
+
+    def _successor(self, function: Function, value: Any, before: Any) -> Any:
+        """Freeze the state that `function` has produced from the frozen state `before`, which is None at first."""
+        try:
+            return self.freeze_state(value, initial=before is None)
+        except Misfit as misfit:
+            raise misuse.misfit(function, self._state, misfit, before) from None
+
+    def _pinned(self, state: Any) -> Iterator[tuple[tuple[str, ...], tuple[Any, ...], Any]]:
+        """Yield each object that a process holds on to, after its pinned path and the keys along that path."""
+        for path in self._lowering.pinned if self._lowering else ():
+            places: list[tuple[tuple[Any, ...], Any]] = [((), state)]
+            for part in path:
+                places = [
+                    ((*keys, key), item) for keys, value in places for key, item in _entries(value, part)
+                ]
+            yield from ((path, keys, value) for keys, value in places if value is not None)
+
+    def _require_same_objects(self, function: Function, pinned: list[Any], after: Any, before: Any) -> None:
+        assert self._lowering is not None
+        current = {keys: value for _, keys, value in self._pinned(after)}
+        for path, keys, value in pinned:
+            if current.get(keys) is not value:
+                raise misuse.replaced(function, path, self._lowering.pinned[path], before)
+
+
+def _entries(value: Any, part: str) -> Iterator[tuple[Any, Any]]:
+    """Yield the items of a collection with their keys if `part` is "[]", and else the field of that name."""
+    if part != "[]":
+        yield part, getattr(value, part, None)
+    elif isinstance(value, dict | Map):
+        yield from dict.items(value) if isinstance(value, dict) else value.pairs()
+    elif isinstance(value, list | tuple):
+        yield from enumerate(value)
+
+
+def _in_both_orders(function: Function, state: Any, attempt: Callable[[Iteration], T]) -> T:
+    """Return the result of `attempt`. If it has iterated over a dict or set, the opposite order must agree."""
+    iteration = Iteration()
+    result = attempt(iteration)
+    sites = list(iteration.sites)
+    if sites and attempt(Iteration(reverse=True)) != result:
+        for site in sites:
+            with suppress(Exception):
+                if attempt(Iteration(reverse_at=site)) != result:
+                    sites = [site]
+                    break
+        raise misuse.order_dependent(function, source.at_instruction(*sites[0]), state)
+    return result
+
+
+def _has_changed(kind: FiniteType, value: Any, frozen: Any) -> bool:
+    """True if a value that was thawed from `frozen` no longer corresponds to it."""
+    try:
+        return value is not frozen and bool(freeze(kind, value) != frozen)
+    except Misfit:
+        return True
+
+
+def _with_methods(model: Model[Any], methods: dict[str, Function]) -> Model[Any]:
+    """Return a copy of a model in which `methods` hide those of its class."""
+    result = copy.copy(model)
+    vars(result).update(methods)
+    return result
+
+
+def _is_hashable(value: Any) -> bool:
+    try:
+        hash(value)
+    except TypeError:
+        return False
+    return True

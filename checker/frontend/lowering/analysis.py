@@ -1,0 +1,274 @@
+"""Decides where the steps of a process end, and which variables each frame stores.
+
+A frame stores only live variables. A variable that refers to a part of the state is not stored but looked up
+again, which pins that part. Two names for one object are stored once.
+
+The effect of a call and its reply are separate steps, unless the code from the reply to the next await is
+invisible to other processes. It then commutes with all their steps, so merging loses no behaviour (Lipton,
+"Reduction", 1975).
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Hashable, Mapping
+from functools import cache
+
+from attrs import frozen
+
+from checker.frontend.lowering.bindings import Path
+from checker.frontend.lowering.builder import Builder
+from checker.frontend.lowering.graph import (
+    Assign,
+    Choose,
+    End,
+    Fork,
+    Graph,
+    Operation,
+    Point,
+    Stop,
+    Wait,
+    names_in,
+    reach,
+    writes,
+)
+from checker.frontend.lowering.names import parse
+from checker.frontend.lowering.objects import holds_services, is_service
+
+_ARITHMETIC = frozenset({"min", "max", "abs", "round", "float", "int"})
+
+
+@frozen
+class Fact:
+    """A variable is the same object as `code`: another variable, or the part of the state at `path`.
+
+    This holds until one of `variables` is assigned.
+    """
+
+    code: str
+    variables: frozenset[str]
+    path: Path | None = None
+
+
+Facts = dict[str, Fact]
+
+
+@frozen
+class Layout:
+    """The variables of a frame: those that are `stored`, their `aliases`, and those that refer to `places`."""
+
+    stored: tuple[str, ...]
+    aliases: dict[str, str]
+    places: Facts
+
+
+class Analysis:
+    """The analyses of one process's graph.
+
+    `points` maps the awaits that end a step to their index. `folded` holds the starts of threads that run at
+    once up to their first await. `layouts` has an entry for both.
+    """
+
+    def __init__(self, builder: Builder, graph: Graph, *, end_is_visible: bool) -> None:
+        self._builder, self.graph, self._end_is_visible = builder, graph, end_is_visible
+        self.operations = graph.operations
+        self._reads = [names_in(op.code) & builder.variables.keys() for op in self.operations]
+        waits = {op.point: i for i in graph.reachable if isinstance(op := self.operations[i], Wait)}
+        self._facts: dict[int, Facts] = {}
+        self._flags: dict[int, str] = {}
+        self._live = self._liveness(set())
+        self._facts = self._available()
+        self._references = self._possible_references()
+        self.folded = {p: i for p, i in waits.items() if p.kind == "start" and not self._is_observable(p, i)}
+        self.points = {
+            point: index
+            for point, index in waits.items()
+            if point.required or point.kind not in ("start", "reply") or self._is_observable(point, index)
+        }
+        self._live = self._liveness({*self.points.values(), *self.folded.values()})
+        self.layouts = {point: self._layout(index) for point, index in (self.folded | self.points).items()}
+
+    def exit_flag(self, top: int) -> str:
+        """Return the variable that records how the loop at an index was left."""
+        if top not in self._flags:
+            self._flags[top] = self._builder.bound_name("exit")
+        return self._flags[top]
+
+    # -- liveness --
+
+    def _liveness(self, waits: set[int]) -> dict[int, frozenset[str]]:
+        """Return the variables that are live after each operation. A read by dead code does not count."""
+        before: dict[int, frozenset[str]] = dict.fromkeys(self.graph.reachable, frozenset())
+        after = dict(before)
+        changed = True
+        while changed:
+            changed = False
+            for index in reversed(self.graph.reachable):
+                operation = self.operations[index]
+                live = after[index] = frozenset().union(*(before[i] for i in self.graph.successors(index)))
+                if index in waits:
+                    live = self._needed(index, live)
+                elif not self._is_removable(operation, live):
+                    live = live.difference(writes(operation)) | self._reads[index]
+                changed |= live != before[index]
+                before[index] = live
+        return after
+
+    def _is_removable(self, operation: Operation, live: frozenset[str]) -> bool:
+        if not isinstance(operation, Assign) or operation.variable in live:
+            return False
+        is_field = operation.value.path is not None and "[" not in operation.code
+        impure = self._builder.globals.impure.keys()
+        return is_field or all(name in _ARITHMETIC or name in impure for name in _effects(operation.code))
+
+    def is_dead(self, index: int) -> bool:
+        """True for an assignment that has no effect."""
+        return self._is_removable(self.operations[index], self._live[index])
+
+    def _places(self, index: int, live: frozenset[str]) -> Facts:
+        facts = self._facts[index].items()
+        return {name: fact for name, fact in facts if name in live and fact.path is not None}
+
+    def _needed(self, index: int, live: frozenset[str]) -> frozenset[str]:
+        """Return the variables from which the live ones can be restored after a wait."""
+        places = self._places(index, live)
+        return live.difference(places).union(*(fact.variables for fact in places.values()))
+
+    def _layout(self, index: int) -> Layout:
+        needed, facts = self._needed(index, self._live[index]), self._facts[index]
+        objects: dict[str, str] = {}
+        for name in (name for name in self._builder.variables if name in needed):
+            objects[name] = facts[name].code if name in facts else name
+        first = {same: name for name, same in reversed(objects.items())}
+        aliases = {name: first[same] for name, same in objects.items() if first[same] != name}
+        stored = tuple(name for name in objects if name not in aliases)
+        return Layout(stored, aliases, self._places(index, self._live[index]))
+
+    # -- aliases --
+
+    def _available(self) -> dict[int, Facts]:
+        """Return the facts that hold before each operation, on every path."""
+        facts: dict[int, Facts] = {0: {}}
+        changed = True
+        while changed:
+            changed = False
+            for index in (index for index in self.graph.reachable if index in facts):
+                after = self._transfer(index, facts[index])
+                for successor in self.graph.successors(index):
+                    old = facts.get(successor)
+                    facts[successor] = after if old is None else _meet(old, after)
+                    changed |= facts[successor] != old
+        return facts
+
+    def _transfer(self, index: int, before: Facts) -> Facts:
+        operation = self.operations[index]
+        if not (written := writes(operation)):
+            return before
+        kept = self._live[index].difference(written)
+        places = {n: f for n, f in before.items() if f.path is not None and n in kept}
+        objects = {name: same for name, same in _objects(before).items() if name in kept}
+        if isinstance(operation, Assign) and (fact := self._fact(operation, before)):
+            if fact.path is not None:
+                places[operation.variable] = fact
+            else:
+                objects |= dict.fromkeys({operation.variable} | ({operation.code} & kept), fact.code)
+        return {n: f for n, f in places.items() if f.variables.isdisjoint(written)} | _aliases(objects)
+
+    def _fact(self, assignment: Assign, facts: Facts) -> Fact | None:
+        code, value = assignment.code, assignment.value
+        if code in self._builder.variables:
+            return facts.get(code) or Fact(code, frozenset({code}))
+        if value.path is None:
+            return None
+        # A process that replaces a part of the state may want to keep the old object, as in `old = s.log; s.log = []`.
+        is_replaced = any(value.path[: len(path)] == path for path in self._builder.replaced)
+        if is_replaced and not (is_service(value.hint) or holds_services(value.hint)):
+            return None
+        root, rest = re.split(r"(?=[.\[])", code, maxsplit=1)
+        if root != "s" and (root not in facts or facts[root].path is None):
+            return None
+        place = code if root == "s" else facts[root].code + rest
+        return Fact(place, frozenset(names_in(place) & self._builder.variables.keys()), value.path)
+
+    # -- visibility --
+
+    def _is_observable(self, point: Point, start: int) -> bool:
+        """True if other processes could notice when the code from a wait to the next one runs."""
+
+        def successors(index: int) -> tuple[int, ...]:
+            operation = self.operations[index]
+            if isinstance(operation, Wait | Fork):
+                return (index + 1,) if isinstance(operation, Fork) else ()
+            return self.graph.successors(index)
+
+        return any(self._is_visible(index, point) for index in reach([start + 1], successors))
+
+    def _is_visible(self, index: int, point: Point) -> bool:
+        """True if an operation must not be merged into a reply, or into the creation of a thread."""
+        operation, facts, at_start = self.operations[index], self._facts[index], point.kind == "start"
+        if isinstance(operation, Wait):
+            return bool(operation.point.label) and not at_start
+        if isinstance(operation, End) and operation.failure:
+            # A crash could come first and let the process end normally, and its tasks could move until then.
+            has_tasks = operation.ends_tasks and bool(self._builder.gathers)
+            return has_tasks or "crashes" in self._builder.setting.faults
+        if isinstance(operation, Stop):
+            # A crash just before the end makes a process start again, and a crash after it does not.
+            return self._end_is_visible if point.thread.gather is None else at_start
+        if isinstance(operation, Choose) and (at_start or operation.may_be_empty):
+            return True
+        if isinstance(operation, Fork) or getattr(operation, "private", False):
+            return at_start or self._reads_place(index)
+        if self.is_dead(index) or (isinstance(operation, Assign) and self._fact(operation, facts)):
+            return False
+        return "s" in names_in(operation.code) or self._reads_place(index)
+
+    def _reads_place(self, index: int) -> bool:
+        return not self._references.isdisjoint(self._reads[index])
+
+    def _possible_references(self) -> set[str]:
+        """Return the variables that refer to a part of the state on some path. The facts cover only all paths."""
+        assignments = [op for op in self.operations if isinstance(op, Assign)]
+        references = {op.variable for op in assignments if op.value.path is not None}
+        while copies := {op.variable for op in assignments if op.code in references} - references:
+            references |= copies
+        return references
+
+
+def _objects(facts: Facts) -> dict[str, str]:
+    """Map each variable that has an alias to the representative of its object."""
+    aliases = {name: fact.code for name, fact in facts.items() if fact.path is None}
+    return aliases | {same: same for same in aliases.values()}
+
+
+def _aliases(objects: Mapping[str, Hashable]) -> Facts:
+    """Return the facts that variables with equal keys are one object. The first by name represents it."""
+    first = {objects[name]: name for name in sorted(objects, reverse=True)}
+    return {
+        name: Fact(first[key], frozenset({first[key]})) for name, key in objects.items() if first[key] != name
+    }
+
+
+def _meet(one: Facts, other: Facts) -> Facts:
+    """Return the facts that hold on both of two paths."""
+    left, right = _objects(one), _objects(other)
+    places = {name: fact for name, fact in one.items() if fact.path is not None and other.get(name) == fact}
+    return places | _aliases({name: (left[name], right[name]) for name in left.keys() & right.keys()})
+
+
+@cache
+def _effects(code: str) -> frozenset[str]:
+    """Return the names of the functions that an expression calls, and "" if it could raise in another way."""
+    risky = (ast.Subscript, ast.Attribute, ast.FloorDiv, ast.Mod, ast.Div, ast.Compare, ast.comprehension)
+    effects = set()
+    for node in ast.walk(parse(code)):
+        if isinstance(node, ast.Call):
+            # With one argument, `min` and `max` raise on an empty collection, and `int` on a wrong string.
+            name = getattr(node.func, "id", "")
+            effects.add("" if name in ("min", "max", "int") and len(node.args) < 2 else name)
+        elif isinstance(node, risky) and not (
+            isinstance(node, ast.Attribute) and ast.unparse(node.value) == "self"
+        ):
+            effects.add("")
+    return frozenset(effects)

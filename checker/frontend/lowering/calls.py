@@ -1,0 +1,388 @@
+"""Lowers calls: it decides whether a callee is a primitive, is inlined, or is left to run as it is."""
+
+from __future__ import annotations
+
+import ast
+import asyncio
+import contextlib
+import inspect
+import logging
+import time
+from collections.abc import Callable, Sequence
+from types import FunctionType, MappingProxyType
+from typing import Any, TypeVar
+
+from checker.frontend.checks.purity import describe_impurity
+from checker.frontend.lowering.bindings import (
+    INVALID,
+    NONE,
+    Binding,
+    Closure,
+    Coroutine,
+    Family,
+    Group,
+    Instance,
+    Invalid,
+    Keywords,
+    Known,
+    Manager,
+    Method,
+    Value,
+)
+from checker.frontend.lowering.builder import Builder, Operands, Region
+from checker.frontend.lowering.expressions import discard, is_static
+from checker.frontend.lowering.gather import lower_gather
+from checker.frontend.lowering.graph import Jump, Wait
+from checker.frontend.lowering.inlining import (
+    Named,
+    bind_arguments,
+    has_coroutines,
+    inline,
+    instantiate,
+    manager_generator,
+    needs_inlining,
+)
+from checker.frontend.lowering.objects import attribute, lower_super
+from checker.frontend.lowering.waits import call_service, choose_from, pause, timeout, wait_for
+from checker.frontend.owners import is_user_class, is_user_function
+from checker.lang import source
+from checker.lang.errors import SpecError
+from checker.lang.processes import LOCAL_METHOD, Service, any_order, choose, step
+from checker.lang.temporal import until
+
+T = TypeVar("T")
+
+_ASYNCIO_ADVICE = {
+    "create_task": "Await asyncio.gather(...), or make the task a @process of its own.",
+    "ensure_future": "Await asyncio.gather(...), or make the task a @process of its own.",
+    "TaskGroup": "Await asyncio.gather(...).",
+    "Lock": "Keep a bool in the state: await until(lambda: not s.locked), then s.locked = True.",
+    "Event": "Keep a bool in the state, and await until(lambda: s.ready).",
+    "Semaphore": "Keep an int in the state: await until(lambda: s.free > 0), then s.free -= 1.",
+    "Queue": "Keep a list in the state: await until(lambda: s.queue), then s.queue.pop(0).",
+}
+
+_MUTATORS = frozenset(
+    {*dir(list), *dir(set), *dir(dict)} - {*dir(tuple), *dir(frozenset), *dir(MappingProxyType), "fromkeys"}
+)
+"""The methods that change a list, a set or a dict."""
+
+
+def lower_call(b: Builder, node: ast.Call) -> Binding:
+    """Lower a call expression."""
+    operands, function = Operands(b), node.func
+    head = b.expression(function.value if isinstance(function, ast.Attribute) else function)
+    # A method of a value is looked up after the arguments, so that only the value has to be kept meanwhile.
+    name = function.attr if isinstance(function, ast.Attribute) and isinstance(head, Value) else None
+    with b.setting_attributes(at=b.locate(node)):
+        if _is_logger(head) or (isinstance(head, Known) and head.value is logging and _is_logging(function)):
+            return _ignore_arguments(b, node)
+        if isinstance(function, ast.Attribute) and name is None:
+            if (
+                isinstance(head, Known)
+                and isinstance(head.value, list | set | dict)
+                and function.attr in _MUTATORS
+            ):
+                return b.refuse(
+                    "global", f"`{head.name}` is not part of the state", "Make it a field of the state."
+                )
+            head = attribute(b, head, function.attr)
+        if isinstance(head, Known) and (handler := _lookup(_UNEVALUATED, head.value)):
+            return handler(b, node)
+        operands.add(head)
+        for argument in (*node.args, *(keyword.value for keyword in node.keywords)):
+            _add_argument(b, operands, argument, is_gather=head == Known(asyncio.gather))
+        head, *values = operands.finish()
+        arguments, named = _unpack(b, node, values)
+        return invoke(b, head if name is None else attribute(b, head, name), arguments, named, node)
+
+
+def _lookup(table: dict[Any, T], callee: object) -> T | None:
+    return next((handler for key, handler in table.items() if key is callee), None)
+
+
+def _add_argument(b: Builder, operands: Operands, node: ast.expr, *, is_gather: bool) -> None:
+    if not isinstance(node, ast.Starred):
+        operands.add(b.expression(node))
+    elif is_gather and isinstance(node.value, ast.ListComp | ast.GeneratorExp):
+        operands.add(Family(node.value, b.scope))
+    else:
+        operands.add(b.expression(node.value), "tuple")
+
+
+def _unpack(b: Builder, node: ast.Call, values: list[Binding]) -> tuple[list[Binding], dict[str, Binding]]:
+    """Expand `*` and `**`. One that has no fixed length stays as a value `*code`, or under the name "**"."""
+    arguments: list[Binding] = []
+    named: dict[str, Binding] = {}
+    for argument, value in zip(node.args, values, strict=False):
+        if not isinstance(argument, ast.Starred) or isinstance(value, Family | Invalid):
+            arguments.append(value)
+        else:
+            arguments += value.items if isinstance(value, Group) else [Value(f"*{b.value(value).code}")]
+    for keyword, value in zip(node.keywords, values[len(node.args) :], strict=True):
+        if keyword.arg is None and not isinstance(value, Keywords) and "**" in named:
+            b.refuse("arguments", "this call unpacks two dicts", "Merge them first.")
+        is_fixed = keyword.arg is None and isinstance(value, Keywords)
+        named |= (
+            dict(value.items) if is_fixed and isinstance(value, Keywords) else {keyword.arg or "**": value}
+        )
+    return arguments, named
+
+
+def invoke(
+    b: Builder, callee: Binding, arguments: Sequence[Binding], named: Named, node: Any = None
+) -> Binding:
+    """Lower a call whose callee and arguments are evaluated."""
+    match callee:
+        case Invalid():
+            return INVALID
+        case Closure():
+            return inline(b, callee, arguments, named)
+        case Instance():
+            return invoke(b, attribute(b, callee, "__call__"), arguments, named)
+        case Method(function, Value(path=tuple()) as service) if hasattr(function, LOCAL_METHOD):
+            return call_service(b, getattr(function, LOCAL_METHOD), service, arguments, named)
+        case Method(_, Value(path=()), "at"):
+            return b.refuse("label", "only a property can test a label", "Keep a flag in the state.")
+        case Method(function, receiver, name):
+            if _is_inlined(b, function, [receiver, *arguments, *named.values()]):
+                return inline(b, function, [receiver, *arguments], named)
+            if not name or not isinstance(receiver, Value):
+                callee, arguments = Known(function), [receiver, *arguments]
+        case Known(value) if (result := _call_known(b, value, arguments, named, node)) is not None:
+            return result
+    if INVALID in (*arguments, *named.values()):
+        return INVALID
+    listed = [b.value(argument).code for argument in arguments]
+    listed += [f"{name}{'' if name == '**' else '='}{b.value(value).code}" for name, value in named.items()]
+    return Value(f"{_callee_code(b, callee)}({', '.join(listed)})")
+
+
+def _is_inlined(b: Builder, function: FunctionType, arguments: Sequence[Binding]) -> bool:
+    """True if a call must be inlined, or can be and may return a part of the state."""
+    if manager_generator(function) is not None or inspect.iscoroutinefunction(function):
+        return True
+    if not is_user_function(function) or inspect.isgeneratorfunction(function):
+        return False
+    if not all(isinstance(argument, Value | Known) for argument in arguments):
+        return True
+    node = source.code_node(function.__code__)
+    if b.pure or node is None or any(scope.node is node for scope in b.stack):
+        return False
+    return needs_inlining(function) or any(
+        getattr(argument, "path", None) is not None for argument in arguments
+    )
+
+
+def _call_known(
+    b: Builder, callee: Any, arguments: Sequence[Binding], named: Named, node: Any
+) -> Binding | None:
+    """Lower a call of a global. Return None if the generated code should simply make the call."""
+    if (handler := _lookup(_PRIMITIVES, callee)) is not None:
+        return handler(b, arguments, named, node)
+    name, operands = getattr(callee, "__name__", ""), [*arguments, *named.values()]
+    if str(getattr(callee, "__module__", "")).lstrip("_").startswith("asyncio") and not _is_exception(callee):
+        instead = _ASYNCIO_ADVICE.get(
+            name, "Of asyncio, a process can use gather, sleep, timeout and wait_for."
+        )
+        return b.refuse("asyncio", f"`asyncio.{name}` is not supported in a process", instead)
+    if isinstance(callee, type) and issubclass(callee, Service):
+        instead = f"Give the state a field of the type `{name}`, and pass that."
+        return b.refuse("service", f"a process creates the service `{name}`", instead)
+    if isinstance(callee, type):
+        is_object = is_user_class(callee) and (has_coroutines(callee) or any(map(is_static, operands)))
+        if is_object or _is_exception(callee):
+            return instantiate(b, callee, arguments, named)
+    if isinstance(callee, FunctionType) and _is_inlined(b, callee, operands):
+        return inline(b, callee, arguments, named)
+    if name == "__init__" and not isinstance(
+        callee, FunctionType
+    ):  # `super().__init__(...)` of a built-in class
+        for operand in operands:
+            b.settle(operand)
+        return NONE
+    return _fold_builtin(callee, arguments)
+
+
+def _is_exception(value: object) -> bool:
+    return isinstance(value, type) and issubclass(value, BaseException)
+
+
+def _fold_builtin(callee: Any, arguments: Sequence[Binding]) -> Binding | None:
+    """Evaluate a built-in whose argument exists only during lowering."""
+    match arguments:
+        case [Group(items)] if callee in (len, list, tuple):
+            return Known(len(items)) if callee is len else arguments[0]
+        case [Instance(cls=cls)] if callee is type:
+            return Known(cls)
+        case [Instance(cls=cls), Known(classes)] if callee is isinstance:
+            return Known(issubclass(cls, classes))
+        case [Known(value), Known(classes)] if callee is isinstance or (
+            callee is issubclass and value is not None
+        ):
+            return Known(callee(value, classes))
+    return None
+
+
+def _callee_code(b: Builder, callee: Binding) -> str:
+    """Return the code of a function that is not inlined. One that reads the outside world gets an error attached."""
+    if not isinstance(callee, Known) or not (what := describe_impurity(callee.value)):
+        return b.value(callee).code
+    name = b.globals.reserve(callee.name, callee.value)
+    b.globals.impure[name] = SpecError(
+        "process/outside",
+        f"`{callee.name}` depends on {what}, and the process uses its result",
+        why="A step must depend only on the state, so that it is the same on every run.",
+        instead="Take the value from a service that is passed in, such as a clock or a counter, or from choose(...).",
+        at=b.at,
+    )
+    return name
+
+
+# -- calls whose arguments the model ignores --
+
+
+def _is_logger(binding: Binding) -> bool:
+    return isinstance(binding, Known) and isinstance(binding.value, logging.Logger | logging.LoggerAdapter)
+
+
+def _is_logging(function: ast.expr) -> bool:
+    """True for a function of the module `logging` that only logs, or returns a logger."""
+    names = ("debug", "info", "warning", "error", "exception", "critical", "log", "getLogger")
+    return getattr(function, "attr", "") in names
+
+
+def _ignore_arguments(b: Builder, node: ast.Call) -> Binding:
+    for argument in (*node.args, *node.keywords):
+        discard(b, argument)
+    return Known(logging.getLogger()) if getattr(node.func, "attr", "") in ("getLogger", "getChild") else NONE
+
+
+def _sleep(b: Builder, node: ast.Call) -> Binding:
+    if len(node.args) + len(node.keywords) > 1:
+        return b.refuse("asyncio", "`sleep` with a result is not supported", "Assign the result afterwards.")
+    _ignore_arguments(b, node)
+    return pause(b, "sleep")
+
+
+def _block_loop(b: Builder, node: ast.Call) -> Binding:
+    why = "It blocks the event loop, so no other task of the program can run."
+    return b.refuse("asyncio", "a process calls `time.sleep`", "Write `await asyncio.sleep(...)`.", why=why)
+
+
+def _delay(b: Builder, delays: Sequence[ast.expr]) -> Binding:
+    """Lower the delay of a timeout. All that matters is whether it is None, so one that varies becomes a number."""
+    if len(delays) != 1:
+        return b.refuse("arguments", "a timeout takes exactly one delay", "Pass the seconds, or None.")
+    if not isinstance(delays[0], ast.Constant | ast.Name | ast.Attribute):
+        discard(b, delays[0])
+        return Known(1)
+    delay = b.expression(delays[0])
+    if isinstance(delay, Known) and isinstance(delay.value, int | float) and delay.value <= 0:
+        return b.refuse("asyncio", "this timeout has expired before it starts", "Give it a positive delay.")
+    return Known(1) if isinstance(delay, Value) and not b.is_constant(delay) else delay
+
+
+def _timeout(b: Builder, node: ast.Call) -> Binding:
+    return timeout(b, _delay(b, [*node.args, *(keyword.value for keyword in node.keywords)]))
+
+
+def _wait_for(b: Builder, node: ast.Call) -> Binding:
+    first, *delays = [*node.args, *(keyword.value for keyword in node.keywords)] or [node.func]
+    awaited = b.expression(first)
+    return wait_for(b, awaited, _delay(b, delays)) if isinstance(awaited, Coroutine) else awaited
+
+
+def _super(b: Builder, node: ast.Call) -> Binding:
+    return b.refuse("object", "`super` has arguments here", "Write super().") if node.args else lower_super(b)
+
+
+_UNEVALUATED: dict[Any, Callable[[Builder, ast.Call], Binding]] = {
+    print: _ignore_arguments,
+    time.sleep: _block_loop,
+    asyncio.sleep: _sleep,
+    asyncio.timeout: _timeout,
+    asyncio.wait_for: _wait_for,
+    super: _super,
+}
+
+# -- primitives --
+
+
+def _step(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call) -> Binding:
+    return pause(b, "step", [*arguments, *named.values(), NONE][0])
+
+
+def _until(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call) -> Binding:
+    if len(arguments) != 1 or named.keys() - {"label"}:
+        return b.refuse(
+            "until", "`until` takes one condition here", 'Write until(lambda: condition, label="name").'
+        )
+    return INVALID if INVALID in arguments else pause(b, "until", named.get("label", NONE), arguments[0])
+
+
+def _choose(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call | None) -> Binding:
+    bound = bind_arguments(b, "choose", inspect.signature(choose), arguments, named)
+    if bound is None:
+        return INVALID
+    first = next(iter(node.args if node else ()), None)
+    is_listed = isinstance(first, ast.Tuple | ast.List | ast.Set) and any(
+        not isinstance(option, ast.Starred) for option in first.elts
+    )
+    if isinstance(bound["options"], Group):
+        return b.refuse(
+            "choose", "these options cannot be stored", "Choose a key, and look up the service by it."
+        )
+    return choose_from(b, b.value(bound["options"]), may_be_empty=not is_listed)
+
+
+def _any_order(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call) -> Binding:
+    return b.refuse(
+        "order",
+        "`any_order` is not the iterable of a `for` loop that awaits",
+        "Iterate over the set itself, or take one item with choose(...).",
+    )
+
+
+def _gather(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call) -> Binding:
+    flag = b.truth(named.get("return_exceptions", Known(False)))
+    if isinstance(flag, Value):
+        return b.refuse("gather", "`return_exceptions` is not fixed", "Write True or False.")
+    b.refuse(
+        "gather",
+        "this `gather` is not awaited at once",
+        "Write `await asyncio.gather(...)`. To nest it, await it in an `async def` of its own.",
+        why="Its tasks would already run while the caller does something else.",
+    )
+    refusal, thread, position = b.errors[-1], b.thread, len(b.operations)
+
+    def run() -> Binding:
+        is_late = b.thread is not thread or any(isinstance(op, Wait | Jump) for op in b.operations[position:])
+        if not is_late and refusal in b.errors:
+            b.errors.remove(refusal)
+        return lower_gather(b, arguments, flag, node)
+
+    return Coroutine("gather(...)", run)
+
+
+def _suppress(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call) -> Binding:
+    classes = tuple(argument.value for argument in arguments if isinstance(argument, Known))
+    if len(classes) != len(arguments) or not all(map(_is_exception, classes)):
+        return b.refuse("exception", "these are not fixed exception classes", "Name the classes.")
+
+    def wrap(body: Callable[[Binding], None]) -> None:
+        b.thread.has_cleanup |= issubclass(asyncio.CancelledError, classes)
+        region = Region(lambda way: isinstance(way, Instance) and issubclass(way.cls, classes), classes)
+        b.region(region, lambda: body(NONE), lambda way: None)
+
+    return Manager(wrap)
+
+
+_PRIMITIVES: dict[Any, Callable[[Builder, Sequence[Binding], Named, Any], Binding]] = {
+    step: _step,
+    until: _until,
+    choose: _choose,
+    any_order: _any_order,
+    asyncio.gather: _gather,
+    contextlib.suppress: _suppress,
+}

@@ -1,0 +1,324 @@
+"""Inlines calls of the user's functions, and turns local objects into variables."""
+
+from __future__ import annotations
+
+import ast
+import dataclasses
+import inspect
+import logging
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from inspect import Parameter
+from types import FunctionType
+from typing import Any
+
+from checker.frontend.definitions import matches_file
+from checker.frontend.lowering.bindings import (
+    INVALID,
+    NONE,
+    Binding,
+    Closure,
+    Coroutine,
+    Definition,
+    Group,
+    Instance,
+    Keywords,
+    Known,
+    Manager,
+    Method,
+    Scope,
+    Value,
+)
+from checker.frontend.lowering.builder import Builder, Region, Way
+from checker.frontend.lowering.graph import Label
+from checker.frontend.lowering.objects import attribute
+from checker.frontend.owners import is_user_class, is_user_function
+from checker.frontend.references import free_paths, lookup
+from checker.lang import source
+from checker.lang.processes import choose
+
+RESULT = "<result>"
+"""The slot of an inlined call that receives its result. That slot is also the way out that `return` takes."""
+
+MAX_NESTING = 3
+"""Maximum number of simultaneous calls of one function, such as a decorator's wrapper. More count as recursion."""
+
+Named = Mapping[str, Binding]
+
+
+def definition_of(b: Builder, function: Any) -> Definition | None:
+    """Return the source of a function. Records an error if it is missing, or differs from what Python runs."""
+    code = function.__code__
+    is_rewritten = "@pytest_ar" in function.__globals__  # pytest recompiles the assertions of a test module
+    node = source.code_node(code) if is_rewritten or matches_file(code) else None
+    if node is None:
+        b.refuse(
+            "no-source",
+            f"the source of `{function.__name__}` cannot be read",
+            "Define it with `def` in a file or a notebook cell, and run again if the file has changed.",
+        )
+    b.inlined.add(code)
+    return node
+
+
+def has_coroutines(cls: type[Any]) -> bool:
+    """True if one of the user's classes has an `async def` method, or one that is a context manager."""
+    members = [member for base in cls.__mro__ if is_user_class(base) for member in vars(base).items()]
+    return any(
+        name == "__enter__" or inspect.iscoroutinefunction(member) or manager_generator(member) is not None
+        for name, member in members
+    )
+
+
+def manager_generator(function: Any) -> FunctionType | None:
+    """Return the generator under `@contextmanager` or `@asynccontextmanager`; None for any other value."""
+    if isinstance(function, FunctionType) and function.__globals__["__name__"] == "contextlib":
+        inner = getattr(function, "__wrapped__", None)
+        if inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner):
+            return inner if isinstance(inner, FunctionType) else None
+    return None
+
+
+def needs_inlining(function: FunctionType, seen: frozenset[FunctionType] = frozenset()) -> bool:
+    """True if a plain function raises, asserts, chooses, logs or makes an object that awaits, perhaps indirectly."""
+    node = source.code_node(function.__code__)
+    if node is None or function in seen or not is_user_function(function):
+        return False
+    if any(isinstance(part, ast.Raise | ast.Assert) for part in ast.walk(node)):
+        return True
+    return any(
+        value in (choose, print, logging)
+        or isinstance(value, logging.Logger)
+        or inspect.iscoroutinefunction(value)
+        or (isinstance(value, type) and (has_coroutines(value) or issubclass(value, BaseException)))
+        or (isinstance(value, FunctionType) and needs_inlining(value, seen | {function}))
+        for value in (lookup(function, path[0]) for path in free_paths(function))
+    )
+
+
+# -- calls --
+
+
+def inline(b: Builder, callee: FunctionType | Closure, arguments: Sequence[Binding], named: Named) -> Binding:
+    """Lower a call by inlining it. For an `async def` or a context manager, only the arguments are bound now."""
+    generator = manager_generator(callee)
+    closure = callee if isinstance(callee, Closure) else _closure_of(b, generator or callee)
+    if closure is None:
+        return INVALID
+    node, name = closure.node, getattr(closure.node, "name", "lambda")
+    if sum(scope.node is node for scope in b.stack) >= MAX_NESTING:
+        return b.refuse(
+            "recursion", f"`{name}` is recursive, and it awaits or changes the state", "Write a loop."
+        )
+    if named and not b.pure:  # keywords may be bound in another order than they are evaluated in
+        arguments = [b.settle(argument) for argument in arguments]
+        named = {key: b.settle(argument, key) for key, argument in named.items()}
+    bound = bind_arguments(b, name, _signature(closure), arguments, named)
+    if bound is None:
+        return INVALID
+    outer = closure.scope
+    scope = Scope(
+        *b.origin(), outer.function, name, _local_names(node), outer if outer.node else None, node=node
+    )
+    if b.pure and not isinstance(node, ast.AsyncFunctionDef) and (result := _substitute(b, scope, bound)):
+        return result
+    b.enter(scope)
+    for parameter, argument in bound.items():
+        b.assign(scope.slot(parameter), argument)
+    scope.first = scope.slot(next(iter(bound))).binding if bound else None
+    if generator is not None:
+        return Manager(lambda body: _wrap_in_generator(b, scope, body))
+    if isinstance(node, ast.AsyncFunctionDef):
+        return Coroutine(f"{name}(...)", lambda: _run(b, scope))
+    return _run(b, scope)
+
+
+def _closure_of(b: Builder, function: Any) -> Closure | None:
+    node = definition_of(b, function)
+    if node is None:
+        return None
+    defaults, keyword_defaults = function.__defaults__ or (), function.__kwdefaults__ or {}
+    if any(isinstance(value, list | set | dict) for value in (*defaults, *keyword_defaults.values())):
+        what = f"a default of `{function.__name__}` is mutable, so all calls share it"
+        b.refuse("global", what, "Make the default None, and create the value in the function.")
+    module = Scope((), 0, False, function, "", frozenset())
+    return Closure(
+        node, module, tuple(map(Known, defaults)), {k: Known(v) for k, v in keyword_defaults.items()}
+    )
+
+
+def _signature(closure: Closure) -> inspect.Signature:
+    declared = closure.node.args
+    positional = [(argument, Parameter.POSITIONAL_ONLY) for argument in declared.posonlyargs]
+    positional += [(argument, Parameter.POSITIONAL_OR_KEYWORD) for argument in declared.args]  # type: ignore[misc]
+    defaults = [Parameter.empty] * (len(positional) - len(closure.defaults)) + list(closure.defaults)
+    parameters = [
+        Parameter(a.arg, kind, default=d) for (a, kind), d in zip(positional, defaults, strict=True)
+    ]
+    if declared.vararg:
+        parameters.append(Parameter(declared.vararg.arg, Parameter.VAR_POSITIONAL))
+    for argument in declared.kwonlyargs:
+        default = closure.keyword_defaults.get(argument.arg, Parameter.empty)
+        parameters.append(Parameter(argument.arg, Parameter.KEYWORD_ONLY, default=default))
+    if declared.kwarg:
+        parameters.append(Parameter(declared.kwarg.arg, Parameter.VAR_KEYWORD))
+    return inspect.Signature(parameters)
+
+
+def bind_arguments(
+    b: Builder, name: str, signature: inspect.Signature, arguments: Sequence[Binding], named: Named
+) -> dict[str, Binding] | None:
+    """Match arguments to parameters. Records an error and returns None if they do not fit."""
+    if "**" in named or any(isinstance(one, Value) and one.code.startswith("*") for one in arguments):
+        b.refuse("arguments", f"the number of arguments of `{name}` is not fixed", "Pass them one by one.")
+        return None
+    try:
+        bound = signature.bind(*arguments, **named)
+    except TypeError as error:
+        listed = ", ".join(signature.parameters)
+        b.refuse(
+            "arguments", f"this call of `{name}` fails: {error}", f"Its parameters are: {listed or 'none'}."
+        )
+        return None
+    bound.apply_defaults()
+    result = dict(bound.arguments)
+    for parameter, value in result.items():
+        if type(value) is tuple:
+            result[parameter] = Group(tuple(item if b.pure else b.settle(item) for item in value))
+        elif type(value) is dict:
+            result[parameter] = Keywords(tuple(value.items()))
+    return result
+
+
+def _local_names(node: Definition) -> frozenset[str]:
+    """Return the names that are local to a function."""
+    parts = [part for child in _as_list(node.body) for part in _own_nodes(child)]
+    names = {argument.arg for argument in ast.walk(node.args) if isinstance(argument, ast.arg)}
+    names |= {part.id for part in parts if isinstance(part, ast.Name) and not isinstance(part.ctx, ast.Load)}
+    names |= {
+        name for part in parts for key in ("name", "rest") if isinstance(name := getattr(part, key, 0), str)
+    }
+    outer = {name for part in parts if isinstance(part, ast.Nonlocal | ast.Global) for name in part.names}
+    return frozenset(names - outer) | {RESULT}
+
+
+def _as_list(body: list[ast.stmt] | ast.expr) -> Sequence[ast.AST]:
+    return body if isinstance(body, list) else [body]
+
+
+def _own_nodes(node: ast.AST) -> Iterator[ast.AST]:
+    """Yield a node and its descendants, without the insides of nested functions and the targets of comprehensions."""
+    yield node
+    if not isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.Lambda | ast.ClassDef):
+        for child in ast.iter_child_nodes(node):
+            if not (isinstance(node, ast.comprehension) and child is node.target):
+                yield from _own_nodes(child)
+
+
+def _statements(node: Definition) -> list[ast.stmt]:
+    if isinstance(node, ast.Lambda):
+        return [ast.copy_location(ast.Return(node.body), node.body)]
+    return node.body if ast.get_docstring(node) is None else node.body[1:]
+
+
+def _substitute(b: Builder, scope: Scope, arguments: Named) -> Binding | None:
+    """Lower a function that is a single `return` as an expression; None if it is longer or an argument has a call."""
+    assert scope.node is not None
+    body = _statements(scope.node)
+    has_call = any(isinstance(one, Value) and "(" in one.code.lstrip("(") for one in arguments.values())
+    if has_call or len(body) != 1 or not isinstance(body[0], ast.Return) or body[0].value is None:
+        return None
+    for parameter, argument in arguments.items():
+        scope.slot(parameter).binding = argument
+    with b.setting_attributes(scope=scope, stack=[*b.stack, scope]):
+        return b.expression(body[0].value)
+
+
+def _run(b: Builder, scope: Scope) -> Binding:
+    """Lower the body of a call whose arguments are bound, and return its result."""
+    assert scope.node is not None
+    body, result = _statements(scope.node), scope.slot(RESULT)
+    scope.thread = b.thread.number  # the arguments of a task are bound by its parent
+
+    def lower_body() -> None:
+        b.block(body)
+        if b.reachable:
+            b.assign(result, NONE)
+
+    with b.setting_attributes(scope=scope, stack=[*b.stack, scope], at=b.at):
+        b.until_exit(result, lower_body)
+    return b.read(result) if b.reachable else INVALID
+
+
+def _wrap_in_generator(b: Builder, scope: Scope, body: Callable[[Binding], None]) -> None:
+    """Lower a `with` on a generator: its body runs at the `yield`.
+
+    An exception in the body surfaces at the `yield`. A `return`, `break` or `continue` waits for the generator's end.
+    """
+    outside = {"scope": b.scope, "stack": b.stack, "loops": b.loops, "at": b.at}
+    caller, line = b.stack[-1], b.stack[-1].line
+    deferred: list[Way] = []
+    pending = b.variable("pending")
+
+    def defer(way: Way) -> None:
+        deferred.append(way)
+        b.do(f"{pending} = {len(deferred)}", pending)
+
+    def at_yield(value: Binding) -> None:
+        with b.setting_attributes(**outside):
+            b.region(Region(lambda way: not isinstance(way, Instance)), lambda: body(value), defer)
+        caller.line = line
+
+    b.do(f"{pending} = 0", pending)
+    scope.on_yield = at_yield
+    _run(b, scope)
+    for number, way in enumerate(deferred, start=1):
+        b.unless(Value(f"{pending} == {number}"), other := Label())
+        b.leave(way)
+        b.mark(other)
+
+
+# -- objects --
+
+
+def instantiate(b: Builder, cls: type[Any], arguments: Sequence[Binding], named: Named) -> Binding:
+    """Lower the construction of a local object, whose attributes become variables."""
+    special = ("__getattr__", "__getattribute__", "__setattr__", "__new__")
+    own = [base for base in cls.__mro__ if is_user_class(base) and not dataclasses.is_dataclass(base)]
+    for name in (name for name in special for base in own if name in vars(base)):
+        return b.refuse(
+            "object", f"`{cls.__name__}` defines `{name}`", "Write it as a plain class or a dataclass."
+        )
+    instance = Instance(*b.origin(), cls)
+    b.enter(instance)
+    for base in reversed([base for base in cls.__mro__ if is_user_class(base)]):
+        for name, value in vars(base).items():
+            if not name.startswith("__") and not hasattr(type(value), "__get__"):
+                b.assign(instance.slot(name), Known(value, name))
+    constructor = cls.__init__
+    if not isinstance(constructor, FunctionType):
+        for argument in (*arguments, *named.values()):  # the message of an exception
+            b.settle(argument)
+    elif dataclasses.is_dataclass(cls) and source.code_node(constructor.__code__) is None:
+        _initialise_dataclass(b, instance, arguments, named)
+    else:
+        inline(b, constructor, [instance, *arguments], named)
+    return instance
+
+
+def _initialise_dataclass(b: Builder, instance: Instance, arguments: Sequence[Binding], named: Named) -> None:
+    cls = instance.cls
+    parameters = inspect.signature(cls).parameters.values()
+    optional = [one if one.default is Parameter.empty else one.replace(default=None) for one in parameters]
+    named = {key: b.settle(argument, key) for key, argument in named.items()}
+    bound = bind_arguments(b, cls.__name__, inspect.Signature(optional), arguments, named)
+    for field in dataclasses.fields(cls) if bound is not None else ():
+        if (argument := (bound or {}).get(field.name)) is not None:
+            b.assign(instance.slot(field.name), argument)
+        elif field.default_factory is not dataclasses.MISSING:
+            b.assign(instance.slot(field.name), b.call(Known(field.default_factory)))
+        elif field.default is not dataclasses.MISSING:
+            b.assign(instance.slot(field.name), Known(field.default))
+    if hasattr(cls, "__post_init__") and isinstance(
+        method := attribute(b, instance, "__post_init__"), Method
+    ):
+        b.call(method)

@@ -1,0 +1,150 @@
+"""Describes a lowered model in terms of the user's source, for reports and for the replay of the real coroutines."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import StrEnum
+from types import CodeType
+from typing import Any, Literal
+
+from attrs import frozen
+
+from checker.frontend.lowering.bindings import Path
+from checker.lang.errors import Location, Problem
+
+LOWERING = "__quorate_lowering__"
+"""The attribute in which a generated model class stores its `Lowering`."""
+
+GUARD = "__quorate_guard__"
+"""The attribute of a generated action or domain that holds a cheap necessary condition for it.
+
+The condition takes the frozen state and the arguments. If it is false, the action is disabled and the domain
+is empty, so the state need not be thawed.
+"""
+
+WaitKind = Literal["start", "step", "until", "sleep", "call", "reply", "join"]
+
+
+class Outcome(StrEnum):
+    """How a step of a process begins."""
+
+    NORMAL = ""
+    LOST = "lost"
+    """The call raises `TimeoutError` before its effect. With `late`, it stays in flight."""
+    UNANSWERED = "unanswered"
+    """The call takes effect, and raises `TimeoutError`."""
+    EXPIRES = "expires"
+    """An enclosing `asyncio.timeout` or `wait_for` cancels the await."""
+    LATE = "late"
+    """A call whose caller has given up takes effect."""
+    DROPPED = "dropped"
+    """A call whose caller has given up is lost."""
+    CRASH = "crashes"
+
+
+@frozen
+class Process:
+    """A process, and the fields of the state that belong to it.
+
+    `field` holds its frame, `late` its abandoned calls, `gathers` the tasks of each `gather`, and `shared` the
+    variables that its tasks share. If the process has an `identity` parameter, each field is a dict by identity.
+    `late` maps a number to a dict of frames, and each of `gathers` a number to a record whose `running` is one.
+    """
+
+    name: str
+    identity: str | None
+    restart: bool
+    field: str
+    late: str | None
+    gathers: tuple[str, ...]
+    shared: str | None
+
+
+@frozen
+class Local:
+    """A live local of the user's code, such as `old` or `self.deadline`, and the field of a frame that holds it.
+
+    `depth` is the index of its function in `Await.stack`.
+    """
+
+    name: str
+    depth: int
+    field: str
+
+
+@frozen
+class Join:
+    """The tasks that a `gather` waits for: the process's `field` that holds them, under the number in the frame's
+    field `group`. If their keys come from a set or dict of the state, `over` is its path.
+    """
+
+    field: str
+    group: str
+    over: Path | None
+
+
+@frozen
+class Await:
+    """A place where a process or one of its tasks can be suspended, and the class of its frames.
+
+    `stack` has the function name and location of each suspended coroutine of the task, outermost first. `gather`
+    is the field of the task's `gather`, and `service` the path of the service that is being called.
+    """
+
+    name: str
+    kind: WaitKind
+    process: Process
+    frame: type[Any]
+    at: Location
+    stack: tuple[tuple[str, Location], ...]
+    locals: tuple[Local, ...]
+    label: str
+    gather: str | None
+    service: Path | None
+    join: Join | None = None
+
+
+@frozen
+class ProcessStep:
+    """What a generated action does.
+
+    Its parameters are the process's identity, then `group` and `task` if it moves a task or a late call, then
+    `choices` in the order in which they are made; a choice that is not reached is None. `domains` names the
+    method that returns the options of each. `timeout` says which timeout expires, counting those that still can
+    outwards from 0. `start` is None for a crash and for a dropped call.
+    """
+
+    process: Process
+    start: Await | None
+    outcome: Outcome
+    timeout: int = 0
+    choices: tuple[str, ...] = ()
+    domains: tuple[str, ...] = ()
+
+
+@frozen(eq=False)
+class Lowering:
+    """The relation between a model with processes and the model that was generated from it.
+
+    `steps` is keyed by action name and `awaits` by frame class. `fields` are the fields added to the state.
+    The objects at the `pinned` paths must never be replaced, because processes hold on to them. `inlined` is
+    the code of the user's functions that the generated source contains, and `constants` are the user's global
+    values that it reads, by name.
+    """
+
+    original: type[Any]
+    source: str
+    processes: tuple[Process, ...]
+    steps: Mapping[str, ProcessStep]
+    awaits: Mapping[type[Any], Await]
+    fields: tuple[str, ...]
+    pinned: Mapping[Path, Location]
+    inlined: frozenset[CodeType]
+    notes: tuple[Problem, ...]
+    constants: Mapping[str, Any]
+
+
+def lowering_of(model: object) -> Lowering | None:
+    """Return the `Lowering` of a generated model, its class or a subclass; None for any other model."""
+    lowering = getattr(model, LOWERING, None)
+    return lowering if isinstance(lowering, Lowering) else None

@@ -1,0 +1,141 @@
+"""Builds the graph of one process, and repeats that until everything it assumed about names is true."""
+
+from __future__ import annotations
+
+import ast
+from collections import defaultdict
+from collections.abc import Sequence
+from types import FunctionType
+
+from checker.frontend.lowering.bindings import (
+    INVALID,
+    Binding,
+    Closure,
+    Coroutine,
+    Known,
+    Scope,
+    Slot,
+    Value,
+    is_exception,
+)
+from checker.frontend.lowering.builder import Builder, Decisions, Setting
+from checker.frontend.lowering.calls import invoke, lower_call
+from checker.frontend.lowering.expressions import lambda_value, lower_expression
+from checker.frontend.lowering.graph import Bind, End, Enter, Graph, Use, reach
+from checker.frontend.lowering.inlining import RESULT, inline
+from checker.frontend.lowering.statements import lower_block
+from checker.frontend.lowering.targets import assign_target
+from checker.frontend.lowering.waits import EXPIRED, wait
+from checker.lang.errors import Location
+
+
+class ProcessBuilder(Builder):
+    """Connects the builder to the functions that lower each construct."""
+
+    def expression(self, node: ast.expr) -> Binding:
+        """Lower an expression."""
+        return lower_call(self, node) if isinstance(node, ast.Call) else lower_expression(self, node)
+
+    def block(self, statements: Sequence[ast.stmt]) -> None:
+        """Lower statements."""
+        lower_block(self, statements)
+
+    def call(self, callee: Binding, *arguments: Binding) -> Binding:
+        """Lower a call with positional arguments."""
+        return invoke(self, callee, arguments, {})
+
+    def assign_target(self, target: ast.expr, binding: Binding) -> None:
+        """Lower an assignment."""
+        assign_target(self, target, binding)
+
+    def lambda_value(self, closure: Closure) -> Value:
+        """Return a lambda as a value."""
+        return lambda_value(self, closure)
+
+
+def build_process(setting: Setting, function: FunctionType, at: Location) -> tuple[Builder, Graph]:
+    """Lower the coroutine of a process to a graph. The builder holds the errors."""
+    decisions = Decisions()
+    while True:
+        before = decisions.count()
+        b = ProcessBuilder(setting, decisions, at)
+        b.scope = Scope((), 0, False, function, "", frozenset())
+        wait(b, "start", "start")
+        arguments = [Value("self", setting.model), Value("s", setting.state, ())]
+        body = inline(b, function, [*arguments, *map(Value, filter(None, [setting.identity]))], {})
+        if isinstance(body, Coroutine):
+            body.run()
+        b.emit(End())
+        graph = Graph(b.operations)
+        _verify_bindings(b, graph)
+        if decisions.count() == before:
+            _check_sharing(b)
+            return b, graph
+
+
+def _verify_bindings(b: Builder, graph: Graph) -> None:
+    """Check that only the assumed binding reaches each use of a name. Where another does, decide how to cope."""
+    uses: dict[tuple[Slot, Binding], list[int]] = defaultdict(list)
+    for index in graph.reachable:
+        use = graph.operations[index]
+        if isinstance(use, Use) and (use.slot.sites or use.slot.binding is None):  # not a bound variable
+            uses[use.slot, use.binding].append(index)
+    for (slot, assumed), indices in uses.items():
+        b.at = graph.operations[indices[0]].at
+        reaching = _reaching(graph, slot, indices)
+        bindings = {assumed, *(binding for binding in reaching if binding is not None)}
+        name = "the result of this call" if slot.name == RESULT else f"`{slot.name}`"
+        if INVALID in bindings or (len(bindings) == 1 and None not in reaching):
+            continue
+        if slot.name == EXPIRED:
+            (b.at,) = slot.sites
+            b.refuse(
+                "exception",
+                "the code inside this timeout suppresses its cancellation, and then awaits again",
+                "Let `CancelledError` propagate: catch `Exception`, or end the handler with `raise`.",
+                why="The timeout would never raise `TimeoutError`, and could not expire again.",
+            )
+            continue
+        if not all(isinstance(binding, Value | Known) or is_exception(binding) for binding in bindings):
+            b.refuse(
+                "object",
+                f"{name} is not the same object or function on every path that leads here",
+                "Create it once, before the branch or inside the loop, or use it within each branch.",
+                why="An object that awaits or holds a service, a function and a coroutine cannot be stored.",
+            )
+            continue
+        if None in reaching:
+            b.decisions.checked.add(slot.key)
+        if len(bindings) > 1 or any(map(is_exception, bindings)):
+            b.decisions.dynamic.add(slot.key)
+
+
+def _reaching(graph: Graph, slot: Slot, uses: list[int]) -> set[Binding | None]:
+    """Return the bindings of a slot that can reach some operations. None means that it can be unassigned."""
+    found: set[Binding | None] = set()
+
+    def earlier(index: int) -> list[int]:
+        operation = graph.operations[index]
+        if isinstance(operation, Bind) and operation.slot is slot:
+            found.add(operation.binding)
+        elif isinstance(operation, Enter) and operation.namespace is slot.owner:
+            found.add(None)
+        else:
+            return graph.predecessors[index]
+        return []
+
+    reach(uses, earlier)
+    return found
+
+
+def _check_sharing(b: Builder) -> None:
+    """Refuse a variable that tasks share if several instances of it could exist at once. It has only one field."""
+    outlives = any(gather.can_be_abandoned for gather in b.gathers)
+    for slot in b.shared.values():
+        if slot.owner.thread != 0 or (outlives and slot.owner.in_loop):
+            b.at = min(slot.sites, key=str, default=b.at)
+            b.refuse(
+                "gather",
+                f"the tasks of a `gather` share `{slot.name}`, which is created inside a task or a loop",
+                "Pass the value as an argument and return the result, or create it once at the start of the process.",
+            )

@@ -1,0 +1,198 @@
+"""Builds the errors for a function that breaks the rules of `checker.frontend.adapter`."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Callable
+from typing import Any
+
+from checker.frontend.owners import is_spec_file
+from checker.lang import source
+from checker.lang.errors import Location, SpecError
+from checker.lang.freezing import HeldTwice, Misfit, UnknownField
+from checker.lang.plain import python_class
+from checker.lang.types import RecordType
+
+Function = Callable[..., Any]
+
+
+class MisuseError(SpecError):
+    """A wrapper has found a mistake in the function that it wraps. Engines pass this error on unchanged."""
+
+
+def _error(code: str, what: str, why: str, instead: str, at: Location | None, state: Any) -> MisuseError:
+    error = MisuseError(code, what, why=why, instead=instead, at=at)
+    error.state = state
+    return error
+
+
+def _at_attribute(function: Function, names: list[str]) -> Location | None:
+    """Return where a function mentions the first of these attributes that it does, preferring an assignment."""
+    definition = source.function_node(function)
+    if definition is None or not is_spec_file(definition[0]):
+        return None
+    uses = [
+        node for node in ast.walk(definition[1]) if isinstance(node, ast.Attribute) and node.attr in names
+    ]
+    uses.sort(key=lambda node: (names.index(node.attr), isinstance(node.ctx, ast.Load), node.lineno))
+    return source.at_node(definition[0], uses[0]) if uses else source.at_function(function)
+
+
+def misfit(function: Function, kind: RecordType, error: Misfit, state: Any) -> MisuseError:
+    """Return the error for a state, produced by `function`, that has no frozen form."""
+    fault, name = error.fault, f"`{function.__name__}`"
+    path, held = fault.path.lstrip("."), type(fault.value).__name__
+    fields = re.findall(r"\.(\w+)", fault.path)
+    declared = source.at_field(python_class(kind.cls), fields[0]) if fields else None
+    at = _at_attribute(function, fields[::-1]) or declared or source.at_class(kind.cls)
+    if isinstance(error, HeldTwice):
+        return _error(
+            "state/shared-object",
+            f"after {name}, the {held} in `{path}` is also in another variable",
+            "The real processes would keep sharing it, but each variable of a stored state has its own copy.",
+            "Store a copy, such as list(x), dict(x) or copy.deepcopy(x), or remove it from the other place.",
+            at,
+            state,
+        )
+    if isinstance(error, UnknownField):
+        attribute, is_set = fault.expected, hasattr(fault.value, fault.expected)
+        return _error(
+            "state/unknown-field",
+            f"{name} sets `{attribute}`, which is not a field of `{held}`"
+            if is_set
+            else f"after {name}, field `{attribute}` of `{held}` has no value",
+            "The state consists of the annotated fields, and of the attributes that __init__ sets.",
+            f"Write {attribute}: ... = ... in class {held}, with its type and its first value.",
+            _at_attribute(function, [attribute]) or source.at_class(type(fault.value)),
+            state,
+        )
+    if not path:
+        return _error(
+            "action/wrong-type",
+            f"{name} returned {fault.value!r}, which is not a `{kind}`",
+            f"It should return the next {kind}, or None where it is not enabled.",
+            "Return s, or change s in place and return no value on any path.",
+            at,
+            state,
+        )
+    return _error(
+        "state/wrong-type",
+        f"{name} puts {fault.value!r} ({held}) into `{path}`, which should be: {fault.expected}",
+        "Every value of a state belongs to the type of its field.",
+        "Fix the value, or the annotation of the field.",
+        at,
+        state,
+    )
+
+
+def outside_parameter(function: Function, name: str, error: Misfit, state: Any) -> MisuseError:
+    """Return the error for a parameter whose domain has a member of the wrong type."""
+    return _error(
+        "action/outside-parameter",
+        f"`{name}` of `{function.__name__}` ranges over a collection that holds {error.fault.value!r}, which "
+        f"should be: {error.fault.expected}",
+        "Every argument must belong to the type of its parameter.",
+        "Widen the annotation of the parameter, or leave the value out of the collection.",
+        source.at_parameter(function, name),
+        state,
+    )
+
+
+def discarded_changes(function: Function, state: Any) -> MisuseError:
+    """Return the error for an action that returns a state on some paths, but changed it and returned None."""
+    return _error(
+        "action/discarded-changes",
+        f"`{function.__name__}` changed the state, and then returned None",
+        "It returns a state on other paths, so None means that it is not enabled, and the changes would be lost.",
+        "Write return s after the change, or remove the value from every return.",
+        source.at_function(function),
+        state,
+    )
+
+
+def changed_argument(function: Function, name: str, state: Any) -> MisuseError:
+    """Return the error for an action that changed an argument other than the state."""
+    return _error(
+        "action/changes-argument",
+        f"`{function.__name__}` changes its parameter `{name}`",
+        "An argument is a copy, so the change would not reach the state.",
+        "Let the parameter range over keys or indices, and change s.items[key]; or change a copy.",
+        source.at_parameter(function, name),
+        state,
+    )
+
+
+def changed_constant(function: Function, name: str) -> MisuseError:
+    """Return the error for a function that changed a list, set or dict among the model's constants."""
+    return _error(
+        "action/changes-argument",
+        f"`{function.__name__}` changes the constant `{name}`",
+        "All states share the constants of the model.",
+        f"Make `{name}` a field of the state, or change a copy.",
+        _at_attribute(function, [name]),
+        None,
+    )
+
+
+def changed_outside(function: Function, collection: Any, at: Location | None) -> MisuseError:
+    """Return the error for a function that changed a collection in a global, a class attribute or a default."""
+    return _error(
+        "action/nondeterministic",
+        f"`{function.__name__}` changes a {type(collection).__name__} that is not part of the state",
+        "All states share a global, a default argument, and a class attribute that has no annotation.",
+        "Make it an annotated field of the state, or change a copy.",
+        at or source.at_function(function),
+        None,
+    )
+
+
+def unexplored_choice(function: Function) -> MisuseError:
+    """Return the error for a call of `choose` that the lowering has not turned into a parameter."""
+    return _error(
+        "action/nondeterministic",
+        f"`{function.__name__}` calls `choose` where the checker cannot explore the options",
+        "That needs a statement of a process, or of a function that it calls outside any comprehension or lambda. "
+        "A method of an item of a list or dict does not qualify.",
+        "Call choose(...) in the process itself, and pass the result on. In an action, use a parameter.",
+        source.at_function(function),
+        None,
+    )
+
+
+def changed_state(function: Function, state: Any) -> MisuseError:
+    """Return the error for a property, a domain or a refinement mapping that changed its argument."""
+    return _error(
+        "property/changes-state",
+        f"`{function.__name__}` changes the state",
+        "Only an action may do that; this change would be lost.",
+        "Work on a copy, as in sorted(s.items) for s.items.sort(), or s.items[-1] for s.items.pop().",
+        source.at_function(function),
+        state,
+    )
+
+
+def order_dependent(function: Function, at: Location, state: Any) -> MisuseError:
+    """Return the error for a function whose result depends on the order of a dict or set, iterated `at`."""
+    return _error(
+        "action/order-dependent",
+        f"the result of `{function.__name__}` depends on the order of a dict or set",
+        "That order is not part of the state, so the other orders would not be explored.",
+        "Iterate over sorted(...), or keep the order in a list. To explore every choice, use a parameter with "
+        "one_of(...) in an action, and choose(...) or any_order(...) in a process.",
+        at if is_spec_file(at.file) else source.at_function(function),
+        state,
+    )
+
+
+def replaced(function: Function, path: tuple[str, ...], held_at: Location, state: Any) -> MisuseError:
+    """Return the error for a step that replaced an object to which a waiting process refers."""
+    place = "".join("[...]" if part == "[]" else f".{part}" for part in path)
+    return _error(
+        "state/replaced",
+        f"`{function.__name__}` replaces or removes the object in `s{place}`",
+        f"A process that waits at {held_at} refers to that object, and would continue with the old one.",
+        "Assign to the fields of the object instead.",
+        _at_attribute(function, [part for part in reversed(path) if part != "[]"]),
+        state,
+    )

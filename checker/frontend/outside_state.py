@@ -1,0 +1,70 @@
+"""Stops a spec with plain types from changing collections outside its state, and from making unexplored choices."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from types import ModuleType
+from typing import Any, NoReturn, cast
+
+from checker.frontend import misuse
+from checker.frontend.checks.value_classes import classes_of
+from checker.frontend.marks import marked_methods
+from checker.frontend.owners import is_user_class
+from checker.frontend.walker import Origin, Walker
+from checker.lang.errors import Location
+from checker.lang.processes import Scheduler, scheduler
+from checker.lang.types import RecordType
+
+Outside = Sequence[tuple[Any, Location | None]]
+"""Lists, sets and dicts that are not part of the state, each with a place where the spec refers to it."""
+
+
+def find_outside(model: type[Any], state: RecordType) -> Outside:
+    """Return the collections that a model's code can reach through globals, class attributes and defaults."""
+    finder = _Finder()
+    for cls in (model, *classes_of([state])):
+        finder.add_class(cls)
+    for function, _ in marked_methods(model).values():
+        finder.walk(function, Origin())
+    return finder.found
+
+
+class _Finder(Walker):
+    def __init__(self) -> None:
+        super().__init__()
+        self.found: list[tuple[Any, Location | None]] = []
+
+    def visit_object(self, value: Any, origin: Origin) -> None:
+        if type(value) in (list, set, dict):
+            self.found.append((value, origin.at))
+        # The objects of libraries, such as loggers, may keep caches of their own.
+        if isinstance(value, list | dict | tuple | ModuleType) or is_user_class(type(value)):
+            super().visit_object(value, origin)
+
+
+class _NoChoices:
+    """Takes the place of the scheduler, without which `choose` would take one option at random."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        self._function = function
+
+    def choose(self, options: Collection[Any]) -> NoReturn:
+        raise misuse.unexplored_choice(self._function)
+
+
+def call_confined(function: Callable[..., Any], arguments: Sequence[Any], outside: Outside) -> Any:
+    """Call a function of a spec. Raises MisuseError if it calls `choose` or changes one of the collections."""
+    saved = [collection.copy() for collection, _ in outside]
+    token = scheduler.set(cast(Scheduler, _NoChoices(function)))
+    try:
+        result = function(*arguments)
+    finally:
+        scheduler.reset(token)
+        changed = [(*item, old) for item, old in zip(outside, saved, strict=True) if item[0] != old]
+        # The probe ignores errors, so the search must be able to find the same change again.
+        for collection, _, old in changed:
+            collection.clear()
+            (collection.extend if type(collection) is list else collection.update)(old)
+    for collection, at, _ in changed:
+        raise misuse.changed_outside(function, collection, at)
+    return result

@@ -1,0 +1,385 @@
+"""Converts between the Python values that a spec sees and the frozen values that engines store.
+
+`checker.lang.plain` defines both forms. Each type gets a pair of functions, built once from those of its parts.
+"""
+
+from __future__ import annotations
+
+import copy
+from collections.abc import Callable
+from functools import cached_property
+from typing import Any
+
+from checker.lang.plain import (
+    ABSENT,
+    Text,
+    build,
+    is_guessed,
+    is_mutable,
+    is_partial,
+    is_plain,
+    is_text,
+    python_class,
+)
+from checker.lang.shared import Each
+from checker.lang.thawed import (
+    Iteration,
+    ThawedDict,
+    ThawedFrozenSet,
+    ThawedSet,
+    class_of,
+    members_of,
+    seal,
+)
+from checker.lang.type_parts import all_parts
+from checker.lang.types import (
+    BagType,
+    BoolType,
+    EnumType,
+    Fault,
+    FiniteType,
+    Guess,
+    IntType,
+    MapType,
+    NoneType,
+    RecordType,
+    SeqType,
+    SetType,
+    SortType,
+    TupleType,
+    UnionType,
+)
+from checker.lang.values import Bag, Map, order
+
+Thaw = Callable[[Any, Iteration], Any]
+Freeze = Callable[[Any, "Freezing"], Any]
+
+
+class Misfit(Exception):
+    """A Python value has no frozen form in a type. `fault` says where, and what was expected there."""
+
+    def __init__(self, value: Any, expected: object, path: str = "") -> None:
+        self.fault = Fault(path, value, str(expected))
+
+
+class HeldTwice(Misfit):
+    """An exclusive state holds a mutable object in two places. `fault` describes the second."""
+
+
+class UnknownField(Misfit):
+    """An object has an attribute that is not a field of its class, or lacks one that is."""
+
+
+class Freezing:
+    """One call of `freeze`. Afterwards, `exceeds` tells whether the result exceeds a bound of its type."""
+
+    def __init__(self, *, exclusive: bool = False) -> None:
+        self.exclusive = exclusive
+        self.exceeds = False
+        self._held: dict[int, Any] = {}
+
+    def hold(self, value: Any) -> None:
+        """Record a mutable object. Raises HeldTwice if it is not allowed to occur again, and does."""
+        if self.exclusive:
+            if id(value) in self._held:
+                raise HeldTwice(value, "a copy")
+            self._held[id(value)] = value
+
+
+def thaw(kind: FiniteType, frozen: Any, iteration: Iteration | None = None) -> Any:
+    """Return the Python value of a frozen value, which may exceed its bounds. All mutable parts are new."""
+    return _converter(kind).thaw(frozen, iteration or Iteration())
+
+
+def freeze(kind: FiniteType, value: Any, freezing: Freezing | None = None) -> Any:
+    """Return the frozen form of a Python value, which may exceed the bounds of the type. Raises Misfit.
+
+    This does not widen guesses; `Declaration.freeze` does.
+    """
+    return _converter(kind).freeze(value, freezing or Freezing())
+
+
+MAX_CONVERTERS = 4096
+"""Maximum number of cached converters. A full cache is cleared."""
+
+_converters: dict[int, _Converter] = {}
+"""By the id of the type, because a list and a tuple have equal types. Each converter keeps its type alive."""
+
+
+def _converter(kind: FiniteType) -> _Converter:
+    converter = _converters.get(id(kind))
+    if converter is None:
+        if len(_converters) >= MAX_CONVERTERS:
+            _converters.clear()
+        converter = _converters[id(kind)] = _Converter(kind)
+    return converter
+
+
+class _Converter:
+    def __init__(self, kind: FiniteType) -> None:
+        self.kind = kind
+        self.thaw: Thaw
+        self.freeze: Freeze
+        self.thaw, convert = _text(kind) if is_text(kind) else _BUILDERS.get(type(kind), _scalar)(kind)
+        self.freeze = convert
+        if not is_plain(kind):
+            fault = kind.fault
+            self.thaw = _unchanged
+            self.freeze = lambda value, freezing: value if fault(value) is None else convert(value, freezing)
+
+
+def _unchanged(value: Any, _: Any) -> Any:
+    return value
+
+
+def _thaw_member(kind: FiniteType) -> Thaw:
+    """Return the function that thaws a member of a set or bag, or a key. Its results are hashable."""
+    inner = _converter(kind).thaw
+    if any(map(is_mutable, all_parts(kind))):
+        return lambda value, iteration: seal(inner(value, iteration))
+    return inner
+
+
+def _part(convert: Freeze, value: Any, freezing: Freezing, path: str, key: Any = None) -> Any:
+    """Freeze a part of a value. If it does not fit, prepend `path`, formatted with `key`, to the fault."""
+    try:
+        return convert(value, freezing)
+    except Misfit as misfit:
+        misfit.fault = misfit.fault.under(path.format(key))
+        raise
+
+
+def _scalar(kind: FiniteType) -> tuple[Thaw, Freeze]:
+    def convert(value: Any, freezing: Freezing) -> Any:
+        if (fault := kind.fault(value)) is not None:
+            if fault.bound is None:
+                raise Misfit(value, describe(kind))
+            freezing.exceeds = True
+        return value
+
+    return _unchanged, convert
+
+
+def _text(kind: Any) -> tuple[Thaw, Freeze]:
+    members = {member.value: member for member in kind.cls}
+
+    def convert(value: Any, freezing: Freezing) -> Any:
+        if type(value) is str and value in members:
+            return members[value]
+        if type(value) is not str or kind.guess is not Guess.CAPPED:
+            raise Misfit(value, describe(kind))
+        freezing.exceeds = True
+        return value
+
+    return lambda value, _: value.value if isinstance(value, Text) else value, convert
+
+
+def _record(kind: RecordType) -> tuple[Thaw, Freeze]:
+    cls, mutable = python_class(kind.cls), is_mutable(kind)
+    fields = {name: _converter(inner) for name, inner in kind.fields}
+
+    def restore(record: Any, iteration: Iteration) -> Any:
+        return build(
+            cls, {name: part.thaw(getattr(record, name), iteration) for name, part in fields.items()}
+        )
+
+    def convert(value: Any, freezing: Freezing) -> Any:
+        if type(value) is not cls:
+            raise Misfit(value, kind)
+        if mutable:
+            freezing.hold(value)
+            for name in getattr(value, "__dict__", {}).keys() - fields.keys():
+                if name != "__orig_class__" and not isinstance(getattr(cls, name, None), cached_property):
+                    raise UnknownField(value, name)
+        values = {}
+        for name, part in fields.items():
+            try:
+                values[name] = part.freeze(getattr(value, name), freezing)
+            except Misfit as misfit:
+                misfit.fault = misfit.fault.under(f".{name}")
+                raise
+            except AttributeError:
+                raise UnknownField(value, name) from None
+        return build(cls, values) if cls is kind.cls else kind.cls(*values.values())
+
+    return restore, convert
+
+
+def _union(kind: UnionType) -> tuple[Thaw, Freeze]:
+    thawers: dict[type[Any], Thaw] = {}
+    freezers: dict[type[Any], Freeze] = {}
+    for option in kind.options:
+        frozen_class, cls = _classes(option)
+        thawers[frozen_class], freezers[cls] = _converter(option).thaw, _converter(option).freeze
+    for given, declared in ((frozenset, set), (dict, Map)):
+        if declared in freezers:
+            freezers[given] = freezers[declared]
+
+    def convert(value: Any, freezing: Freezing) -> Any:
+        option = freezers.get(class_of(value))
+        if option is None:
+            raise Misfit(value, describe(kind))
+        return option(value, freezing)
+
+    return lambda value, iteration: thawers.get(type(value), _unchanged)(value, iteration), convert
+
+
+def _tuple(kind: TupleType) -> tuple[Thaw, Freeze]:
+    parts = [_converter(item) for item in kind.items]
+
+    def restore(value: Any, iteration: Iteration) -> Any:
+        return tuple([part.thaw(item, iteration) for part, item in zip(parts, value, strict=True)])
+
+    def convert(value: Any, freezing: Freezing) -> Any:
+        if type(value) is not tuple or len(value) != len(parts):
+            raise Misfit(value, describe(kind))
+        return tuple([_part(part.freeze, value[n], freezing, "[{}]", n) for n, part in enumerate(parts)])
+
+    return restore, convert
+
+
+def _sequence(kind: SeqType) -> tuple[Thaw, Freeze]:
+    part, cls = _converter(kind.item), _classes(kind)[1]
+
+    def convert(value: Any, freezing: Freezing) -> Any:
+        if class_of(value) is not cls:
+            raise Misfit(value, describe(kind))
+        if kind.mutable:
+            freezing.hold(value)
+        freezing.exceeds |= kind.limit is not None and len(value) > kind.limit
+        return tuple([_part(part.freeze, item, freezing, "[{}]", n) for n, item in enumerate(value)])
+
+    return lambda value, iteration: cls([part.thaw(item, iteration) for item in value]), convert
+
+
+def _set(kind: SetType) -> tuple[Thaw, Freeze]:
+    thaw_item, freeze_item = _thaw_member(kind.item), _converter(kind.item).freeze
+    cls = ThawedSet if kind.mutable else ThawedFrozenSet
+
+    def restore(value: Any, iteration: Iteration) -> Any:
+        members = cls([thaw_item(item, iteration) for item in value])
+        members.iteration = iteration
+        return members
+
+    def convert(value: Any, freezing: Freezing) -> Any:
+        if kind.mutable and class_of(value) is set:
+            freezing.hold(value)
+        elif class_of(value) is not frozenset:  # a set field takes one too, as from `self.every(Node)`
+            raise Misfit(value, describe(kind))
+        members = frozenset([_part(freeze_item, item, freezing, "{{}}") for item in members_of(value)])
+        if len(members) < len(value):
+            raise Misfit(value, "a set whose members differ in their fields")
+        freezing.exceeds |= kind.capacity is not None and len(members) > kind.capacity
+        return members
+
+    return restore, convert
+
+
+def _bag(kind: BagType) -> tuple[Thaw, Freeze]:
+    thaw_item, freeze_item = _thaw_member(kind.item), _converter(kind.item).freeze
+
+    def restore(value: Any, iteration: Iteration) -> Any:
+        return Bag.of_counts({thaw_item(item, iteration): value[item] for item in sorted(value, key=order)})
+
+    def convert(value: Any, freezing: Freezing) -> Any:
+        if type(value) is not Bag:
+            raise Misfit(value, describe(kind))
+        frozen = {id(item): _part(freeze_item, item, freezing, "{{}}") for item in value}
+        bag = Bag(frozen[id(item)] for item in value.elements())
+        freezing.exceeds |= kind.excess(bag) is not None
+        return bag
+
+    return restore, convert
+
+
+def _map(kind: MapType) -> tuple[Thaw, Freeze]:
+    thaw_key, freeze_key, part = _thaw_member(kind.key), _converter(kind.key).freeze, _converter(kind.value)
+    partial = is_partial(kind)
+    blank: list[Map[Any, Any]] = []  # built on first use, because a type may have very many keys
+
+    def restore(value: Any, iteration: Iteration) -> Any:
+        entries = [
+            (thaw_key(key, iteration), part.thaw(item, iteration))
+            for key, item in value.pairs()
+            if item is not ABSENT
+        ]
+        if not kind.mutable:
+            return Map(entries)
+        table = ThawedDict(reversed(entries) if iteration.reverse else entries)
+        table.iteration = iteration
+        return table
+
+    def convert(value: Any, freezing: Freezing) -> Any:
+        if not blank:
+            blank.append(Map.fill(kind.key.members(), ABSENT))
+        if class_of(value) is dict and (kind.mutable or not freezing.exclusive):
+            freezing.hold(value)
+            entries = dict(dict.items(value))
+        elif type(value) is Map and not kind.mutable:
+            entries = value.as_dict()
+        else:
+            raise Misfit(value, describe(kind))
+        if isinstance(value, Each):
+            if is_guessed(kind.key):
+                raise Misfit(value, "a dict that lists its keys, because their type has no bounds")
+            keys = [thaw_key(key, Iteration()) for key in blank[0]]
+            entries = {key: copy.deepcopy(value.value) for key in keys} | entries
+        frozen = {}
+        for key, item in entries.items():
+            frozen_key = _part(freeze_key, key, freezing, "[key {!r}]", key)
+            frozen[frozen_key] = _part(part.freeze, item, freezing, "[{!r}]", key)
+        is_inside = all(key in blank[0] for key in frozen)
+        if len(frozen) < len(entries) or not (partial or (is_inside and len(frozen) == len(blank[0]))):
+            raise Misfit(value, f"{describe(kind)}, with one entry for each key")
+        return blank[0].update(frozen) if is_inside else Map(blank[0].as_dict() | frozen)
+
+    return restore, convert
+
+
+_BUILDERS: dict[type[Any], Callable[[Any], tuple[Thaw, Freeze]]] = {
+    RecordType: _record,
+    UnionType: _union,
+    TupleType: _tuple,
+    SeqType: _sequence,
+    SetType: _set,
+    BagType: _bag,
+    MapType: _map,
+}
+
+_CLASSES: dict[type[Any], type[Any]] = {
+    BoolType: bool,
+    IntType: int,
+    NoneType: type(None),
+    TupleType: tuple,
+    SeqType: tuple,
+    SetType: frozenset,
+    MapType: Map,
+    BagType: Bag,
+}
+
+_MUTABLE_CLASSES: dict[type[Any], type[Any]] = {tuple: list, frozenset: set, Map: dict}
+
+
+def _classes(kind: FiniteType) -> tuple[type[Any], type[Any]]:
+    """Return the classes of the frozen values and of the Python values of a type that is not a union."""
+    if isinstance(kind, RecordType | EnumType | SortType):
+        return kind.cls, str if is_text(kind) else python_class(kind.cls)
+    cls = _CLASSES[type(kind)]
+    return cls, _MUTABLE_CLASSES[cls] if is_mutable(kind) else cls
+
+
+def describe(kind: FiniteType) -> str:
+    """Describe the Python values of a type, for an error message."""
+    match kind:
+        case UnionType(options=options) if options:
+            return " | ".join(describe(option) for option in options if option.fault(ABSENT) is not None)
+        case EnumType(cls=cls, guess=Guess.NONE) if is_text(kind):
+            return " | ".join(member.name for member in cls)
+        case EnumType() | SeqType() | SetType() | MapType() | BagType():
+            return _classes(kind)[1].__name__
+        case IntType(guess=Guess.OPEN | Guess.CAPPED):
+            return "int"
+        case TupleType(items=items):
+            return f"({', '.join(map(describe, items))})"
+        case _:
+            return str(kind)

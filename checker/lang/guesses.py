@@ -1,0 +1,206 @@
+"""Guesses the bounds that a spec leaves out, from the values that it has produced so far.
+
+Each model has one table for each choice of constants. A value that does not fit its guessed type is added to
+the table, and `Outgrown` restarts the command with wider types. So no verdict, count or trace depends on a
+guess. A guess stops growing at its cap, where it is reported like any other bound.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from functools import wraps
+from typing import Any, ParamSpec, TypeVar
+from weakref import WeakKeyDictionary
+
+from checker.lang import source
+from checker.lang.errors import SpecError
+from checker.lang.introspection import is_record_class
+from checker.lang.plain import field_names
+from checker.lang.shared import Each
+from checker.lang.thawed import class_of, members_of
+from checker.lang.types import MAX_STRINGS, Guess, IntType
+from checker.lang.values import Bag, Map
+
+P = ParamSpec("P")
+R = TypeVar("R")
+
+MAX_INTEGER = 255
+"""The cap on the magnitude of an integer, unless the spec mentions numbers that come close to it."""
+
+MAX_ITEMS = 15
+"""The cap on the size of a list, set or bag, unless an initial state or a constant has a larger one."""
+
+EXACT_KEYS = 7
+"""Integer keys up to this magnitude get no headroom, because every possible key takes space in every state."""
+
+MAX_NESTING = 24
+"""Maximum depth of a value. It ends the inference for a value that contains itself, or nests ever deeper."""
+
+ITEM, VALUE = "item", "value"
+"""The parts of a collection: what iterating over it yields, and the values of a dict. Tuples also have positions."""
+
+
+class Observed:
+    """A summary of the values that one field or parameter has held, whatever its annotation is."""
+
+    def __init__(self, parts: Mapping[str | int, Observed] | None = None) -> None:
+        self.classes: set[type[Any]] = set()
+        self.integers: set[int] = set()  # only those that were the lowest or highest so far
+        self.strings: set[str] = set()
+        self.sizes: set[int] = set()
+        self._parts = dict(parts or {})
+
+    def part(self, name: str | int) -> Observed:
+        """Return the summary of a part of these values."""
+        return self._parts.get(name) or self._parts.setdefault(name, Observed())
+
+
+class Guesses:
+    """The values that one model has produced, and the bounds that follow from them.
+
+    `version` counts the changes. If `needs_probe` is set, the next declaration looks ahead from the Python
+    state `frontier`, or from the initial states if that is None.
+    """
+
+    def __init__(self) -> None:
+        self.version = 0
+        self.needs_probe = True
+        self.frontier: Any = None
+        self._places: dict[tuple[Any, str], Observed] = {}
+        self._max_integer = MAX_INTEGER
+        self._max_items = MAX_ITEMS
+        self._saturated = False
+
+    def at(self, owner: Any, name: str) -> Observed:
+        """Return the summary for a field of a class, or for a parameter of the action with the name `owner`."""
+        return self._places.get((owner, name)) or self._places.setdefault((owner, name), Observed())
+
+    # -- learning --
+
+    def expect(self, number: int) -> None:
+        """Raise the cap on integers, if necessary, to leave room around a number that the spec mentions."""
+        if 2 * abs(number) > self._max_integer:
+            self._max_integer = _round_up(2 * abs(number))
+            self.version += 1
+
+    def saturate(self) -> None:
+        """Widen integers and sizes to their caps, for an engine that cannot notice when they are outgrown."""
+        self._saturated = True
+        self.version += 1
+
+    def observe(self, value: Any, seen: Observed, *, given: bool = False, depth: int = 0) -> None:
+        """Add a Python value to a summary. A `given` value, such as an initial state, raises the caps to fit."""
+        cls = class_of(value)
+        self._add(seen.classes, cls)
+        parts: list[tuple[Any, Observed]] = []
+        if cls is int:
+            if given:
+                self.expect(value)
+            if not seen.integers or not min(seen.integers) <= value <= max(seen.integers):
+                self._add(seen.integers, value)
+        elif cls is str:
+            if len(seen.strings) < MAX_STRINGS:
+                self._add(seen.strings, value)
+        elif cls in (list, tuple, set, frozenset, Bag):
+            size = value.total() if cls is Bag else len(value)
+            self._add(seen.sizes, size)
+            if given and size > self._max_items:
+                self._max_items = 2 * size
+                self.version += 1
+            items = members_of(value) if cls in (set, frozenset) else value
+            parts = [(item, seen.part(ITEM)) for item in items]
+            if cls is tuple:
+                parts += [(item, seen.part(position)) for position, item in enumerate(value)]
+        elif cls in (dict, Map):
+            for key, item in dict.items(value) if cls is dict else value.pairs():
+                parts += [(key, seen.part(ITEM)), (item, seen.part(VALUE))]
+            if isinstance(value, Each):
+                parts.append((value.value, seen.part(VALUE)))
+        elif is_record_class(cls):
+            names = [name for name in field_names(cls) if hasattr(value, name)]
+            parts = [(getattr(value, name), self.at(cls, name)) for name in names]
+        if parts and depth > MAX_NESTING:
+            raise SpecError(
+                "type/recursive",
+                f"a `{cls.__name__}` in the state contains itself, or is nested more than {MAX_NESTING} deep",
+                why="Its values would be unbounded in size.",
+                instead="Flatten it: keep the objects in one list or dict, and refer to them by index or key.",
+                at=source.at_class(cls),
+            )
+        for item, inner in parts:
+            self.observe(item, inner, given=given, depth=depth + 1)
+
+    def _add(self, known: set[Any], item: Any) -> None:
+        if item not in known:
+            known.add(item)
+            self.version += 1
+
+    # -- the guesses --
+
+    def integers(self, seen: Observed, *, is_key: bool) -> IntType:
+        """Return the type of an `int` without bounds."""
+        low, high = min(seen.integers, default=0), max(seen.integers, default=0)
+        cap = self._max_integer
+        if is_key:
+            low = low if low >= -EXACT_KEYS else -min(_round_up(-low), cap)
+            high = high if high <= EXACT_KEYS else min(_round_up(high), cap)
+            low, high = min(low, high), max(low, high)
+            return IntType(low, high, guess=Guess.CAPPED if cap in (high, -low) else Guess.OPEN)
+        if self._saturated or max(high, -low) > cap:
+            return IntType(
+                -cap, cap, guess=Guess.CAPPED
+            )  # on both sides: generated code has one check for them
+        return IntType(-_round_up(-low) if low < 0 else 0, _round_up(max(high, 3)), guess=Guess.OPEN)
+
+    def size(self, seen: Observed) -> tuple[int, Guess]:
+        """Return the maximum size of a list, set or bag without a bound."""
+        largest = max(seen.sizes, default=0)
+        limit = max(2, largest + (largest + 1) // 2)
+        if self._saturated or limit >= self._max_items:
+            return self._max_items, Guess.CAPPED
+        return limit, Guess.OPEN
+
+
+def _round_up(number: int) -> int:
+    """Return the largest number with as many bits."""
+    return (1 << number.bit_length()) - 1
+
+
+_tables: WeakKeyDictionary[type[Any], dict[str, Guesses]] = WeakKeyDictionary()
+
+
+def guesses_for(cls: type[Any], constants: Mapping[str, Any]) -> Guesses:
+    """Return the table of a model class under these constants, which need not be hashable."""
+    return _tables.setdefault(cls, {}).setdefault(repr(constants), Guesses())
+
+
+class Outgrown(BaseException):
+    """A value did not fit a guessed type, and the guess has been widened.
+
+    Every declaration of the model, and every frozen state, is now out of date. `restart_if_outgrown` handles
+    this. It is not an `Exception`, so that no handler in a spec or an engine swallows it.
+    """
+
+    def __init__(self, guesses: Guesses) -> None:
+        super().__init__("a guessed type was widened; the model must be declared again")
+        self.table = id(guesses), guesses.version
+
+
+def restart_if_outgrown(function: Callable[P, R]) -> Callable[P, R]:
+    """Decorator that calls a function again whenever a guess is outgrown. The function must declare its models.
+
+    If it works with a declaration from outside, restarting cannot help, and `Outgrown` reaches the caller.
+    """
+
+    @wraps(function)
+    def restarting(*args: P.args, **kwargs: P.kwargs) -> R:
+        tables = set()
+        while True:
+            try:
+                return function(*args, **kwargs)
+            except Outgrown as outgrown:
+                if outgrown.table in tables:
+                    raise
+                tables.add(outgrown.table)
+
+    return restarting

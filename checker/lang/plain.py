@@ -1,0 +1,203 @@
+"""How a finite type says what its Python value is.
+
+A spec's functions see Python values, and engines see frozen ones. `checker.lang.freezing` converts between
+them, and needs only the type:
+
+    type                                     frozen value     Python value
+    SeqType, `mutable`                       tuple            list
+    SetType, `mutable`                       frozenset        set
+    MapType, `mutable`                       Map              dict that always has every key (`each`)
+    MapType, `mutable` and `is_partial`      Map              dict without the keys whose value is ABSENT
+    EnumType of a subclass of `Text`         member           str: the member's `value`
+    RecordType of a `record_class`           record           instance of `python_class(kind.cls)`
+
+Any other type has the same class in both forms, though its parts may differ: a `@frozen` record with a field
+`list[bool]` holds a tuple there when it is frozen. `is_plain` tells whether the two forms differ anywhere.
+
+`mutable` and `guess` take no part in the equality of types, so code that rebuilds or interns a type must
+carry them over. `guess` says whether the bounds (or the strings) of a type come from `checker.lang.guesses`.
+A type that was inferred for `Any` is an ordinary one: a union if several classes were observed, and an empty
+union if no value was.
+"""
+
+from __future__ import annotations
+
+import ast
+import copyreg
+import dataclasses
+from collections.abc import Iterable, Mapping
+from enum import Enum
+from enum import EnumType as EnumMeta
+from functools import cache
+from typing import Any, cast
+
+import attrs
+
+from checker.lang import source
+from checker.lang.errors import nearest
+from checker.lang.hints import memoize
+from checker.lang.introspection import is_named_tuple, own_annotations
+from checker.lang.shared import initial_value
+from checker.lang.type_parts import all_parts
+from checker.lang.types import EnumType, FiniteType, Guess, MapType, RecordType, SeqType, SetType, UnionType
+
+
+class _TextMeta(EnumMeta):
+    """Lets `pickle` recreate a subclass of `Text`, which it cannot import by name."""
+
+
+class Text(Enum, metaclass=_TextMeta):
+    """The base of the Enums that represent strings. A member's value is its string, and its name is the repr."""
+
+
+def text_class(strings: Iterable[str]) -> type[Text]:
+    """Return the one Enum for this set of strings. Its members are in alphabetical order."""
+    return _text_class(tuple(sorted(set(strings))))
+
+
+@cache
+def _text_class(strings: tuple[str, ...]) -> type[Text]:
+    members = [(repr(string), string) for string in strings]
+    return cast("type[Text]", cast(Any, Text)("Text", members, module=__name__))
+
+
+class Absent(Enum):
+    """The value of a frozen dict for a key that it lacks."""
+
+    ABSENT = 0
+
+
+ABSENT = Absent.ABSENT
+
+
+class _RecordMeta(type):
+    """Lets `pickle` recreate a generated record class, whose name belongs to the user's class."""
+
+
+@cache
+def record_class(cls: type[Any]) -> type[Any]:
+    """Return the frozen record class for a dataclass, NamedTuple, `Shared` class, plain class or exception."""
+    namespace: dict[str, Any] = {"__module__": cls.__module__, "__qualname__": cls.__qualname__}
+    if hasattr(cls, "shown_as"):
+        namespace["shown_as"] = cls.shown_as
+    fields = {name: attrs.field(alias=name) for name in field_names(cls)}
+    record: Any = attrs.frozen(_RecordMeta(cls.__name__, (), namespace), these=fields, cache_hash=True)
+    _python_classes[record] = cls
+    return cast("type[Any]", record)
+
+
+_python_classes: dict[type[Any], type[Any]] = {}
+
+
+def python_class(cls: type[Any]) -> type[Any]:
+    """Return the user's class for a generated record class, and any other class unchanged."""
+    return _python_classes.get(cls, cls)
+
+
+copyreg.pickle(_RecordMeta, lambda cls: (cast(Any, record_class), (python_class(cls),)))
+copyreg.pickle(_TextMeta, lambda cls: (text_class, ([member.value for member in cast(Any, cls)],)))
+
+
+# -- questions about types --
+
+
+def options_of(kind: FiniteType) -> tuple[FiniteType, ...]:
+    """Return the options of a union. Any other type is its own only option."""
+    return kind.options if isinstance(kind, UnionType) else (kind,)
+
+
+def is_text(kind: FiniteType) -> bool:
+    """True for the type of a `str`, or of a `Literal` of strings."""
+    return isinstance(kind, EnumType) and issubclass(kind.cls, Text)
+
+
+def is_partial(kind: MapType) -> bool:
+    """True for a dict whose keys may come and go."""
+    return EnumType(Absent) in options_of(kind.value)
+
+
+def is_mutable(kind: FiniteType) -> bool:
+    """True if the Python value of a type can itself be changed in place, whatever its parts are."""
+    if isinstance(kind, RecordType):
+        cls = python_class(kind.cls)
+        is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
+        return not (cls is kind.cls or is_frozen or issubclass(cls, tuple | BaseException))
+    return isinstance(kind, SeqType | SetType | MapType) and kind.mutable
+
+
+def is_plain(*kinds: FiniteType) -> bool:
+    """True if the Python value of any of these types differs from its frozen value."""
+    return any(
+        is_mutable(part) or is_text(part) or (isinstance(part, RecordType) and part.cls in _python_classes)
+        for part in all_parts(*kinds)
+    )
+
+
+def is_guessed(*kinds: FiniteType) -> bool:
+    """True if any part of these types comes from a guess."""
+    return any(getattr(part, "guess", Guess.NONE) is not Guess.NONE for part in all_parts(*kinds))
+
+
+# -- the user's classes --
+
+
+@memoize
+def field_names(cls: type[Any]) -> tuple[str, ...]:
+    """Return the fields of any record class: its annotations, and the attributes that its constructor sets."""
+    if attrs.has(cls):
+        return tuple(field.name for field in attrs.fields(cls))
+    if is_named_tuple(cls):
+        return tuple(cls._fields)
+    if issubclass(cls, BaseException):
+        return ()
+    names: dict[str, None] = {}
+    for owner in reversed(cls.__mro__):
+        for name, hint in own_annotations(owner).items():
+            is_field = hint is not dataclasses.KW_ONLY and not any(word in str(hint) for word in _NOT_FIELDS)
+            if is_field:
+                names[name] = None
+        for constructor in ("__init__", "__post_init__"):
+            names.update(dict.fromkeys(_assigned_attributes(owner, constructor)))
+    return tuple(name for name in names if not isinstance(getattr(cls, name, None), property))
+
+
+_NOT_FIELDS = ("ClassVar", "InitVar", "KW_ONLY")
+
+
+def _assigned_attributes(owner: type[Any], method: str) -> Iterable[str]:
+    """Yield the attributes of `self` that a method of `owner` assigns to, in source order."""
+    definition = source.function_node(vars(owner)[method]) if method in vars(owner) else None
+    if definition is None:
+        return
+    arguments = definition[1].args
+    receivers = [argument.arg for argument in (*arguments.posonlyargs, *arguments.args)][:1]
+    targets = [
+        node
+        for node in ast.walk(definition[1])
+        if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store)
+    ]
+    for node in sorted(targets, key=lambda node: (node.lineno, node.col_offset)):
+        if isinstance(node.value, ast.Name) and node.value.id in receivers:
+            is_private = node.attr.startswith("__") and not node.attr.endswith("__")
+            yield f"_{owner.__name__.lstrip('_')}{node.attr}" if is_private else node.attr
+
+
+def build(cls: type[Any], values: Mapping[str, Any]) -> Any:
+    """Create an instance of any record class from its fields, in order. Only an attrs constructor is run."""
+    if attrs.has(cls):
+        return cls(**{field.alias or field.name: values[field.name] for field in attrs.fields(cls)})
+    if issubclass(cls, tuple):
+        return tuple.__new__(cls, values.values())
+    instance = cls.__new__(cls) if issubclass(cls, BaseException) else object.__new__(cls)
+    for name, value in values.items():
+        object.__setattr__(instance, name, value)
+    return instance
+
+
+def rebuild(record: Any, cls: type[Any], changes: Mapping[str, Any]) -> Any:
+    """Create a `cls` from the fields of `record` and from `changes`. Other fields get their defaults."""
+    names = field_names(cls)
+    for name in changes.keys() - names:
+        raise TypeError(f"`{cls.__name__}` has no field `{name}`: {nearest(name, names)}")
+    values = {name: getattr(record, name) for name in field_names(type(record))} | dict(changes)
+    return build(cls, {name: values[name] if name in values else initial_value(cls, name) for name in names})

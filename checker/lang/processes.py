@@ -1,0 +1,163 @@
+"""What a process uses: services, `step`, `choose` and `any_order`. All of it is ordinary Python that runs under asyncio.
+
+The checker does not search by running these functions; `checker.frontend.lowering` turns each process into
+actions. It does replay the real coroutines to check that translation, and then a `Scheduler` takes over every
+wait and every choice.
+"""
+
+from __future__ import annotations
+
+import copy
+import functools
+import inspect
+import random
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
+from contextvars import ContextVar
+from enum import Enum
+from typing import Any, Protocol, TypeVar, cast
+
+from checker.lang.introspection import is_record_class
+from checker.lang.plain import field_names
+from checker.lang.shared import Shared
+from checker.lang.thawed import class_of
+from checker.lang.values import Sort
+
+T = TypeVar("T")
+
+POLL_S = 0.001
+"""Seconds between two evaluations of the condition of `until`, outside the checker."""
+
+
+class Scheduler(Protocol):
+    """Decides when a real coroutine continues, and what it chooses."""
+
+    async def call(
+        self,
+        service: Service,
+        method: Callable[..., Any],
+        arguments: tuple[Any, ...],
+        keywords: Mapping[str, Any],
+        effect: Callable[[], Awaitable[Any]],
+    ) -> Any:
+        """Perform a call of a service. Awaiting `effect()` runs the method and returns a copy of its result."""
+
+    async def wait(self, condition: Callable[[], object], label: str) -> None:
+        """Return when the process continues, which requires `condition`."""
+
+    def choose(self, options: Collection[Any]) -> Any:
+        """Return one of the options."""
+
+
+scheduler: ContextVar[Scheduler | None] = ContextVar("scheduler", default=None)
+"""The scheduler of the current task, or None under plain asyncio."""
+
+serving: ContextVar[Service | None] = ContextVar("serving", default=None)
+"""The service whose method the current task is running."""
+
+LOCAL_METHOD = "__quorate_local__"
+"""The attribute in which the wrapper of a service's method stores the method."""
+
+
+class Service(Shared):
+    """Shared state on another machine, such as a database. Each `async def` method takes effect atomically.
+
+    Other processes can run before the effect of a call, and between the effect and the reply. Arguments and
+    results are copied. A method may begin with `await until(...)`, and cannot wait anywhere else.
+    """
+
+    def __init_subclass__(cls) -> None:
+        super().__init_subclass__()
+        for name in dir(cls):
+            method = inspect.getattr_static(cls, name)
+            if inspect.iscoroutinefunction(method) and not hasattr(method, LOCAL_METHOD):
+                setattr(cls, name, _remote(method))
+
+
+def _remote(method: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:
+    """Wrap a method of a service, so that calling it behaves like a remote call."""
+
+    @functools.wraps(method)
+    async def call(service: Service, /, *arguments: Any, **keywords: Any) -> Any:
+        if serving.get() is service:
+            return await method(service, *arguments, **keywords)
+        sent = [snapshot(argument) for argument in arguments]
+        named = {name: snapshot(argument) for name, argument in keywords.items()}
+
+        async def effect() -> Any:
+            token = serving.set(service)
+            try:
+                return snapshot(await method(service, *sent, **named))
+            finally:
+                serving.reset(token)
+
+        if (current := scheduler.get()) is not None:
+            return await current.call(service, method, arguments, keywords, effect)
+        await step()
+        result = await effect()
+        await step()
+        return result
+
+    setattr(call, LOCAL_METHOD, method)
+    return call
+
+
+def snapshot(value: T) -> T:
+    """Return a copy of a value that shares nothing mutable with it, and no part with another part.
+
+    An exception counts as immutable, because a state keeps only its class.
+    """
+    original: Any = value
+    if original is None or isinstance(original, int | str | Enum | Sort | frozenset | BaseException):
+        return value
+    cls = type(original)
+    if isinstance(original, tuple):
+        result: Any = tuple.__new__(cls, map(snapshot, original))
+    elif class_of(original) is list:
+        result = cls(map(snapshot, original))
+    elif class_of(original) is dict:
+        result = cls({key: snapshot(item) for key, item in dict.items(original)})
+        getattr(result, "__dict__", {}).update(getattr(original, "__dict__", {}))
+    elif is_record_class(cls):
+        result = copy.copy(original)
+        for name in field_names(cls):
+            if hasattr(original, name):
+                object.__setattr__(result, name, snapshot(getattr(original, name)))
+    else:
+        result = copy.deepcopy(original)
+    return cast(T, result)
+
+
+async def wait_until(condition: Callable[[], object], label: str = "") -> None:
+    """End the current step, and continue in a state in which `condition()` is true. Specs call this as `until`."""
+    if (current := scheduler.get()) is not None:
+        await current.wait(condition, label)
+        return
+    import asyncio  # a check should not pay for this import
+
+    await asyncio.sleep(0)
+    while not condition():
+        await asyncio.sleep(POLL_S)
+
+
+async def step(label: str = "") -> None:
+    """End the current step, so that other processes can run. Properties can test the label with `s.at(...)`."""
+    await wait_until(lambda: True, label)
+
+
+def choose(options: Collection[T]) -> T:
+    """Return any of the options, which must be hashable. The checker explores each; plain asyncio takes a random one.
+
+    If there are none, the checker does not take the step.
+    """
+    current = scheduler.get()
+    result: T = random.choice(list(options)) if current is None else current.choose(options)
+    return result
+
+
+def any_order(items: Iterable[T]) -> Iterator[T]:
+    """In a `for` loop that awaits, yield the distinct items in any order. The checker explores every order."""
+    remaining = frozenset(items)
+    while remaining:
+        item = choose(remaining)
+        remaining -= {item}
+        yield item

@@ -1,0 +1,158 @@
+"""Mutable state for specs: the base class `Shared`, and `each` for dicts that have every key from the start."""
+
+from __future__ import annotations
+
+import copy
+import dataclasses
+from collections.abc import Iterator
+from typing import Any, ClassVar, NoReturn, TypeVar, dataclass_transform, get_origin
+
+import attrs
+
+from checker.lang.errors import nearest
+from checker.lang.hints import field_hints, members
+from checker.lang.introspection import is_named_tuple, own_annotations
+
+T = TypeVar("T")
+
+NO_DEFAULT: Any = object()
+"""The result of `default_of` for a field without a default."""
+
+
+class FieldOfClass:
+    """A descriptor that makes `State.sent` name a field even in a class without slots, as `one_of` requires."""
+
+    __slots__ = ("__name__", "__objclass__")
+
+    def __init__(self, owner: type[Any], name: str) -> None:
+        self.__objclass__ = owner
+        self.__name__ = name
+
+    def __get__(self, instance: Any, owner: type[Any] | None = None) -> FieldOfClass:
+        if instance is None:
+            return self
+        raise AttributeError(f"{type(instance).__name__!r} object has no attribute {self.__name__!r}")
+
+
+class Each(dict[Any, Any]):
+    """The result of `each`. It creates an entry on first access, because only a model knows all the keys."""
+
+    value: Any
+
+    def __missing__(self, key: Any) -> Any:
+        return self.setdefault(key, copy.deepcopy(self.value))
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> Each:
+        result = Each({key: copy.deepcopy(item, memo) for key, item in dict.items(self)})
+        result.value = self.value
+        return result
+
+    def __repr__(self) -> str:
+        return f"each({self.value!r})"
+
+    def get(self, key: Any, default: Any = None, /) -> Any:
+        """Return the value for a key; every key has one."""
+        return self[key]
+
+    def _keys_unknown(self, *_: object) -> NoReturn:
+        raise TypeError(
+            "the keys of each(...) are not known yet: take the state as a parameter of the @initial method"
+        )
+
+    __iter__ = __len__ = __contains__ = keys = values = items = _keys_unknown
+
+
+def each(value: T) -> dict[Any, T]:
+    """As the default of a field `dict[K, V]`, give every key of the finite type K its own copy of `value`."""
+    result = Each()
+    result.value = value
+    return result
+
+
+@dataclass_transform(kw_only_default=True)
+class Shared:
+    """The base class of a mutable state, and of the mutable objects in it. Annotations declare the fields.
+
+        class State(Shared):
+            queue: list[int] = []
+            store: Store
+
+    Each instance gets its own copy of the defaults. A field without a default starts as `Store()`, `0`, `[]`,
+    `None` and so on. The constructor takes other values as keywords, and instances are compared field by field.
+    """
+
+    __quorate_defaults__: ClassVar[dict[str, Any]] = {}
+
+    def __init_subclass__(cls) -> None:
+        super().__init_subclass__()
+        inherited = {name for base in cls.__mro__[1:] for name in vars(base).get("__quorate_defaults__", ())}
+        declared = [name for name, hint in own_annotations(cls).items() if "ClassVar" not in str(hint)]
+        names = [*declared, *sorted(inherited & vars(cls).keys())]
+        cls.__quorate_defaults__ = {name: vars(cls).get(name, NO_DEFAULT) for name in names}
+        for name in names:  # so that `one_of(State.queue)` can name the field
+            setattr(cls, name, FieldOfClass(cls, name))
+
+    def __init__(self, **values: Any) -> None:
+        cls = type(self)
+        fields = list(_shared_fields(cls))
+        for name in values.keys() - fields:
+            raise TypeError(f"`{cls.__name__}` has no field `{name}`: {nearest(name, fields)}")
+        for name in fields:
+            setattr(self, name, values[name] if name in values else initial_value(cls, name))
+
+    def __eq__(self, other: object) -> bool:
+        return vars(self) == vars(other) if type(other) is type(self) else NotImplemented
+
+    __hash__ = None  # type: ignore[assignment]
+
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}({', '.join(f'{name}={item!r}' for name, item in vars(self).items())})"
+
+    def at(self, who: object, label: str | None = None) -> bool:
+        """In a property: True if the process `who` waits at `await step(label)`.
+
+        For a process without an identity, pass only the label.
+        """
+        raise TypeError("at(...) works only on the whole state of a model that has processes")
+
+
+def _shared_fields(cls: type[Any]) -> Iterator[str]:
+    bases = reversed(cls.__mro__)
+    return iter(dict.fromkeys(name for base in bases for name in vars(base).get("__quorate_defaults__", ())))
+
+
+def initial_value(cls: type[Any], name: str) -> Any:
+    """Return a new value for a field that the constructor was not given: its default, or an empty one."""
+    default = default_of(cls, name)
+    if default is not NO_DEFAULT:
+        return copy.deepcopy(default)
+    hint = field_hints(cls)[name]
+    bare = hint.__origin__ if hasattr(hint, "__metadata__") else hint
+    try:
+        return None if type(None) in members(bare) else (get_origin(bare) or bare)()
+    except TypeError as error:
+        raise TypeError(
+            f"field `{name}` of `{cls.__name__}` needs a default: write {name}: ... = ..."
+        ) from error
+
+
+def default_of(cls: type[Any], name: str) -> Any:
+    """Return the default of a field of any record class; NO_DEFAULT if it has none."""
+    if attrs.has(cls):
+        declared: Any = attrs.fields_dict(cls)[name].default
+        if hasattr(declared, "takes_self"):  # an `attrs.Factory`
+            return NO_DEFAULT if declared.takes_self else declared.factory()
+        return NO_DEFAULT if declared is attrs.NOTHING else declared
+    if is_named_tuple(cls):
+        return cls._field_defaults.get(name, NO_DEFAULT)
+    for base in cls.__mro__:
+        if (default := vars(base).get("__quorate_defaults__", {}).get(name, NO_DEFAULT)) is not NO_DEFAULT:
+            return default
+        field = vars(base).get("__dataclass_fields__", {}).get(name)
+        if field is not None and field.default_factory is not dataclasses.MISSING:
+            return field.default_factory()
+        if field is not None and field.default is not dataclasses.MISSING:
+            return field.default
+        if name in vars(base) and not hasattr(type(vars(base)[name]), "__get__"):
+            return vars(base)[name]
+    return NO_DEFAULT

@@ -1,0 +1,184 @@
+"""The dicts and sets that a thawed state holds. They behave like Python's, and record where they are iterated.
+
+A state has no order of keys or members. So a function that iterated is run again in the opposite order, and
+must give the same result.
+"""
+
+from __future__ import annotations
+
+import copy
+import sys
+from collections.abc import Callable, Iterable, Iterator
+from types import CodeType
+from typing import Any
+
+from checker.lang.introspection import is_record_class
+from checker.lang.plain import build, field_names
+from checker.lang.shared import Each
+from checker.lang.values import Map, order
+
+Site = tuple[CodeType, int, int]
+"""Where code iterates: its code object, the instruction and the line."""
+
+
+class Iteration:
+    """The order of the dicts and sets in one call of a spec's function, and the `sites` that have read it.
+
+    The order is canonical, unless `reverse` is set, or the site is `reverse_at`.
+    """
+
+    def __init__(self, *, reverse: bool = False, reverse_at: Site | None = None) -> None:
+        self.reverse = reverse
+        self.reverse_at = reverse_at
+        self.sites: dict[Site, None] = {}
+
+    def record(self) -> bool:
+        """Record the code that has called a container's method, which calls this. True if it is `reverse_at`."""
+        frame = sys._getframe(1)
+        while frame.f_back is not None and frame.f_globals is globals():
+            frame = frame.f_back
+        site = frame.f_code, frame.f_lasti, frame.f_lineno
+        self.sites[site] = None
+        return site == self.reverse_at
+
+
+class ThawedDict(dict[Any, Any]):
+    """A dict of a thawed state."""
+
+    iteration = Iteration()
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> ThawedDict:
+        result = type(self)({key: copy.deepcopy(value, memo) for key, value in dict.items(self)})
+        result.iteration = self.iteration
+        return result
+
+
+def _reading_order(name: str) -> Callable[..., Any]:
+    method = getattr(dict, name)
+
+    def read(self: ThawedDict) -> Any:
+        is_reversed = len(self) > 1 and self.iteration.record()
+        return method(dict(reversed(dict.items(self))) if is_reversed else self)
+
+    return read
+
+
+for _name in ("__iter__", "__reversed__", "__repr__", "keys", "values", "items", "popitem"):
+    setattr(ThawedDict, _name, _reading_order(_name))
+
+
+class _Members:
+    """Gives a set an order that does not depend on hashes. Sets that are computed from it inherit that."""
+
+    iteration = Iteration()
+
+    def __iter__(self: Any) -> Iterator[Any]:
+        members = sorted(members_of(self), key=order)
+        if len(members) > 1 and (self.iteration.record() or self.iteration.reverse):
+            members.reverse()
+        return iter(members)
+
+    def __repr__(self: Any) -> str:
+        return "{" + ", ".join(map(repr, self)) + "}" if self else "set()"
+
+    def __deepcopy__(self: Any, memo: dict[int, Any]) -> Any:
+        return self.copy()
+
+
+class ThawedSet(_Members, set[Any]):
+    """A set of a thawed state."""
+
+    def pop(self) -> Any:
+        """Remove and return the first member."""
+        for member in self:
+            self.remove(member)
+            return member
+        return super().pop()
+
+
+class ThawedFrozenSet(_Members, frozenset[Any]):
+    """A frozenset of plain values, whose hashes may differ from run to run."""
+
+
+def _deriving(name: str) -> Callable[..., Any]:
+    def derive(self: Any, *others: Any) -> Any:
+        members = getattr(super(_Members, self), name)(*others)
+        if members is NotImplemented:
+            return members
+        result = type(self)(members_of(members))
+        result.iteration = self.iteration
+        return result
+
+    return derive
+
+
+for _name in (
+    *(f"__{side}{operator}__" for operator in ("or", "and", "sub", "xor") for side in ("", "r")),
+    *("copy", "union", "intersection", "difference", "symmetric_difference"),
+):
+    setattr(_Members, _name, _deriving(_name))
+
+
+def members_of(members: Any) -> Iterable[Any]:
+    """Iterate over a set or frozenset without recording it."""
+    return set.__iter__(members) if isinstance(members, set) else frozenset.__iter__(members)
+
+
+# -- lists, dicts and sets inside the members of a set, such as the entries of a message in flight --
+
+
+class _Hashable:
+    def __hash__(self) -> int:
+        return 0  # any other hash would change with the contents
+
+
+class _SealedList(_Hashable, list[Any]):  # type: ignore[misc]
+    pass
+
+
+class _SealedDict(_Hashable, ThawedDict):  # type: ignore[misc]
+    pass
+
+
+class _SealedSet(_Hashable, ThawedSet):  # type: ignore[misc]
+    pass
+
+
+def seal(value: Any) -> Any:
+    """Return a copy of a value in which lists, dicts and sets are hashable."""
+    cls = class_of(value)
+    sealed: Any
+    if cls is list or cls is tuple:
+        return (_SealedList if cls is list else tuple)(map(seal, value))
+    if cls is dict:
+        sealed = _SealedDict({key: seal(item) for key, item in dict.items(value)})
+    elif cls is set:
+        sealed = _SealedSet(members_of(value))
+    elif cls is Map:
+        return value.map(seal)
+    elif cls not in (int, bool, str) and is_record_class(cls):
+        return build(cls, {name: seal(getattr(value, name)) for name in field_names(cls)})
+    else:
+        return value
+    sealed.iteration = getattr(value, "iteration", sealed.iteration)
+    return sealed
+
+
+_BUILT_IN: dict[type[Any], type[Any]] = {
+    Each: dict,
+    ThawedDict: dict,
+    ThawedSet: set,
+    ThawedFrozenSet: frozenset,
+    _SealedList: list,
+    _SealedDict: dict,
+    _SealedSet: set,
+}
+
+for _cls, _base in _BUILT_IN.items():
+    _cls.__name__ = _base.__name__  # for Python's own error messages
+
+
+def class_of(value: Any) -> type[Any]:
+    """Return the class of a value, as its author sees it: `dict` for a `ThawedDict`, and so on."""
+    cls = type(value)
+    return _BUILT_IN.get(cls, cls)

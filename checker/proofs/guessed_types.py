@@ -1,0 +1,52 @@
+"""Keeps proofs honest about compiled code that covers less than CPython does.
+
+Compiled code is stuck where the spec raises, but also where a value does not fit a guessed type, or where a loop
+or a recursion exceeds the compiler's limit. A proof must exclude all of these, so they cannot cause a false
+proof. Only the first is an error in the spec, and only CPython can tell them apart.
+"""
+
+from __future__ import annotations
+
+from contextlib import AbstractContextManager, nullcontext
+from typing import Any
+
+from checker.frontend.declarations import Declaration, declare
+from checker.lang.errors import SpecError
+from checker.lang.guesses import restart_if_outgrown
+from checker.lang.model import Model
+
+MISFITS = ("state/wrong-type", "action/outside-parameter")
+"""Codes of the errors that a guess can cause while it is not allowed to widen."""
+
+
+class Unconfirmed(Exception):
+    """The compiled code is stuck in the solver's counterexample, but the spec raises no error there."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(
+            f"`{name}` may exceed a guessed type, or the compiler's limit for a loop or a recursion"
+        )
+
+
+def has_guesses(declaration: Declaration) -> bool:
+    """True if any type of the model is guessed or inferred."""
+    return declaration.adapter is not None and declaration.adapter.guesses
+
+
+def without_widening(declaration: Declaration) -> AbstractContextManager[None]:
+    """Return a context for running the spec on states that may be unreachable, and so must not widen a guess."""
+    return nullcontext() if declaration.adapter is None else declaration.adapter.without_widening()
+
+
+def may_be_due_to_guess(declaration: Declaration, error: SpecError) -> bool:
+    """True if an error under `without_widening` might disappear with wider guesses."""
+    return has_guesses(declaration) and error.problem.code in MISFITS
+
+
+@restart_if_outgrown
+def declare_with_caps(model: Model[Any]) -> Declaration:
+    """Declare a model with its guessed integers and sizes at their caps, as a proof for any size has them."""
+    declaration = declare(model)
+    if declaration.adapter is not None and declaration.adapter.guesses:
+        declaration.adapter.saturate()
+    return declaration

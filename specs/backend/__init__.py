@@ -1,0 +1,1 @@
+"""Patterns of backend services, written as processes: outbox, cache-aside and saga."""

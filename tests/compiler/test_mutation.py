@@ -1,0 +1,180 @@
+"""Code that mutates and aliases plain values is refused, is stuck, or gives CPython's result."""
+
+from __future__ import annotations
+
+from collections import Counter
+from pathlib import Path
+from typing import Any
+
+import pytest
+from attrs import evolve
+
+from checker.api import check
+from checker.compiler.compile_model import ModelCompiler, compile_model
+from checker.compiler.interpreter.stuck import Stuck
+from checker.compiler.ir.passes.pipeline import optimise
+from checker.compiler.ir.printer import format_program
+from checker.frontend.declarations import Declaration, declare
+from checker.lang.errors import SpecError
+from tests.compiler.interpreter.system import InterpretedSystem
+from tests.compiler.ir.verifier import verify
+from tests.compiler.mutating_programs import model_source, program
+from tests.compiler.snippets import loaded
+
+
+def declared(bodies: list[str], folder: Path) -> Declaration:
+    return declare(loaded(model_source(bodies), folder, "programs").Programs())
+
+
+def outcomes(bodies: list[str], folder: Path, variants: int = 4) -> list[str]:
+    """For each body: the code of its refusal, "stuck" if it is stuck where CPython is not, "raises", or "equal"."""
+    declaration = declared(bodies, folder)
+    states = [declaration.initial[0].function(declaration.model, variant) for variant in range(variants)]
+    results = []
+    for action, body in zip(declaration.actions, bodies, strict=True):
+        alone = evolve(declaration, initial=(), actions=(action,), properties=())
+        try:
+            compiled = ModelCompiler(alone).program(None)
+        except SpecError as refusal:
+            if refusal.problem.code == "subset/not-understood":
+                raise AssertionError(body) from refusal
+            results.append(refusal.problem.code.removeprefix("subset/"))
+            continue
+        verify(compiled)
+        system, seen = InterpretedSystem(compiled), set()
+        for state in states:
+            expected = _attempt(Exception, action.function, declaration.model, state)
+            actual = _attempt(Stuck, system.apply, 0, state, ())
+            assert actual in ("fails", expected), body
+            seen.add("raises" if expected == "fails" else "stuck" if actual == "fails" else "equal")
+        results.append(next(word for word in ("stuck", "equal", "raises") if word in seen))
+    return results
+
+
+def _attempt(error: type[Exception], function: Any, *arguments: Any) -> Any:
+    try:
+        return function(*arguments)
+    except error:
+        return "fails"
+
+
+EXACT = [
+    "node = s.nodes[1]\nnode.v += 1\ns.nodes[1].log.append(node.v)",
+    "old = s.xs\ns.xs = []\nfor x in old:\n    s.ys.append(x)",
+    "node = Node()\ns.nodes[3] = node\nnode.v = 5",
+    "node = s.nodes.get(s.n)\nif node is None:\n    node = Node()\n    s.nodes[s.n] = node\nnode.v += 1",
+    "s.nodes.setdefault(s.n, Node()).log.append(1)",
+    "for node in s.nodes.values():\n    node.v += 1",
+    "for k, v in s.d.items():\n    s.d[k] = v + 1",
+    "for k in list(s.d):\n    if s.d[k]:\n        del s.d[k]",
+    "for k in s.st:\n    s.d[k] = k\n    s.n += k",
+    "s.a, s.b = s.b, s.a\ns.a.v += 1",
+    "node = s.queue[-1]\ns.queue.append(Node())\nnode.v = 9",
+    "node = s.queue.pop(0)\nnode.v += 1\ns.queue.append(node)\nnode.v += 1",
+    "s.n = both(s.b, s.b)",
+    "pick(s, s.n).v = 7",
+    "s.n = len(s.b.log) + s.b.log.pop() + len(s.b.log)",
+    "if s.xs and s.xs.pop() > 0:\n    s.n = s.b.take()",
+    "drain(s.xs, s.ys)",
+    "for k, v in {**s.d, 0: 1}.items():\n    s.n = max(s.n, v)",
+    "e = {}\ne[2] = 1\ne[0] = 2\ne[2] = 3\ns.xs = list(e) + list(e.values())",
+    "e = {}\nfor x in s.xs:\n    e.setdefault(x % 2, []).append(x)\ns.ys = e.get(0, [])",
+    "out = []\nfor k in s.st:\n    out.append(k)\ns.xs = sorted(out)",
+    "match s.opt:\n    case Node(log=log):\n        log.append(1)\n    case None:\n        s.n = 9",
+    "match s.name:\n    case 'a' | 'z':\n        s.name = 'ab'\n    case '':\n        s.n = 5",
+    "s.xs = [len(name) for name in sorted([s.name, s.other, 'ab'])]",
+    "s.mode = Mode('c' if s.n else 'a')\ns.n = int(s.mode == 'c')",
+    "def weight(x):\n    if x > s.n:\n        return 0\n    return x\ns.xs.reverse()\ns.ys = sorted(s.xs, key=weight)",
+    "while s.xs:\n    if s.xs.pop() == 0:\n        break\nelse:\n    s.n = 9",
+    "for x in s.ys:\n    last = x\ns.n = last",
+    "s.st = frozenset({1})",
+    "s.xs = [x * y for x, y in itertools.product(s.ys, (1, 2))]",
+    "s.xs = [y - x for x, y in itertools.combinations(s.xs, 2)]",
+    "s.xs = list(itertools.chain.from_iterable(n.log for n in s.queue))",
+    "s.xs = [*itertools.dropwhile(lambda x: x > 1, s.xs), *itertools.repeat(1, 2)]",
+    "s.xs = [k for k, node in sorted(s.nodes.items())]",
+]
+
+NOT_EXACT = {
+    "s.a = s.b\ns.a.v += 1": "aliasing",
+    "rows = [[0]] * 2\nrows[0].append(1)\ns.xs = rows[1]": "aliasing",
+    "rows = {k: s.xs for k in (0, 1)}\nrows[0].append(1)\ns.n = 1": "aliasing",
+    "max(s.queue, key=lambda n: n.v).v = 9": "aliasing",
+    "TABLE.reverse()\nTABLE.reverse()": "aliasing",
+    "keys = s.d.keys()\ns.d[1] = 1\ns.n = len(keys)": "aliasing",
+    "s.xs.extend(x for x in (7, 7) if x not in s.xs)": "aliasing",
+    "s.st = frozenset({1})\ns.st.add(2)": "aliasing",
+    "for x in s.xs:\n    s.xs.remove(x)": "mutable",
+    "for k in s.d:\n    del s.d[k]": "mutable",
+    "s.ys = [s.xs.pop() for _ in range(1)]": "mutable",
+    "s.xs = list(s.d)": "order",
+    "s.n = list(s.st)[0]": "order",
+    "for k in s.st:\n    s.xs.append(k)": "raises",
+    "for k in s.d:\n    s.n = k": "raises",
+    "s.n = max(s.st, key=lambda x: 0)": "raises",
+    "while s.n < 40:\n    s.n += 1": "stuck",
+    "s.n = depth([0] * 12)": "stuck",
+}
+
+
+@pytest.mark.slow
+def test_common_idioms_are_compiled_exactly(tmp_path: Path) -> None:
+    assert dict(zip(EXACT, outcomes(EXACT, tmp_path), strict=True)) == dict.fromkeys(EXACT, "equal")
+
+
+@pytest.mark.slow
+def test_hidden_sharing_and_order_are_refused_or_stuck(tmp_path: Path) -> None:
+    """Where the result depends on the order of a set, the reference engine raises, so compiled code is stuck."""
+    assert dict(zip(NOT_EXACT, outcomes(list(NOT_EXACT), tmp_path, 1), strict=True)) == NOT_EXACT
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seeds", [range(30), pytest.param(range(30, 130), marks=pytest.mark.full)], ids=str)
+def test_generated_programs_agree_with_cpython(seeds: range, tmp_path: Path) -> None:
+    counts = Counter(outcomes([program(seed) for seed in seeds], tmp_path))
+    assert counts["equal"] > len(seeds) / 3
+
+
+@pytest.mark.full
+def test_the_native_engine_agrees(tmp_path: Path) -> None:
+    """Each program that never raises takes one step from each initial state."""
+    bodies = [*EXACT, *map(program, range(1000, 1040))]
+    declaration = declared(bodies, tmp_path)
+    states = [declaration.initial[0].function(declaration.model, variant) for variant in range(4)]
+    bodies = [
+        f"if s.done:\n    return\ns.done = True\n{body}"
+        for body, action, outcome in zip(bodies, declaration.actions, outcomes(bodies, tmp_path), strict=True)
+        if outcome == "equal"
+        and all(_attempt(Exception, action.function, declaration.model, state) != "fails" for state in states)
+    ]
+    assert len(bodies) > 30
+    model = loaded(model_source(bodies), tmp_path, "programs").Programs()
+    native, python = (check(model, engine=engine, deadlock=False) for engine in ("native", "python"))
+    assert (native.engine, native.verdict, native.states) == (
+        "native",
+        python.verdict,
+        python.states,
+    )
+
+
+@pytest.mark.slow
+def test_consecutive_mutations_become_one_update(tmp_path: Path) -> None:
+    declaration = declared(["node = s.a\nnode.v += 1\ns.n = node.v\nnode.log.append(1)"], tmp_path)
+    text = format_program(optimise(compile_model(evolve(declaration, initial=(), properties=()))))
+    assert text.count("s with") == 1, text
+
+
+@pytest.mark.slow
+def test_every_obstacle_is_reported_in_one_run(tmp_path: Path) -> None:
+    """A statement that only uses the result of a refused one is not reported."""
+    bodies = [
+        "x = round(s.n)\ns.n = x / 2\nif s.m:\n    s.m = s.m << 1\ns.m = pow(2, s.n)",
+        "try:\n    s.n = s.n / 2\nexcept KeyError:\n    pass",
+    ]
+    with pytest.raises(SpecError) as caught:
+        compile_model(declared(bodies, tmp_path))
+    problems = caught.value.problems
+    assert [problem.code.removeprefix("subset/") for problem in problems] == [
+        "call", "operator", "call", "statement", "operator",
+    ]  # fmt: skip
+    assert all(problem.at and problem.instead for problem in problems)

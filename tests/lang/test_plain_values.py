@@ -1,0 +1,610 @@
+"""Specs with plain types and mutation: what they mean, and which mistakes are refused."""
+
+import pickle
+from collections import deque
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Annotated, Any, Literal, NamedTuple
+
+import pytest
+
+from checker.api import check, prove, simulate
+from checker.frontend import probe
+from checker.frontend.declarations import declare
+from checker.lang import (
+    Between,
+    Cluster,
+    Durable,
+    MaxLen,
+    Model,
+    NodeProtocol,
+    Send,
+    Service,
+    Shared,
+    Size,
+    Sort,
+    Volatile,
+    action,
+    always,
+    at_end,
+    boundary,
+    each,
+    eventually,
+    evolve,
+    extend,
+    frozen,
+    initial,
+    one_of,
+    process,
+    refines,
+    sometimes,
+    step,
+    taken,
+    temporal,
+)
+from checker.lang.errors import SpecError
+from checker.lang.introspection import copy_function
+from checker.lang.plain import python_class
+from checker.library.constants import instantiate
+from checker.library.discovery import find
+
+DRAFTS = Path(__file__).parent / "drafts"
+
+
+class Node(Sort):
+    pass
+
+
+def run(model: Model[Any], **options: Any) -> Any:
+    return check(model, **{"engine": "python", "deadlock": False, **options})
+
+
+def violated(result: Any) -> list[str]:
+    return [prop.name for prop in result.violated]
+
+
+def refusal(model: Model[Any]) -> tuple[str, str]:
+    """The code of the only error, and the line that it points at."""
+    with pytest.raises(SpecError) as raised:
+        run(model)
+    (problem,) = raised.value.problems
+    assert problem.at is not None
+    assert problem.instead
+    return problem.code, Path(problem.at.file).read_text().splitlines()[problem.at.line - 1].strip()
+
+
+@pytest.fixture(autouse=True)
+def short_probe(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leave most of the widening to the search, which is the harder case."""
+    monkeypatch.setattr(probe, "CALLS", 30)
+
+
+# -- first drafts --
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("file", "constants", "names"),
+    [("outbox.py", [], ["charged_once"]), ("outbox.py", ["crashes=0"], []), ("lease.py", [], ["in_order"])],
+)
+def test_a_draft_gets_its_verdict(file: str, constants: list[str], names: list[str]) -> None:
+    assert violated(run(instantiate(find(str(DRAFTS / file)), constants), engine="auto")) == names
+
+
+@pytest.mark.parametrize(
+    ("file", "mistakes"),
+    [
+        (
+            "outbox.py",
+            {
+                "model/not-frozen": ("@frozen\nclass Outbox", "class Outbox"),
+                "type/unbounded-str": (" = one_of(lambda self, s: s.broker)", ""),
+                "type/unsupported": ("crashes: int = 0", "crashes: float = 0"),
+                "type/unknown-name": ("set[str] =", "set[Order] ="),
+                "model/no-self": ("def place(self, s)", "def place()"),
+            },
+        ),
+        (
+            "lease.py",
+            {
+                "type/unsupported": ("ttl: int = 1", "ttl: float = 1.0"),
+                "bound/misplaced": ("MaxLen(2)]", "Between(0, 2)]"),
+                "type/unbounded-int": ("ticks: Small", "ticks: int"),
+                "property/not-a-bool": ("return list(", "assert list("),
+            },
+        ),
+    ],
+)
+def test_one_run_reports_every_mistake(file: str, mistakes: dict[str, Any], tmp_path: Path) -> None:
+    text = "from __future__ import annotations\n" + (DRAFTS / file).read_text()
+    for old, new in mistakes.values():
+        text = text.replace(old, new)
+    (tmp_path / file).write_text(text)
+    with pytest.raises(SpecError) as raised:
+        run(instantiate(find(str(tmp_path / file))))
+    assert sorted(problem.code for problem in raised.value.problems) == sorted(mistakes)
+    assert all(problem.instead and problem.at.file.endswith(file) for problem in raised.value.problems)
+
+
+# -- values --
+
+
+class Pair(NamedTuple):
+    key: str
+    number: int
+
+
+@dataclass(frozen=True)
+class Entry:
+    term: int
+    tags: frozenset[str] = frozenset()
+
+
+class Account:
+    def __init__(self, owner: str) -> None:
+        self.owner = owner
+        self.__history = [owner]
+
+
+class Mixed(Shared):
+    log: list[Entry]
+    pairs: set[Pair]
+    table: dict[int, str | None]
+    grid: dict[bool, dict[Literal["x", "y"], list[int]]] = each(each([]))
+    account: Account | None
+    anything: Any = None
+
+
+@frozen
+class Everything(Model[Mixed]):
+    names: list[str] = ["b", "a"]  # noqa: RUF012
+    mode: Literal["fast", "slow"] = "fast"
+
+    @action
+    def fill(self, s: Mixed) -> None:
+        if not s.log:
+            s.log.append(Entry(-9, frozenset(self.names)))
+            s.pairs.add(Pair(self.mode, 300))
+            s.table.update({2: None, 40: "*/"})
+            s.grid[True]["y"].append(1)
+            s.account = Account("me")
+            s.anything = {"k": [(1, "one"), KeyError()]}
+
+    @sometimes
+    def filled(self, s: Mixed) -> bool:
+        return (
+            s.table == {2: None, 40: "*/"} and s.grid[True] == {"x": [], "y": [1]} and not s.grid[False]["y"]
+        )
+
+
+def test_every_plain_type_survives_freezing_and_pickling() -> None:
+    assert run(Everything()).holds
+    declaration = declare(Everything())
+    model = declaration.model
+    frozen_state = declaration.actions[0].function(model, declaration.initial[0].function(model))
+    assert declaration.state.fault(frozen_state) is None
+    assert python_class(declaration.state.cls) is Mixed
+    assert pickle.loads(pickle.dumps((frozen_state, declaration.state))) == (frozen_state, declaration.state)
+    state = declaration.thaw(frozen_state)
+    assert (state.log, state.pairs) == ([Entry(-9, frozenset("ab"))], {Pair("fast", 300)})
+    assert vars(state.account) == vars(Account("me"))
+    assert type(state.anything["k"][1]) is KeyError
+    assert declaration.freeze(state) == frozen_state
+
+
+class Commit(Shared):
+    rm: dict[Node, Literal["working", "prepared", "committed", "aborted"]] = each("working")
+    tm: Literal["init", "committed", "aborted"] = "init"
+    sent: set[Node]
+    seen: set[Node]
+
+
+@frozen
+class TwoPhase(Model[Commit]):
+    nodes: Size[Node] = 3
+
+    @action
+    def vote(self, s, node: Node, yes: bool):
+        if s.rm[node] == "working":
+            s.rm[node] = "prepared" if yes else "aborted"
+            s.sent |= {node} if yes else set()
+
+    @action
+    def count(self, s, node: Node = one_of(Commit.sent)):
+        if s.tm == "init":
+            s.seen.add(node)
+
+    @action(fair="weak")
+    def decide(self, s, outcome: Literal["committed", "aborted"]):
+        if s.tm == "init" and (outcome == "aborted" or s.seen == self.every(Node)):
+            s.tm = outcome
+
+    @action
+    def learn(self, s, node: Node):
+        if s.tm != "init":
+            s.rm[node] = s.tm
+
+    @always
+    def consistent(self, s):
+        return not {"committed", "aborted"} <= set(s.rm.values())
+
+    def lanes(self, s):
+        return tuple(node for node in s.rm if isinstance(s.rm[node], str))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("symmetry", [False, True])
+def test_two_phase_commit_has_the_states_that_tlc_finds(symmetry: bool) -> None:
+    result = run(TwoPhase(), symmetry=symmetry)
+    assert result.holds
+    assert result.states.distinct == (80 if symmetry else 288)
+
+
+class Outcome(Shared):
+    decided: list[str]
+
+
+@frozen
+class Decision(Model[Outcome]):
+    @action(fair="weak")
+    def decide(self, s, outcome: Literal["committed", "aborted"]):
+        if not s.decided:
+            s.decided.append(outcome)
+
+
+@frozen
+class Live(TwoPhase):
+    nodes: Size[Node] = 1
+
+    @temporal
+    def decides(self):
+        return eventually(
+            taken(self.decide, "aborted") | taken(self.decide, where=lambda s, outcome: outcome > "b")
+        )
+
+    @temporal
+    def reaches(self, outcome: Literal["committed", "aborted"]):
+        return eventually(lambda s: s.tm == outcome or s.tm == "aborted")
+
+    @temporal
+    def ends(self):
+        return eventually(lambda s: s.tm in ("committed", "aborted"))
+
+    @refines(Decision)
+    def as_decision(self, s) -> Outcome:
+        return Outcome(decided=[] if s.tm == "init" else [s.tm])
+
+    @refines(Decision)
+    def wrongly(self, s) -> Outcome:
+        return Outcome(decided=["undecided"] if s.sent else [])
+
+
+def test_formulas_and_mappings_see_python_values() -> None:
+    result = run(Live(), keep_going=True)
+    assert set(violated(result)) == {"reaches", "wrongly"}
+    assert {prop.name for prop in result.properties if prop.holds} == {
+        "consistent",
+        "decides",
+        "ends",
+        "as_decision",
+    }
+
+
+class Logged(Commit):
+    steps: Annotated[list[str], MaxLen(1)]
+
+
+@frozen
+class Extended(TwoPhase, Model[Logged]):
+    nodes: Size[Node] = 1
+
+    @initial
+    def start(self) -> Logged:
+        return extend(evolve(Commit(), tm="aborted"), Logged, steps=["start"])
+
+    def learn(self, s: Logged, node: Node) -> None:
+        super().learn(s, node)
+        s.steps.append("learn")
+
+    @always
+    def quiet(self, s: Commit) -> bool:
+        return s.rm[Node(1)] != "aborted" or s.steps == ["start"]
+
+
+def test_a_state_can_be_extended_and_a_written_bound_is_not_widened() -> None:
+    (prop,) = run(Extended(), properties=["quiet"]).violated
+    assert len(prop.trace.steps) == 2
+    assert "['start', 'learn']" in "\n".join(prop.why)
+    assert prop.trace.lanes == (Node(1),)
+    assert not prop.trace.undrawn
+
+
+# -- guesses --
+
+
+@frozen
+class Count:
+    number: int = 0
+    marks: tuple[bool, ...] = ()
+
+
+@frozen
+class Counting(Model[Count]):
+    goal: int = 100
+
+    @initial
+    def start(self) -> Count:
+        return Count()
+
+    @action
+    def count(self, s: Count) -> Count:
+        return Count(s.number + 1, (*s.marks, True) if s.number % 16 == 15 and len(s.marks) < 6 else s.marks)
+
+    @boundary
+    def small(self, s: Count) -> bool:
+        return self.goal == 0 or s.number <= self.goal
+
+    @always
+    def is_natural(self, s: Count) -> bool:
+        return s.number >= 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("engine", "goal"), [("python", 100), ("native", 101)])
+def test_counts_do_not_depend_on_a_guess(engine: str, goal: int) -> None:
+    declaration = declare(Counting(goal))
+    assert declaration.state.fields[0][1].high < goal
+    assert declaration.actions[0].function is Counting.count
+    result = run(declaration, engine=engine)
+    assert (result.holds, result.engine, result.states.distinct) == (True, engine, goal + 1)
+    assert [bound.kind for bound in result.bounds_reached] == ["boundary"]
+
+
+def test_a_cap_is_reported_as_a_bound() -> None:
+    result = run(Counting(0), larger_bounds=True)
+    assert result.states.distinct == 256
+    (bound,) = result.bounds_reached
+    assert "Annotated[..., Between(" in bound.bound
+    assert not result.larger_bounds
+
+
+@frozen
+class Overflowing(Counting):
+    @always
+    def stays_low(self, s: Count) -> bool:
+        return s.number < self.goal - 1
+
+
+def test_a_constant_raises_the_cap() -> None:
+    assert violated(run(Overflowing(300))) == ["stays_low"]
+
+
+def test_a_simulation_restarts() -> None:
+    assert violated(simulate(Overflowing(90), behaviours=1, deadlock=False)) == ["stays_low"]
+
+
+@pytest.mark.slow
+def test_a_proof_does_not_stop_at_a_guess() -> None:
+    assert violated(prove(Overflowing(70), deadlock=False)) == ["stays_low"]
+
+
+class Names(Shared):
+    name: str = "0"
+
+
+@frozen
+class Naming(Model[Names]):
+    @action
+    def rename(self, s):
+        s.name = str(int(s.name) + 1)
+
+
+@pytest.mark.full
+def test_strings_have_a_cap_too() -> None:
+    result = run(Naming())
+    assert (result.states.distinct, len(result.bounds_reached)) == (255, 1)
+
+
+# -- mistakes --
+
+
+@dataclass
+class Job:
+    done: bool = False
+
+
+class Work(Shared):
+    table: dict[str, int] = {"a": 1, "b": 2}  # noqa: RUF012
+    names: set[str] = {"a", "b"}  # noqa: RUF012
+    jobs: list[Job] = [Job()]  # noqa: RUF012
+    entry: Entry = Entry(0)
+    pair: Pair = Pair("a", 0)
+    last: str = ""
+    digit: Annotated[int, Between(0, 1)] = 0
+    anything: Any = None
+
+
+def by_dict_order(self, s):
+    s.digit = sum(s.table.values()) % 2
+    for key in s.table:
+        s.last = key
+
+
+def by_set_order(self, s):
+    s.last = (s.names - {"c"}).pop()
+
+
+def forgets_return(self, s):
+    s.last = "x"
+    if s.digit:
+        return s
+    return None
+
+
+def changes_argument(self, s, job: Job = one_of(Work.jobs)):
+    job.done = True
+
+
+def changes_constant(self, s):
+    self.menu.append("x")
+
+
+def misspells(self, s):
+    s.lats = "x"
+
+
+def mistypes(self, s):
+    s.jobs = (Job(),)
+
+
+def stores_deque(self, s):
+    s.anything = deque()
+
+
+def assigns_frozen(self, s):
+    s.entry.term = 1
+
+
+def assigns_tuple(self, s):
+    s.pair.number = 1
+
+
+def pops(self, s):
+    return s.jobs.pop() is not None
+
+
+@pytest.mark.parametrize(
+    ("mark", "function", "code", "line"),
+    [
+        (action, by_dict_order, "action/order-dependent", "for key in s.table:"),
+        (action, by_set_order, "action/order-dependent", "s.last = (s.names"),
+        (action, forgets_return, "action/discarded-changes", "def forgets_return"),
+        (action, changes_argument, "action/changes-argument", "def changes_argument"),
+        (action, changes_constant, "action/changes-argument", "self.menu.append"),
+        (action, misspells, "state/unknown-field", "s.lats"),
+        (action, mistypes, "state/wrong-type", "s.jobs = (Job(),)"),
+        (action, stores_deque, "type/unsupported", "anything: Any"),
+        (action, assigns_frozen, "action/raises", "s.entry.term = 1"),
+        (action, assigns_tuple, "action/raises", "s.pair.number = 1"),
+        (sometimes, pops, "property/changes-state", "def pops"),
+        (at_end, pops, "model/no-process", "def pops"),
+    ],
+)
+def test_a_misuse_is_refused_at_its_line(mark: Any, function: Any, code: str, line: str) -> None:
+    @frozen
+    class Faulty(Model[Work]):
+        menu: list[str] = []  # noqa: RUF012
+
+        @action
+        def idle(self, s):
+            pass
+
+        faulty = mark(copy_function(function))
+
+    found, text = refusal(Faulty())
+    assert (found, text[: len(line)]) == (code, line)
+
+
+def test_symmetry_analyses_the_function_as_written() -> None:
+    @frozen
+    class Biased(TwoPhase):
+        nodes: Size[Node] = 2
+
+        def learn(self, s, node: Node):
+            if node == Node(1):
+                super().learn(s, node)
+
+    assert run(Biased()).states.distinct == run(Biased(), symmetry=False).states.distinct
+
+
+# -- processes --
+
+
+class Store(Service):
+    items: list[int]
+
+    async def add(self) -> None:
+        self.items.append(0)
+
+
+class System(Shared):
+    store: Store
+    backup: list[int]
+
+
+@frozen
+class Sharing(Model[System]):
+    @process
+    async def main(self, s: System) -> None:
+        s.backup = s.store.items
+
+
+@frozen
+class Replacing(Model[System]):
+    @process
+    async def main(self, s: System) -> None:
+        store = s.store
+        await step()
+        await store.add()
+
+    @action
+    def reset(self, s: System) -> None:
+        s.store = Store()
+
+
+def test_processes_may_not_share_or_lose_an_object() -> None:
+    assert refusal(Sharing()) == ("state/shared-object", "s.backup = s.store.items")
+    assert refusal(Replacing()) == ("state/replaced", "s.store = Store()")
+
+
+# -- node protocols --
+
+
+@dataclass(frozen=True)
+class Gossip:
+    words: list[str]
+
+
+@dataclass
+class Peer:
+    heard: Durable[list[str]] = field(default_factory=list)
+    count: Volatile[int] = 0
+
+
+@frozen
+class Talker(NodeProtocol[Node, Peer, Gossip]):
+    nodes: Size[Node] = 1
+
+    def boot(self, me: Node) -> Peer:
+        return Peer()
+
+    def start(self, me: Node, node: Peer):
+        return node, [Send(me, Gossip(["hello"]))] * (not node.heard)
+
+    def receive(self, me: Node, node: Peer, sender: Node, message: Gossip):
+        node.heard += message.words
+        node.count += 1
+        return node, [Send(me, Gossip(node.heard))] * (len(node.heard) < 3)
+
+
+@frozen
+class Talking(Talker, Cluster[Node, Peer, Gossip, None, None, None, int]):
+    def begin_history(self) -> int:
+        return 0
+
+    def remember(self, history: int, me: Node, before: Peer, after: Peer) -> int:
+        return history + len(after.heard) - len(before.heard)
+
+    @always
+    def history_is_exact(self, w) -> bool:
+        return w.history <= sum(len(node.heard) for node in w.nodes.values())
+
+    @sometimes
+    def four_words(self, w) -> bool:
+        return w.history == 4
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fifo", [False, True])
+def test_a_handler_may_change_its_node(fifo: bool) -> None:
+    assert run(Talking(lossy=True, crashes=1, fifo=fifo)).holds

@@ -1,0 +1,504 @@
+"""Designs with known verdicts and counts, unusual code that must keep its meaning, and code that is refused."""
+
+from __future__ import annotations
+
+from textwrap import indent
+
+import pytest
+
+from checker.api import check
+from checker.explore.symmetry.named_members import order_dependent_choices
+from checker.frontend.declarations import declare
+from checker.lang.errors import SpecError
+from checker.result.result import Evidence
+from tests.processes.comparisons import HEADER, compare_everywhere, load, state_graph
+
+DESIGNS = """
+from typing import Annotated
+from quorate import Between
+
+Side = Annotated[int, Between(0, 1)]
+
+class Flags(Shared):
+    raised: dict[Side, bool] = each(False)
+    favoured: Side = 0
+
+@frozen
+class Peterson(Model[Flags]):
+    @process
+    async def contender(self, s, me: Side):
+        while True:
+            await step("resting")
+            await step("asking")
+            s.raised[me] = True
+            await step()
+            s.favoured = 1 - me
+            await until(lambda: s.favoured == me or not s.raised[1 - me])
+            await step("inside")
+            await step()
+            s.raised[me] = False
+
+    @always
+    def exclusion(self, s):
+        return not all(s.at(side, "inside") for side in (0, 1))
+
+class Worker(Sort): ...
+class Editor(Sort): ...
+
+class Register(Service):
+    number: int = 0
+
+    async def load(self):
+        return self.number
+
+    async def add(self):
+        self.number += 1
+
+    async def compare_and_set(self, seen, number):
+        matches = self.number == seen
+        self.number = number if matches else self.number
+        return matches
+
+class Tally(Shared):
+    register: Register
+    memo: int | None = None
+
+@frozen
+class Counter(Model[Tally]):
+    workers: Size[Worker] = 2
+
+    @process
+    async def worker(self, s, me: Worker):
+        for _ in range(2):
+            while not await s.register.compare_and_set(seen := await s.register.load(), seen + 1):
+                pass
+
+    @at_end
+    def all_counted(self, s):
+        return s.register.number == 2 * self.workers
+
+@frozen
+class Memo(Model[Tally]):
+    @process
+    async def fetch(self, s):
+        s.memo = await s.register.load()
+
+    @process
+    async def change(self, s):
+        await s.register.add()
+        s.memo = None
+
+    @at_end
+    def is_current(self, s):
+        return s.memo in (None, s.register.number)
+
+class LeasedEntry(Service):
+    copy: int | None = None
+    holder: Worker | None = None
+    invalidations: int = 0
+
+    async def look_up(self, asker):
+        if self.copy is None:
+            self.holder = asker
+        return self.copy
+
+    async def offer(self, asker, number):
+        if asker == self.holder:
+            self.copy, self.holder = number, None
+
+    async def invalidate(self):
+        self.copy = self.holder = None
+        self.invalidations += 1
+
+class Tiers(Shared):
+    register: Register
+    entry: LeasedEntry
+
+@frozen
+class Cache(Model[Tiers]):
+    workers: Size[Worker] = 2
+    editors: Size[Editor] = 2
+
+    @process
+    async def worker(self, s, me: Worker):
+        while True:
+            if await s.entry.look_up(me) is None:
+                await s.entry.offer(me, await s.register.load())
+
+    @process
+    async def editor(self, s, me: Editor):
+        await s.register.add()
+        await s.entry.invalidate()
+
+    @action
+    def evict(self, s):
+        s.entry.copy = None
+
+    @always
+    def is_fresh(self, s):
+        return s.entry.invalidations < s.register.number or s.entry.copy in (None, s.register.number)
+"""
+
+
+def violated(result):
+    return [prop.name for prop in result.properties if prop.verdict.evidence is Evidence.VIOLATED]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "counts"), [("Peterson", (42, 77)), ("Counter", (41, 65)), ("Cache", (466, 1652))]
+)
+def test_a_design_has_the_states_of_its_version_in_tla(name, counts, tmp_path):
+    result = check(getattr(load(DESIGNS, tmp_path), name)(), engine="python", symmetry=False)
+    assert result.holds
+    assert (result.states.distinct, result.states.generated) == counts
+
+
+def test_a_reply_that_writes_shared_state_is_a_step_of_its_own(tmp_path):
+    result = check(load(DESIGNS, tmp_path).Memo(), engine="python")
+    assert violated(result) == ["is_current"]
+
+
+# -- production code --
+
+REPOSITORY = '''
+BUG = None
+
+class UserRepo:
+    def __init__(self, db, cache):
+        self.db, self.cache = db, cache
+
+    async def get(self, key):
+        row, token = await self.cache.lease_get(key)
+        if row is None:
+            row = await self.db.get(key)
+            await self.cache.lease_set(key, row, token)
+        return row
+
+    async def update(self, key, row):
+        if BUG == "invalidate_first":
+            await self.cache.delete(key)
+            return await self.db.put(key, row)
+        try:
+            await self.db.put(key, row)
+        except TimeoutError:  # the commit may have happened
+            if BUG == "timeout_skips_invalidate":
+                raise
+            await self.cache.delete(key)
+            raise
+        await self.cache.delete(key)
+
+class Database(Service):
+    rows: dict[str, dict[str, str]] = {"user:1": {"name": "initial"}}
+
+    async def get(self, key):
+        return self.rows[key]
+
+    async def put(self, key, row):
+        self.rows[key] = row
+
+class Memcache(Service):
+    data: dict[str, dict[str, str]] = {}
+    leases: dict[str, int] = {}
+    issued: int = 0
+
+    async def lease_get(self, key):
+        if key in self.data:
+            return self.data[key], None
+        self.issued += 1
+        self.leases[key] = self.issued
+        return None, self.issued
+
+    async def lease_set(self, key, row, token):
+        if self.leases.get(key) == token:
+            self.data[key] = row
+            del self.leases[key]
+
+    async def delete(self, key):
+        if self.data.pop(key, None) is not None or BUG != "delete_keeps_lease":
+            self.leases.pop(key, None)
+
+class PatientCache:
+    """Retries an invalidation. Without that, one lost delete leaves a stale value, whatever the repository does."""
+
+    def __init__(self, cache):
+        self.cache = cache
+
+    async def delete(self, key):
+        while True:
+            with suppress(TimeoutError):
+                return await self.cache.delete(key)
+
+class State(Shared):
+    db: Database
+    cache: Memcache
+
+@frozen
+class Users(Model[State]):
+    timeouts: int = 1
+
+    @process
+    async def reader(self, s):
+        with suppress(TimeoutError):
+            await UserRepo(s.db, s.cache).get("user:1")
+
+    @process
+    async def writer(self, s):
+        with suppress(TimeoutError):
+            await UserRepo(s.db, PatientCache(s.cache)).update("user:1", {"name": "changed"})
+
+    @at_end
+    def nothing_is_stale(self, s):
+        return all(row == s.db.rows[key] for key, row in s.cache.data.items())
+'''
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bug", [None, "delete_keeps_lease", "invalidate_first", "timeout_skips_invalidate"])
+def test_a_repository_that_knows_nothing_of_the_checker(bug, tmp_path):
+    module = load(REPOSITORY, tmp_path)
+    module.BUG = bug
+    result = check(module.Users(timeouts=int(bug in (None, "timeout_skips_invalidate"))), engine="python")
+    assert result.holds == (bug is None)
+    assert violated(result) == (["nothing_is_stale"] if bug else [])
+
+
+# -- single processes --
+
+SURROUNDINGS = """
+import enum
+LOG = []
+
+class Node(Sort): ...
+class Colour(enum.Enum):
+    RED = 1
+    GREEN = 2
+    BLUE = 3
+
+class Store(Service):
+    value: int = 0
+
+    async def get(self):
+        return self.value
+
+    async def put(self, value):
+        self.value = value
+
+    async def size(self, items):
+        self.value = len(items)
+
+    async def positive(self):
+        assert self.value > 0
+
+    async def paint(self, colour):
+        self.value = colour.value
+
+    async def slow(self):
+        self.value = 1
+        await step()  # in a service
+
+class State(Shared):
+    db: Store
+    items: list[int] = [1, 2]
+    colours: set[Colour] = set()
+    n: int = 0
+
+async def descend(store):
+    await store.get()
+    await descend(store)  # recursive
+
+async def check_then_put(s, value):
+    assert await s.db.get() == value
+    await s.db.put(2)
+
+async def tidy(s):
+    try:
+        await step()
+    finally:
+        await s.db.put(2)
+
+@frozen
+class Spec(Model[State]):
+    nodes: Size[Node] = 2
+    timeouts: int = 2
+    late: bool = True
+    patience: int | None = None
+
+    @process
+    async def main(self, s):
+"""
+
+ACCEPTED = {
+    "a false assertion runs no handler": """
+try:
+    assert await s.db.get() == 1
+except Exception:
+    s.n = 1
+finally:
+    s.items.append(3)
+""",
+    "a false assertion in a task ends the other tasks": "await asyncio.gather(check_then_put(s, 1), check_then_put(s, 0))",
+    "a false assertion in a late call": "with suppress(TimeoutError):\n    await s.db.positive()",
+    "arguments are copied at the await": "items = [1]\ncall = s.db.size(items)\nitems.append(2)\nawait call",
+    "a constant delay of None never expires": "await asyncio.wait_for(step(), self.patience)",
+    "an inner timeout expires during the cleanup for an outer one": """
+async with asyncio.timeout(2):
+    try:
+        async with asyncio.timeout(1):
+            await tidy(s)
+    except TimeoutError:
+        s.n = 1
+""",
+    "a timeout around a finished gather": "await asyncio.wait_for(asyncio.gather(s.db.get(), s.db.put(1)), 1)",
+    "tasks over an Enum": "await asyncio.gather(*(s.db.paint(c) for c in self.every(Colour) - {Colour.RED}))",
+    "tasks over a set of the state": """
+await step()
+s.colours = {Colour.BLUE, Colour.RED}
+await asyncio.gather(*(s.db.paint(c) for c in s.colours))
+""",
+    "None among the options, after a choice that is not reached": """
+await step()
+if s.n:
+    s.n = choose([1, 2])
+s.n = choose([None, 1]) or 2
+""",
+    "an empty choice after another": "await step()\ns.n = choose([0, 1])\ns.n = choose(range(s.n))",
+    "a list that grows in place keeps its other name": "a = b = [1]\na += [2]\nawait step()\na.pop()\ns.n = len(b)",
+    "two names that are rebound together": "a = [1]\nb = a\nif await s.db.get() == 0:\n    a = b = [2]\nawait step()\na.pop()\ns.n = len(b)",
+    "an await as the iterable of a generator": "s.n = sum(k for k in range(await s.db.get() + 2))",
+}
+
+
+@pytest.mark.parametrize(
+    "faults", [pytest.param(False, marks=pytest.mark.slow), pytest.param(True, marks=pytest.mark.full)]
+)
+@pytest.mark.parametrize("case", ACCEPTED)
+def test_code_means_what_it_does_in_cpython(case, faults, tmp_path):
+    """Without `faults`, a case has only those that it is about."""
+    timeouts = 2 if faults else ACCEPTED[case].lower().count("timeout") + ("wait_for" in ACCEPTED[case])
+    spec = load(SURROUNDINGS + indent(ACCEPTED[case], " " * 8), tmp_path).Spec
+    graph = state_graph(spec(timeouts=timeouts, late=faults or "late" in case))
+    assert graph.is_complete
+    compare_everywhere(graph)
+
+
+@pytest.mark.parametrize(
+    ("body", "depends"),
+    [
+        ("await asyncio.gather(*(visit(s, node) for node in self.every(Node)))", False),
+        ("for node in self.every(Node):\n    last = node\nawait visit(s, last)", True),
+    ],
+)
+def test_only_a_loop_that_keeps_an_item_depends_on_its_order(body, depends, tmp_path):
+    text = "async def visit(s, node):\n    await step()\n    s.n = int(node is None)\n" + SURROUNDINGS
+    model = load(text + indent(body, " " * 8), tmp_path).Spec(timeouts=0)
+    assert bool(order_dependent_choices(declare(model))) == depends
+
+
+def test_a_random_delay_is_accepted_beside_an_initial_method(tmp_path):
+    body = "        await asyncio.sleep(random.random())\n\n    @initial\n    def setup(self, s):\n        s.n = 1\n"
+    assert check(load("from quorate import initial\n" + SURROUNDINGS + body, tmp_path).Spec()).holds
+
+
+REFUSED = """
+s.db.put(1)  # not-awaited
+await s.n  # await
+await s.db.gett()  # name
+await s.db.put()  # arguments
+asyncio.create_task(s.db.get())  # asyncio
+time.sleep(1)  # asyncio
+await asyncio.wait_for(step(), 0)  # asyncio
+s.n = int(time.time())  # outside
+LOG.append(1)  # global
+await until(s.n > 0)  # until
+await step(str(s.n))  # label
+s.items.append(ValueError())  # object
+s.n = len([choose([k, 1]) for k in s.items])  # expression
+import os  # syntax
+Store()  # service
+await s.db.slow()
+await descend(s.db)
+for node in self.every(Node):  # order
+    await step()
+for name in {"a", "b"}:  # order
+    await step()
+later = asyncio.gather(s.db.get())  # gather
+await asyncio.wait_for(asyncio.gather(tidy(s)), 1)  # gather
+async with asyncio.timeout(1):  # exception
+    with suppress(asyncio.CancelledError):
+        await step()
+    await step()
+"""
+
+
+def problems_of(text, name, folder):
+    """Return the line and the code of every problem that one run reports."""
+    module = load(text, folder)
+    with pytest.raises(SpecError) as raised:
+        declare(getattr(module, name)())
+    assert {problem.at.file for problem in raised.value.problems} == {module.__file__}
+    assert all(problem.instead for problem in raised.value.problems)
+    lines = (HEADER + text).splitlines()
+    return {(lines[problem.at.line - 1].strip(), problem.code) for problem in raised.value.problems}
+
+
+def test_one_run_reports_every_refusal_at_its_line(tmp_path):
+    expected = {
+        (line.strip(), f"process/{line.split('# ')[1]}") for line in REFUSED.splitlines() if "#" in line
+    }
+    expected |= {
+        ("await step()  # in a service", "process/service"),
+        ("await descend(store)  # recursive", "process/recursion"),
+    }
+    assert problems_of(SURROUNDINGS + indent(REFUSED, " " * 8), "Spec", tmp_path) == expected
+
+
+MODELS = """
+class State(Shared):
+    n: int = 0
+
+@frozen
+class Fixed:
+    flag: bool = False
+
+@frozen
+class Immutable(Model[Fixed]):
+    @process
+    async def main(self, s):
+        await step()
+
+exec("async def hidden(s): await step()")
+
+@frozen
+class Several(Model[State]):
+    crashes: bool = True
+
+    @process
+    def plain(self, s): ...
+
+    @process
+    async def opaque(self, s):
+        await hidden(s)
+
+    @process
+    async def spinning(self, s):
+        await step()
+        while choose([0, 1]):
+            s.n = 1
+"""
+
+
+def test_mistakes_in_a_model_and_in_each_of_its_processes(tmp_path):
+    assert problems_of(MODELS, "Immutable", tmp_path) == {("class Fixed:", "process/state")}
+    assert problems_of(MODELS, "Several", tmp_path) == {
+        ("crashes: bool = True", "process/fault"),
+        ("def plain(self, s): ...", "process/signature"),
+        ("await hidden(s)", "process/no-source"),
+        ("while choose([0, 1]):", "process/choose"),
+    }
+
+
+def test_a_step_that_is_too_large(monkeypatch, tmp_path):
+    monkeypatch.setattr("checker.frontend.lowering.steps.MAX_LINES", 2)
+    text = SURROUNDINGS + indent("await step()\n" + "s.n = 1\n" * 3, " " * 8)
+    assert problems_of(text, "Spec", tmp_path) == {("s.n = 1", "process/too-large")}
