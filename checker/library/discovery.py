@@ -35,7 +35,7 @@ from checker.frontend.owners import adopt
 from checker.lang import source
 from checker.lang.errors import CallError, Location, SpecError, suggestion
 from checker.lang.hints import type_arguments
-from checker.lang.introspection import is_plain_class
+from checker.lang.introspection import is_plain_class, signature
 from checker.lang.model import VARIANT_OF, Model, identify
 from checker.library import spec_imports
 from checker.library.import_advice import import_advice
@@ -203,7 +203,7 @@ def _has_default_state(cls: type[Any]) -> bool:
     """True if the state is a plain class that needs no arguments. With a @frozen one, the model may be a mere base."""
     try:
         state = next(iter(type_arguments(cls, Model).values()), None)
-        return is_plain_class(state) and inspect.signature(cast(Any, state)).bind() is not None
+        return is_plain_class(state) and signature(cast(Any, state)).bind() is not None
     except (TypeError, ValueError, SpecError):
         return False
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import product
+from types import FunctionType
 from typing import Any
 
 from attrs import evolve, frozen
@@ -101,6 +102,10 @@ def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumpti
     assumptions = [_assumed(fair, letters) for fair in formulas]
     for method in declaration.fairness:
         formula = _call_formula_method(method.function, (declaration.model,))
+        function = as_written(method.function)  # a partial, if `assumptions` has dropped a part of it
+        is_generated = isinstance(function, FunctionType) and source.is_generated(
+            function.__code__.co_filename
+        )
         for part in conjuncts(formula):
             if not isinstance(part, Fair):
                 raise SpecError(
@@ -111,11 +116,7 @@ def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumpti
                     instead="Write implies(assumption, property) in the temporal property.",
                     at=source.at_function(method.function),
                 )
-            fair = (
-                _name_process(declaration, part)
-                if source.is_generated(as_written(method.function).__code__.co_filename)
-                else part
-            )
+            fair = _name_process(declaration, part) if is_generated else part
             assumptions.append(_with_location(method.function, partial(_assumed, fair, letters)))
     return tuple(dict.fromkeys(assumptions))
 

@@ -9,13 +9,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Sequence
-from inspect import signature
 from itertools import product
 from typing import Any
 
 import attrs
 
 from checker.compiler.ir.nodes import BOOL, As, Expr, Field, Get, Is, Item, MakeRecord, MakeTuple, Not
+from checker.lang.introspection import signature
 from checker.lang.plain import ABSENT, Absent, is_mutable, is_partial, is_text, options_of, python_class
 from checker.lang.types import (
     BoolType,
