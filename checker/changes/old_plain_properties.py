@@ -19,7 +19,7 @@ from checker.frontend.declarations import Declaration, Property
 from checker.frontend.marks import marked_methods
 from checker.lang.errors import QuorateError
 from checker.lang.hints import type_arguments
-from checker.lang.introspection import is_record_class
+from checker.lang.introspection import is_record_class, set_annotations
 from checker.lang.model import ROLE, Model, constants_of
 from checker.lang.plain import build, field_names
 from checker.lang.thawed import class_of
@@ -81,7 +81,7 @@ def _on_new_states(old: Declaration, prop: Property) -> Callable[..., bool]:
         return bool(function(old.model, convert(before), convert(after)))
 
     method: Callable[..., bool] = of_step if prop.kind == "step" else of_state
-    method.__annotations__ = {}
+    set_annotations(method, {})
     setattr(method, ROLE, role)
     return method
 
