@@ -19,6 +19,7 @@ from checker.display.show import show
 from checker.explore.system import State
 from checker.frontend.declarations import Action
 from checker.lang.cluster import Cluster
+from checker.lang.processes import has_optional_faults
 from checker.result.codec import encode
 from checker.result.why.explain import diagnose_disabled, format_guard
 
@@ -29,7 +30,7 @@ DELIVER_COPY = "network_delivers_a_copy"
 def group_enabled_steps(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any]:
     """Return the enabled steps at the end of a trace, grouped by where the page shows their buttons.
 
-    The `moves` entry is true if any of these steps changes the state.
+    The `moves` entry is true if any of these steps changes the state, and is not an optional fault.
     """
     state = moments[-1].state
     cluster = isinstance(game.model, Cluster)
@@ -37,9 +38,9 @@ def group_enabled_steps(game: Simulator, moments: Sequence[TraceState]) -> dict[
     arrivals: dict[str, dict[str, Any]] = {}
     cards: dict[str, list[dict[str, Any]]] = {}
     others: list[dict[str, Any]] = []
-    moves = False
+    moves, is_optional = False, has_optional_faults(game.system.declaration.state)
     for choice in game.choices(state, excluded):
-        moves = moves or (choice.changes and not choice.bound)
+        moves = moves or (choice.changes and not choice.bound and not (choice.fault and is_optional))
         step = _encode_choice(choice)
         if cluster and choice.taken[0] in (DELIVER, DELIVER_COPY):
             key = json.dumps(choice.taken[1]["packet"])

@@ -2,7 +2,7 @@
 
 A step that exceeds the bounds still counts, because the real protocol could take it. A fault that exceeds
 them does not: the possibility of one more crash or message loss does not keep a protocol from being
-deadlocked.
+deadlocked. In a model with processes, no fault counts.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from enum import Enum
 
-from checker.explore.system import State, System, Transition, faults_of
+from checker.explore.system import State, System, Transition, faults_of, optional_faults_of
 
 
 class Place(Enum):
@@ -22,9 +22,10 @@ class Place(Enum):
 
 
 def outgoing_steps(system: System, state: State) -> Iterator[Transition]:
-    """Yield every step from a state, except faults that the bounds rule out."""
-    faults = faults_of(system)
-    return (step for step in system.successors(state) if not is_excluded_fault(system, faults, state, step))
+    """Yield every step from a state, except optional faults and those that the bounds rule out."""
+    faults, optional = faults_of(system), optional_faults_of(system)
+    steps = (step for step in system.successors(state) if step[0] not in optional)
+    return (step for step in steps if not is_excluded_fault(system, faults, state, step))
 
 
 def is_excluded_fault(system: System, faults: frozenset[int], state: State, step: Transition) -> bool:

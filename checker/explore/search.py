@@ -41,6 +41,7 @@ from checker.explore.system import (
     Symmetry,
     System,
     faults_of,
+    optional_faults_of,
 )
 from checker.lang.types import Fault
 
@@ -96,7 +97,7 @@ class Search:
         self._steps = list(checks.steps)
         self._sometimes = list(checks.sometimes)
         self._deadlock = checks.deadlock
-        self._faults = faults_of(system)
+        self._faults, self._optional = faults_of(system), optional_faults_of(system)
         self._stuttering = StutteringRecorder()
         self._levels: list[int] = []
         self._begun = False
@@ -196,7 +197,11 @@ class Search:
                 self._check_step(index, action, arguments, successor)
             if self._done:
                 return
-            if not has_exit and (place is Place.INSIDE or action not in self._faults):
+            if (
+                not has_exit
+                and action not in self._optional
+                and (place is Place.INSIDE or action not in self._faults)
+            ):
                 has_exit = successor != state
                 loops.add(action)
         if not has_exit:

@@ -18,7 +18,15 @@ from checker.explore.exploration import (
     Violation,
 )
 from checker.explore.search import DEADLOCK, Checks
-from checker.explore.system import NO_MEMORY, OutOfBudget, State, System, Transition, faults_of
+from checker.explore.system import (
+    NO_MEMORY,
+    OutOfBudget,
+    State,
+    System,
+    Transition,
+    faults_of,
+    optional_faults_of,
+)
 from checker.lang.types import Fault
 
 
@@ -39,7 +47,7 @@ class Simulation:
         self.behaviours = behaviours
         self.depth = depth
         self.random = Random(seed)
-        self._faults = faults_of(system)
+        self._faults, self._optional = faults_of(system), optional_faults_of(system)
         self.seen: set[State] = set()
         self.generated = 0
         self.walked = 0
@@ -112,10 +120,12 @@ class Simulation:
         in_bounds = {id(step) for step in transitions if self._admit(path, step)}
         if self.violation is not None:
             return False
-        if all(is_excluded_fault(self.system, self._faults, state, step) for step in transitions):
+        required = (step for step in transitions if step[0] not in self._optional)
+        if all(is_excluded_fault(self.system, self._faults, state, step) for step in required):
             if self.checks.deadlock and not self.system.final(state):
                 self.violation = Violation(DEADLOCK, tuple(path))
-            return False
+            if self.violation is not None or not self._optional:
+                return False
         self.random.shuffle(transitions)
         chosen = next((step for step in transitions if id(step) in in_bounds), None)
         if chosen is None:

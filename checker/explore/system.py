@@ -12,6 +12,7 @@ from typing import Any, Protocol
 from attrs import frozen
 
 from checker.diagnostics import Diagnostic, StopReason, with_code
+from checker.lang.processes import has_optional_faults
 from checker.lang.types import Fault
 
 State = Any
@@ -95,6 +96,12 @@ def faults_of(system: System) -> frozenset[int]:
     declaration = getattr(system, "declaration", None)
     actions = () if declaration is None else declaration.actions
     return frozenset(index for index, action in enumerate(actions) if action.fault)
+
+
+def optional_faults_of(system: System) -> frozenset[int]:
+    """Return the indices of the faults that are no way out of a deadlock, even within the bounds."""
+    declaration = getattr(system, "declaration", None)
+    return faults_of(system) if declaration and has_optional_faults(declaration.state) else frozenset()
 
 
 class Orbit(Protocol):

@@ -17,9 +17,10 @@ from enum import Enum
 from typing import Any, Protocol, TypeVar, cast
 
 from checker.lang.introspection import is_record_class
-from checker.lang.plain import field_names
+from checker.lang.plain import field_names, python_class
 from checker.lang.shared import Shared
 from checker.lang.thawed import class_of
+from checker.lang.types import RecordType
 from checker.lang.values import Sort
 
 T = TypeVar("T")
@@ -56,6 +57,17 @@ serving: ContextVar[Service | None] = ContextVar("serving", default=None)
 
 LOCAL_METHOD = "__quorate_local__"
 """The attribute in which the wrapper of a service's method stores the method."""
+
+HAS_PROCESSES = "__quorate_has_processes__"
+"""The attribute that marks the state class of a model with processes."""
+
+
+def has_optional_faults(state: RecordType) -> bool:
+    """True if no fault counts as a way out of a deadlock in a model with this state, because it has processes.
+
+    Any process can crash, so a budget of faults would otherwise hide every deadlock.
+    """
+    return hasattr(python_class(state.cls), HAS_PROCESSES)
 
 
 class Service(Shared):

@@ -25,7 +25,7 @@ from checker.display.show import show
 from checker.explore.bounds import holds_out_of_bounds
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK, Checks
-from checker.explore.system import Arguments, Predicate, State, faults_of
+from checker.explore.system import Arguments, Predicate, State, faults_of, optional_faults_of
 from checker.frontend.declarations import Declaration, declare, redeclare
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model
@@ -71,8 +71,8 @@ class SpecMachine(RuleBasedStateMachine):
         return action in self._enabled
 
     def is_stuck(self) -> bool:
-        """True if no action is enabled in the current state."""
-        return self.current is not None and not self._enabled
+        """True if no action is enabled in the current state, apart from optional faults."""
+        return self.current is not None and self._enabled.keys() <= optional_faults_of(self.system)
 
     def choices(self, action: int) -> list[Choice]:
         """Return the argument tuples for which an action is enabled."""
@@ -154,7 +154,7 @@ class SpecMachine(RuleBasedStateMachine):
                 event(f"bound reached: {fault.bound}")
                 self._check_out_of_bounds(action, arguments, successor, fault)
                 pruned = pruned or action not in faults_of(self.system)
-        self._outside = pruned and not successors
+        self._outside = pruned and successors.keys() <= optional_faults_of(self.system)
         return successors
 
     def _check_out_of_bounds(self, action: int, arguments: Arguments, after: State, fault: Fault) -> None:

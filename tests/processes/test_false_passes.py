@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from functools import partial
 from textwrap import indent
 
 import pytest
 
-from checker.api import check
+from checker.api import check, prove, simulate
 from checker.lang.errors import SpecError
 from tests.processes.comparisons import load
 
@@ -136,3 +137,60 @@ class Spec(Model[State]):
 def test_a_label_covers_every_process_that_uses_it(identity, who, tmp_path):
     result = check(load(LABELS.format(identity=identity, who=who), tmp_path).Spec(), engine="python")
     assert [prop.name for prop in result.violated] == ["is_empty"]
+
+
+FAULTS = """
+class Inbox(Service):
+    is_full: bool = False
+
+    async def take(self):
+        await until(lambda: self.is_full)
+
+class State(Shared):
+    inbox: Inbox
+
+@frozen
+class Stuck(Model[State]):
+    timeouts: int = 1
+    crashes: int = 1
+
+    @process
+    async def main(self, s):
+        with suppress(TimeoutError):
+            await s.inbox.take()
+
+    @at_end
+    def is_empty(self, s):
+        return not s.inbox.is_full
+
+@frozen
+class Deadline(Stuck):
+    async def main(self, s):
+        with suppress(TimeoutError):
+            await asyncio.wait_for(s.inbox.take(), 1)
+"""
+
+COMMANDS = {
+    "python": partial(check, engine="python"),
+    "native": partial(check, engine="native"),
+    "python walks": partial(simulate, engine="python"),
+    "native walks": partial(simulate, engine="native"),
+    "prove": partial(prove, properties=["deadlock_freedom"]),
+}
+
+
+@pytest.mark.parametrize(
+    "command",
+    [pytest.param(name, marks=[] if "python" in name else pytest.mark.slow) for name in COMMANDS],
+)
+def test_a_fault_is_no_way_out_of_a_deadlock(command, tmp_path):
+    result = COMMANDS[command](load(FAULTS, tmp_path).Stuck())
+    assert [prop.name for prop in result.violated] == ["deadlock_freedom"]
+
+
+def test_a_fault_is_not_the_only_way_to_end(tmp_path):
+    assert not check(load(FAULTS, tmp_path).Stuck(), engine="python", deadlock=False).holds
+
+
+def test_a_deadline_in_the_code_ends_a_wait(tmp_path):
+    assert check(load(FAULTS, tmp_path).Deadline(), engine="python").holds

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import contextvars
 import copy
-import inspect
 import sys
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -21,6 +20,7 @@ from checker.explore.twin.tasks import ControlledLoop, Pause, Thread
 from checker.explore.twin.values import checkpoint, walk
 from checker.frontend.lowering.lowered import Outcome, Process
 from checker.frontend.lowering.support import free_key
+from checker.lang.introspection import signature
 from checker.lang.processes import Service, scheduler, serving, snapshot
 from checker.lang.thawed import ThawedFrozenSet
 
@@ -106,7 +106,7 @@ class Execution:
     ) -> Any:
         """Suspend the caller twice: before the effect, and before the reply."""
         path = next((path for path, part in walk(self.state) if part is service), ())
-        named = list(inspect.signature(method).bind(service, *arguments, **keywords).arguments.items())[1:]
+        named = list(signature(method).bind(service, *arguments, **keywords).arguments.items())[1:]
         call = Call(effect, ReplayedCall(path, method.__name__, snapshot(tuple(named))))
         await Pause("call", call)
         await Pause("reply", call)

@@ -228,7 +228,8 @@ class ProcessWriter:
             ]
             parameters.append(self._domain(name, choice.variable, parameters, body, choice.at))
             choices.append(choice.variable)
-        options = "(when='timeouts > 0', fault=True)" if kind in _TIMEOUTS else ""
+        # A deadline that the code sets is no fault: it does expire in the end, so it is a way out of a deadlock.
+        options = f"(when='timeouts > 0', fault={kind is not Outcome.EXPIRES})" if kind in _TIMEOUTS else ""
         options = f"(when={self._late_condition()!r})" if kind is Outcome.LATE else options
         self._add_action(name, options, parameters, [*prelude("return None"), *step.body()], at)
         domains = tuple(domain for _, domain in parameters)

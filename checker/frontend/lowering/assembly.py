@@ -24,7 +24,7 @@ from checker.frontend.lowering.analysis import Analysis
 from checker.frontend.lowering.bindings import Path
 from checker.frontend.lowering.builder import Setting
 from checker.frontend.lowering.graph import names_in
-from checker.frontend.lowering.lowered import GUARD, LOWERING, Lowering, ProcessStep, lowering_of
+from checker.frontend.lowering.lowered import GUARD, LOWERING, Lowering, Outcome, ProcessStep, lowering_of
 from checker.frontend.lowering.names import RESERVED, Globals, unique
 from checker.frontend.lowering.objects import class_of, is_frozen_class
 from checker.frontend.lowering.process import build_process
@@ -36,6 +36,7 @@ from checker.lang.extensions import method_hints
 from checker.lang.hints import field_hints, type_arguments
 from checker.lang.introspection import signature
 from checker.lang.model import Model, Role, always, final, initial, sometimes
+from checker.lang.processes import HAS_PROCESSES
 from checker.lang.records import extend, frozen
 from checker.lang.shared import Shared
 from checker.lang.values import Map
@@ -208,13 +209,12 @@ class _Assembly:
             test = f"not self.{ended}(s) or super().{name}(s)"
             add(always, name, inspect.getdoc(function) or "", test, source.at_function(function) or self.at)
         if at_end:  # otherwise those properties could hold because they are never evaluated
-            add(
-                sometimes,
-                self.module.name("processes_end"),
-                "All processes can end.",
-                f"self.{ended}(s)",
-                self.at,
-            )
+            # A fault must not be the only way to end. A deadline in the code may be, and it spends `timeouts` too.
+            has_deadline = any(step.outcome[0] is Outcome.EXPIRES for step in self.module.actions.values())
+            budgets = self.faults & ({"crashes"} if has_deadline else {"crashes", "timeouts"})
+            test = " and ".join([*(f"s.{name}_so_far == 0" for name in sorted(budgets)), f"self.{ended}(s)"])
+            doc = f"All processes can end{' without a fault' * bool(budgets)}."
+            add(sometimes, self.module.name("processes_end"), doc, test, self.at)
 
     def _label_test(self) -> list[Line]:
         """Return the method `at` of the state. An unknown label is an error, so that a typo cannot pass."""
@@ -271,6 +271,7 @@ class _Assembly:
         self.globals.namespace = vars(module)
         cls: type[Model[Any]] = vars(module)[self.name]
         cls.__doc__ = self.cls.__doc__
+        setattr(vars(module)[self.module.state], HAS_PROCESSES, True)
         setattr(cls, LOWERING, self._describe(cls, text))
         return cls
 

@@ -47,6 +47,7 @@ from checker.frontend.lowering.waits import call_service, choose_from, pause, ti
 from checker.frontend.owners import is_user_class, is_user_function
 from checker.lang import source
 from checker.lang.errors import SpecError
+from checker.lang.introspection import signature
 from checker.lang.processes import LOCAL_METHOD, Service, any_order, choose, step
 from checker.lang.temporal import until
 
@@ -322,7 +323,7 @@ def _until(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Cal
 
 
 def _choose(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call | None) -> Binding:
-    bound = bind_arguments(b, "choose", inspect.signature(choose), arguments, named)
+    bound = bind_arguments(b, "choose", signature(choose), arguments, named)
     if bound is None:
         return INVALID
     first = next(iter(node.args if node else ()), None)

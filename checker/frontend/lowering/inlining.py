@@ -33,7 +33,7 @@ from checker.frontend.lowering.graph import Label
 from checker.frontend.lowering.objects import attribute
 from checker.frontend.owners import is_user_class, is_user_function
 from checker.frontend.references import free_paths, lookup
-from checker.lang import source
+from checker.lang import introspection, source
 from checker.lang.processes import choose
 
 RESULT = "<result>"
@@ -307,7 +307,7 @@ def instantiate(b: Builder, cls: type[Any], arguments: Sequence[Binding], named:
 
 def _initialise_dataclass(b: Builder, instance: Instance, arguments: Sequence[Binding], named: Named) -> None:
     cls = instance.cls
-    parameters = inspect.signature(cls).parameters.values()
+    parameters = introspection.signature(cls).parameters.values()
     optional = [one if one.default is Parameter.empty else one.replace(default=None) for one in parameters]
     named = {key: b.settle(argument, key) for key, argument in named.items()}
     bound = bind_arguments(b, cls.__name__, inspect.Signature(optional), arguments, named)

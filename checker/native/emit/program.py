@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from checker.compiler.ir.program import RUNNING_MUTANT, Program
+from checker.lang.processes import has_optional_faults
 from checker.lang.types import SortType
 from checker.native.emit.actions import emit_interface
 from checker.native.emit.unit import Unit
@@ -68,6 +69,12 @@ def _refinement_defines(program: Program) -> dict[str, str]:
     return {"REFINEMENTS": f"UINT64_C({mask})"} if mask else {}
 
 
+def _fault_defines(program: Program) -> dict[str, str]:
+    tests = [f"(action) == {number}" for number, action in enumerate(program.actions) if action.fault]
+    is_needed = tests and has_optional_faults(program.state)
+    return {"IS_OPTIONAL_FAULT(action)": f"({' || '.join(tests)})"} if is_needed else {}
+
+
 def _format_defines(unit: Unit, packed: PackedState, symmetry: SymmetryCode | None) -> str:
     """Format the `#define`s that configure the runtime for this model. They must precede its includes."""
     program = unit.program
@@ -86,5 +93,6 @@ def _format_defines(unit: Unit, packed: PackedState, symmetry: SymmetryCode | No
         **(symmetry.defines if symmetry else {}),
         **_temporal_defines(program),
         **_refinement_defines(program),
+        **_fault_defines(program),
     }
     return "".join(f"#define {name} {value}\n" for name, value in values.items())

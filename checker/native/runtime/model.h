@@ -51,6 +51,10 @@
 #define LETTERS 0                                     /* ATOMS and MARKS are defined, for graph.c */
 #endif
 
+#ifndef IS_OPTIONAL_FAULT
+#define IS_OPTIONAL_FAULT(action) 0                   /* true for a fault that never prevents a deadlock */
+#endif
+
 #ifndef REFINEMENTS
 #define REFINEMENTS 0                                 /* mask of the step properties that are refinements */
 #endif
@@ -252,7 +256,7 @@ static inline void action_settle(Worker *w)
 {
     uint64_t ways = w->taken[w->action] - w->taken_before;
     if (UNLIKELY(w->hits) && bounds_settle(w) == ways) ways = 0;
-    w->any |= ways != 0;
+    w->any |= ways != 0 && !IS_OPTIONAL_FAULT(w->action);
 }
 
 static inline void begin_action(Worker *w, int action)
@@ -266,7 +270,8 @@ static inline void begin_action(Worker *w, int action)
 /* Fills in the canonical form, hash and action of an entry whose state is packed. */
 static inline void entry_complete(Worker *w, Entry *e)
 {
-    if (UNLIKELY(!w->leaves)) w->leaves = !words_equal(e->words, w->words);
+    if (UNLIKELY(!w->leaves) && !IS_OPTIONAL_FAULT(w->action))
+        w->leaves = !words_equal(e->words, w->words);
 #if SYMMETRY
     words_copy(e->actual, e->words);
     e->orbit = w->symmetry ? model_canonical(e->actual, e->words) : 1;

@@ -47,7 +47,8 @@ static void walk_found(Worker *w, const State *t, Entry *e, int bound)
 {
     Walk *walk = w->context;
     w->taken[w->action]--;
-    w->any |= !w->search->faults[w->action] || (!bound && ask(w, KIND_INSIDE, 0, t, NULL) != NO);
+    if (!IS_OPTIONAL_FAULT(w->action))
+        w->any |= !w->search->faults[w->action] || (!bound && ask(w, KIND_INSIDE, 0, t, NULL) != NO);
     if (bound) {
         left_type(w, t, bound);
         return;

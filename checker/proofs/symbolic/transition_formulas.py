@@ -13,6 +13,7 @@ from typing import Any, cast
 from attrs import frozen
 
 from checker.compiler.ir import program as ir
+from checker.lang.processes import has_optional_faults
 from checker.lang.types import FiniteType, NoneType, SetType, UnionType
 from checker.proofs.symbolic.binding import bind
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit, TooLarge, holds
@@ -183,6 +184,8 @@ class SymbolicModel:
         for action in self.program.actions:
             if stopped == FALSE:
                 return FALSE, ""
+            if action.fault and has_optional_faults(self.program.state):
+                continue
             try:
                 stopped = self.circuit.both(stopped, -self.enabled(action, state))
             except TooLarge as error:
