@@ -92,9 +92,8 @@ def local_names(function: ast.FunctionDef) -> frozenset[str]:
 def captured_names(function: ast.FunctionDef) -> frozenset[str]:
     """Return the names that nested functions and named lambdas mention. They are read wherever these are called."""
     nodes = [node for statement in function.body for node in ast.walk(statement)]
-    lambdas = [
-        node.value for node in nodes if isinstance(node, ast.Assign) and isinstance(node.value, ast.Lambda)
-    ]
+    values = [node.value for node in nodes if isinstance(node, ast.Assign | ast.AnnAssign)]
+    lambdas = [value for value in values if isinstance(value, ast.Lambda)]
     return frozenset(used_names([*lambdas, *(node for node in nodes if isinstance(node, ast.FunctionDef))]))
 
 

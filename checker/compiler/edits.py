@@ -109,12 +109,17 @@ class Edit:
         for position, step in enumerate(steps):
             assert step is not ANY
             if not isinstance(step, str):
-                is_list = any(isinstance(t, SeqType) and flavour(t) != DICT for t in options(value.type))
-                if is_list and not (isinstance(step, Literal) and step.value >= 0):
-                    step = self.ctx.template("i + len(xs) if i < 0 else i", self.node, i=step, xs=value)
+                if any(isinstance(t, SeqType) and flavour(t) != DICT for t in options(value.type)):
+                    step = self.from_front(value, step)
                 steps[position] = step = step if build.is_simple(step) else self.let("key", step)
             value = read_step(self.ctx, value, step, self.scope, self.node)
         return Place(place.cell, tuple(steps))
+
+    def from_front(self, items: Expr, index: Expr) -> Expr:
+        """Count an index from the front of a list. One that is out of range stays so."""
+        if isinstance(index, Literal) and index.value in range(2**16):
+            return index
+        return self.ctx.template("i + len(xs) if -len(xs) <= i < 0 else i", self.node, i=index, xs=items)
 
     def binding(self, name: str) -> Binding:
         """Return the binding of a held value."""
@@ -160,9 +165,8 @@ class Edit:
             raise aliasing_error("this changes an object that may also be stored somewhere else", self.at)
 
         def is_hit(lock: Lock) -> bool:
-            reaches = lock.place.may_contain(place) and (
-                lock.deep or len(lock.place.steps) == len(place.steps)
-            )
+            is_level = len(lock.place.steps) == len(place.steps)
+            reaches = lock.place.overlaps(place.at(key)) and (lock.deep or is_level)
             return (reaches and (lock.key is None or lock.key != key)) or lock.place.cell in affected
 
         self._break_locks(is_hit)
@@ -254,6 +258,10 @@ class Edit:
                 raise aliasing_error(
                     f"this replaces an object that a process holds on to ({held_at})", self.at
                 )
+        for name, ref in self._references().items():  # first, so that they share with the object that moves
+            if place.may_contain(ref.place) and not place.contains(ref.place):
+                detached = self._detach(name, ref)
+                self.scope = self.scope.bind(name, detached)
         inside = {name: ref for name, ref in self._references().items() if place.contains(ref.place)}
         if inside:
             is_optional = any(ref.optional and ref.place == place for ref in inside.values())
@@ -262,10 +270,6 @@ class Edit:
                 evolve(self.scope.heap, shared=self.scope.heap.shared - {(cell, place), (place, cell)})
             )
             self._move(place, cell)
-        for name, ref in self._references().items():
-            if place.may_contain(ref.place):
-                detached = self._detach(name, ref)
-                self.scope = self.scope.bind(name, detached)
         heap = self.scope.heap
         self._set_heap(
             evolve(heap, shared=frozenset(p for p in heap.shared if not any(map(place.contains, p))))

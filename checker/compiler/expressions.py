@@ -12,6 +12,7 @@ from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context
 from checker.compiler.errors import Hoist, subset_error, unknown_field
 from checker.compiler.flavours import (
+    MIXED,
     MUTABLE,
     RANGE,
     changeable_classes,
@@ -20,7 +21,7 @@ from checker.compiler.flavours import (
     with_flavour,
 )
 from checker.compiler.functions import call_method, call_record
-from checker.compiler.heap import Ref
+from checker.compiler.heap import SEALED, Ref
 from checker.compiler.ir.nodes import (
     BOOL,
     Constant,
@@ -36,6 +37,7 @@ from checker.compiler.ir.typing import is_string
 from checker.compiler.reads import build_field_access, not_subscriptable, read_reference, read_step
 from checker.compiler.records import class_attribute
 from checker.compiler.scope import Closure, Keywords, Scope, Self
+from checker.compiler.sharing import reference_to
 from checker.compiler.sources import MISSING
 from checker.compiler.targets import as_sequence, as_tuple
 from checker.lang.errors import suggestion
@@ -48,6 +50,7 @@ from checker.lang.types import (
     MapType,
     RecordType,
     SeqType,
+    SetType,
     TupleType,
 )
 
@@ -75,7 +78,7 @@ def compile_name(ctx: Context, node: ast.Name, scope: Scope, expected: FiniteTyp
     if isinstance(target, NODES):
         return target  # type: ignore[no-any-return]
     if isinstance(target, Ref):
-        return read_reference(ctx, target, scope, node)
+        return _as_stored(ctx, node, read_reference(ctx, target, scope, node), scope)
     if isinstance(target, Keywords):
         raise subset_error("subset/expression", f"`{node.id}` can only be passed on", "Its values have different types.",
                            f"Write f(**{node.id}), or name the parameters.", ctx.at(node))  # fmt: skip
@@ -88,6 +91,14 @@ def compile_name(ctx: Context, node: ast.Name, scope: Scope, expected: FiniteTyp
             ctx.at(node),
         )
     return _static_value(ctx, target, node)
+
+
+def _as_stored(ctx: Context, node: ast.expr, value: Expr, scope: Scope) -> Expr:
+    """Mark a set that is read from a place where this step may have stored a frozenset."""
+    reference = reference_to(ctx, node, scope) if isinstance(value.type, SetType) else None
+    if reference is None or SEALED not in scope.heap.affected(reference.place):
+        return value
+    return evolve(value, type=with_flavour(value.type, MIXED))
 
 
 def _static_value(ctx: Context, target: Any, node: ast.expr) -> Expr:
@@ -114,7 +125,9 @@ def compile_walrus(ctx: Context, node: ast.NamedExpr, scope: Scope, expected: Fi
             ctx.at(node),
         )
     value = ctx.expr(node.value, scope, expected)
-    if changeable_classes(value.type) or isinstance(scope.lookup(node.target.id), Ref):
+    # Handlers may compile an operand twice, or out of order. That would show if a variable changed in between.
+    is_rebound = node.target.id in scope.names and scope.enclosing is None
+    if is_rebound or changeable_classes(value.type):
 
         def perform(scope: Scope, flow: Any, variable: str) -> Expr:
             assignment = ast.copy_location(
@@ -168,7 +181,7 @@ def _value_attribute(ctx: Context, value: Expr, node: ast.Attribute, scope: Scop
         if constants and len(constants) == len(types) == 1:
             ctx.borrowing[node] = None
             return ctx.literal(class_attribute(constants[0].cls, node.attr), node)
-        return build_field_access(ctx, value, node.attr, scope, node)
+        return _as_stored(ctx, node, build_field_access(ctx, value, node.attr, scope, node), scope)
 
     def read_attribute(option: Expr) -> Expr:
         if isinstance(option.type, RecordType):
@@ -243,7 +256,7 @@ def compile_subscript(ctx: Context, node: ast.Subscript, scope: Scope, expected:
         return _slice(ctx, value, node.slice, scope, ctx.at(node))
     owner = ctx.downcast(value, scope).type
     hint = owner.key if isinstance(owner, MapType) else owner.item if isinstance(owner, BagType) else None
-    return read_step(ctx, value, ctx.expr(node.slice, scope, hint), scope, node)
+    return _as_stored(ctx, node, read_step(ctx, value, ctx.expr(node.slice, scope, hint), scope, node), scope)
 
 
 def _slice(ctx: Context, value: Expr, node: ast.Slice, scope: Scope, at: Any) -> Expr:

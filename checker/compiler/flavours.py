@@ -123,9 +123,9 @@ def changeable_class(type_: FiniteType) -> object:
     """Return a key for the class of a value that can change without being assigned to; None for any other."""
     if isinstance(type_, RecordType):
         return type_.cls if plain.is_mutable(type_) else None
-    if flavour(type_) == DICT:
+    if flavour(type_) in (DICT, VIEW, ITEMS):  # a view changes along with its dict
         return dict
-    return type(type_) if flavour(type_) in (MUTABLE, MIXED, VIEW, ITEMS) else None
+    return type(type_) if flavour(type_) in (MUTABLE, MIXED) else None
 
 
 @cached_by_identity

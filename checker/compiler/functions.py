@@ -145,8 +145,16 @@ def _compile_call(ctx: Context, target: Callee, node: ast.expr, scope: Scope) ->
         call, borrows = _build_call(
             ctx, target, arguments, node, any(may_hold_twice(ctx, n, scope) for n in syntax)
         )
-    except ChangesCaller:
-        raise Hoist(node, perform) from None
+    except ChangesCaller as change:
+        if isinstance(node, ast.Call):
+            raise Hoist(node, perform) from None
+        raise subset_error(
+            "subset/mutable",
+            f"the property `{target.source.title}` changes an object",
+            "The compiler assumes that reading an attribute has no effect.",
+            "Make it an ordinary method.",
+            change.at,
+        ) from None
     if borrows:
         is_split = (
             target.receiver_node is not None

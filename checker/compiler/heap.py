@@ -98,7 +98,7 @@ class Ref:
 class Lock:
     """A collection that a loop is iterating over.
 
-    A `deep` lock forbids every change below the place, and any other only changes of the collection itself.
+    A `deep` lock forbids every change of the place or below it, and any other only changes of the collection itself.
     Assigning to the item at `key`, the current one, is allowed. After a change at `broken_at`, the loop must end.
     """
 

@@ -9,7 +9,7 @@ no longer grow.
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 
 from attrs import evolve, field, frozen
 
@@ -60,7 +60,7 @@ from checker.compiler.join_points import shared_continuation
 from checker.compiler.ordering import as_list
 from checker.compiler.reads import read_reference
 from checker.compiler.scope import UNKNOWN, Scope
-from checker.compiler.sharing import copied_items, mentions, sources_of
+from checker.compiler.sharing import copied_items, mentions, names_behind, sources_of
 from checker.compiler.statements import assign_value
 from checker.lang.types import (
     NOTHING,
@@ -199,13 +199,13 @@ def _over_values(edit: Edit, node: ast.For, iteration: Domain) -> _Loop:
     element, iterable, item = _element(ctx, iteration, node.iter)
     value = ctx.compiled.get(node.iter)
     if value is None or flavour(value.type) == ITERATOR:
+        deferred = {name for part in ast.walk(node.iter) for name in _deferred_reads(ctx, part, scope)}
         locks = [
             Lock(place, deep=True)
             for place, type_ in mentions(ctx, node.iter, scope)
-            if changeable_classes(type_)
+            if deferred or changeable_classes(type_)
         ]
-        lazy = [part for part in ast.walk(node.iter) if isinstance(part, ast.GeneratorExp | ast.Lambda)]
-        if clash := (used_names(lazy) - set(assigned_names(lazy))) & set(assigned_names(node.body)):
+        if clash := deferred & set(assigned_names([node.target, *node.body])):
             raise subset_error(
                 "subset/mutable",
                 f"the loop assigns `{min(clash)}`, which its iterable reads again for each item",
@@ -229,6 +229,18 @@ def _over_values(edit: Edit, node: ast.For, iteration: Domain) -> _Loop:
 
     reads = frozenset(filter(None, [origin]))
     return _Loop(node, element, iterable, node.body, enter, tuple(locks), has_no_order(iteration), reads)
+
+
+def _deferred_reads(ctx: Context, node: ast.AST, scope: Scope) -> Collection[str]:
+    """Return the variables that a generator or function in an iterable reads while the loop runs."""
+    match node:
+        case ast.GeneratorExp(generators=clauses):
+            return used_names([node]) - set(assigned_names(clause.target for clause in clauses))
+        case ast.Lambda(args=arguments):
+            return used_names([node]) - {parameter.arg for parameter in arguments.args}
+        case ast.Name():
+            return names_behind(ctx, node, scope)
+    return ()
 
 
 def _element(ctx: Context, iteration: Domain, node: ast.expr) -> tuple[str, Expr, Expr]:
@@ -323,7 +335,8 @@ class _LoopCompiler:
             values.append(build.make_tuple([value]) if is_partial else value)
         values += [scope.cell(cell) for cell in carried.cells]
         stable = self.before.live_cells(self._stable(carried).keys())
-        heap = heap.restricted([*stable, *(self._home(name) + "'" for name in carried.variables)])
+        homes = (self._home(name) + "'" for name in carried.variables)
+        heap = heap.restricted([*stable, *homes, *(lock.place.cell for lock in self.loop.locks)])
         known = {near for near, _ in self.before.heap.shared}
 
         def settle(place: Place) -> Place:
@@ -505,7 +518,8 @@ def _compile_loop(
 def _in_any_order(ctx: Context, fold: Fold, node: ast.stmt) -> Expr:
     """Make a loop over a set or dict stuck if its result depends on the order.
 
-    Like the reference engine, this compares the results for different orders: forwards, backwards and rotated.
+    Like the reference engine, this compares the results forwards and backwards. A rotated order is tried too,
+    because CPython iterates over a local set in the order of its hashes.
     """
     assert isinstance(fold.type, TupleType)
     types = fold.type.items

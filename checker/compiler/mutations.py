@@ -87,13 +87,15 @@ class Mutation:
         name = self.edit.hold(ast.copy_location(display[self.kind], node))
         value = self.ctx.compiled.get(node)
         if value is None or flavour(value.type) == ITERATOR:
-            affected = self.edit.scope.heap.affected(self.place)
-            for place, _ in mentions(self.ctx, node, self.edit.scope):
-                if place.may_contain(self.place) or place.cell in affected:
-                    raise aliasing_error(
-                        "this reads a collection lazily while it changes it", self.ctx.at(node)
-                    )
+            self.forbid_reads(node)
         return name
+
+    def forbid_reads(self, node: ast.expr) -> None:
+        """Refuse a generator or function that may read the collection, because it runs during the change."""
+        affected = self.edit.scope.heap.affected(self.place)
+        for place, _ in mentions(self.ctx, node, self.edit.scope):
+            if place.overlaps(self.place) or place.cell in affected:
+                raise aliasing_error("this reads a collection while it is being changed", self.ctx.at(node))
 
     def rewrite(self, text: str, **values: Expr) -> None:
         """Replace the collection by the value of a template, in which it is called `xs`."""
@@ -121,7 +123,7 @@ class Mutation:
     def remove_at(self, key: Expr) -> str:
         """Remove the item at a key or index, and hold it."""
         if self.kind is list:
-            key = self.edit.let("index", self.position(key))
+            key = self.edit.let("index", self.edit.from_front(self.old, key))
         name = self.take(key)
         self.edit.release(self.place.at(key))
         if self.kind is dict:
@@ -131,12 +133,6 @@ class Mutation:
             self.rewrite("xs[:i] + xs[i + 1 :]", i=key)
         return name
 
-    def position(self, index: Expr) -> Expr:
-        """Count an index from the front. One that is out of range stays so."""
-        if getattr(index, "value", -1) in range(2**16):
-            return index
-        return self.ctx.template("i + len(xs) if -len(xs) <= i < 0 else i", self.node, i=index, xs=self.old)
-
     def assign(self, key: Expr, name: str) -> None:
         """Store a held value at a key or index."""
         if self.edit.binding(name) == Ref(self.place.at(key)):
@@ -145,7 +141,8 @@ class Mutation:
         step = key
         if self.kind is list:
             self.edit.let("item", read_step(self.ctx, self.old, key, self.edit.scope, self.node))
-            step = self.edit.let("index", self.position(key)) if changeable_classes(value.type) else key
+            if changeable_classes(value.type):
+                step = self.edit.let("index", self.edit.from_front(self.old, key))
         self.edit.release(self.place.at(step))
         value, is_sealed = (
             _unseal(value, self.item_type) if isinstance(self.type, MapType) else (value, False)
@@ -315,9 +312,8 @@ def _reverse(m: Mutation, node: ast.Call) -> None:
 def _sort(m: Mutation, node: ast.Call) -> None:
     keywords = {keyword.arg: keyword.value for keyword in node.keywords if keyword.arg}
     result = m.edit.let("sorted", build_sorted(m.ctx, m.old, keywords, m.edit.scope, node))
-    for place, _ in mentions(m.ctx, keywords["key"], m.edit.scope) if "key" in keywords else ():
-        if place.may_contain(m.place):  # Python empties the list while it sorts
-            raise aliasing_error("the key function reads the list that is being sorted", m.edit.at)
+    if "key" in keywords:
+        m.forbid_reads(keywords["key"])  # Python empties the list while it sorts
     m.rearrange()
     m.edit.change(m.place, lambda old, _: result)
 

@@ -106,8 +106,10 @@ def _decorate(
     pairs = Comprehension(
         domain.qualifiers, element, type=SeqType(element.type, None, MUTABLE), at=ctx.at(node)
     )
-    ties_show = key is not domain.item and is_unordered(items.type)
-    return pairs, ties_show or not is_complete
+    if not is_complete:  # on a tie, Python would compare the parts that have no order
+        text = "pairs if sum(1 for a, _ in pairs for b, _ in pairs if a == b) == len(pairs) else stuck"
+        return ctx.template(text, node, pairs=pairs), False
+    return pairs, key is not domain.item and is_unordered(items.type)
 
 
 def _no_ties(ctx: Context, pairs: Expr, key: Expr | None = None) -> Expr:

@@ -10,11 +10,12 @@ import ast
 from collections.abc import Iterator
 
 from checker.compiler.context import Context
+from checker.compiler.control_flow import captured_names
 from checker.compiler.flavours import DICT, changeable_class, changeable_classes, flavour
 from checker.compiler.heap import ANY, CONSTANT, SEALED, Place, Ref, Source, Step
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.typing import options
-from checker.compiler.scope import Keywords, Scope
+from checker.compiler.scope import Closure, Keywords, Scope
 from checker.lang.type_parts import direct_parts
 from checker.lang.types import NOTHING, FiniteType, NoneType, RecordType
 
@@ -179,8 +180,7 @@ def mentions(ctx: Context, node: ast.AST, scope: Scope) -> Iterator[tuple[Place,
     is_changeable = value is not None and bool(changeable_classes(value.type))
     reference = reference_to(ctx, node, scope) if isinstance(node, ast.expr) else None
     if isinstance(node, ast.Name):
-        binding = scope.lookup(node.id)
-        for name in binding.variables.values() if isinstance(binding, Keywords) else ():
+        for name in sorted(names_behind(ctx, node, scope)):
             if isinstance(part := scope.lookup(name), Ref):
                 yield Place(part.place.cell), scope.cell(part.place.cell).type
     if value is not None and reference is not None:
@@ -193,6 +193,14 @@ def mentions(ctx: Context, node: ast.AST, scope: Scope) -> Iterator[tuple[Place,
         children = [child for child in _keys_in(node) if child is not access[0]]
     for child in children:
         yield from mentions(ctx, child, scope)
+
+
+def names_behind(ctx: Context, node: ast.Name, scope: Scope) -> frozenset[str]:
+    """Return the variables that may be read through the name of a nested function or of `**keywords`."""
+    binding = scope.lookup(node.id)
+    if isinstance(binding, Closure):
+        return captured_names(ctx.source.node)
+    return frozenset(binding.variables.values() if isinstance(binding, Keywords) else ())
 
 
 def _keys_in(node: ast.AST) -> Iterator[ast.AST]:
@@ -225,4 +233,6 @@ def may_hold_twice(ctx: Context, node: ast.expr, scope: Scope) -> bool:
     if not inner_classes(NOTHING if value is None else value.type):
         return False
     sources = sources_of(ctx, node, scope)
-    return "" in scope.heap.partners(sources) or any(source.place == Place(CONSTANT) for source in sources)
+    partners = scope.heap.partners(sources)
+    is_constant = any(source.place == Place(CONSTANT) for source in sources)
+    return "" in partners or is_constant or len(partners & scope.heap.borrowed) > 1  # arguments may overlap

@@ -16,7 +16,7 @@ from checker.compiler import build
 from checker.compiler.blocks import Flow, StatementHandler, unsupported_statement
 from checker.compiler.conditions import Condition, compile_condition
 from checker.compiler.context import RESULT, Context
-from checker.compiler.control_flow import used_names
+from checker.compiler.control_flow import assigned_names, used_names
 from checker.compiler.edits import Edit
 from checker.compiler.flavours import changeable_classes, require_flavour
 from checker.compiler.heap import Source
@@ -193,10 +193,11 @@ def _augmented(ctx: Context, node: ast.AugAssign, scope: Scope, flow: Flow) -> E
     target = node.target
     operands = {name: getattr(target, name) for name in ("value", "slice") if hasattr(target, name)}
     has_call = any(isinstance(part, ast.Call | ast.NamedExpr) for part in ast.walk(node))
-    if has_call and not all(isinstance(part, ast.Name | ast.Slice) for part in operands.values()):
-        names = {
-            field: ctx.hidden_name() for field, part in operands.items() if not isinstance(part, ast.Slice)
-        }
+    rebound = assigned_names([node.value])
+    if has_call and not all(
+        isinstance(part, ast.Name) and part.id not in rebound for part in operands.values()
+    ):
+        names = {field: ctx.hidden_name() for field in operands}
         once = copy.copy(target)
         vars(once).update({field: ctx.name(name, target) for field, name in names.items()})
         statements = [

@@ -7,6 +7,7 @@ identical.
 
 from __future__ import annotations
 
+import dataclasses
 from collections.abc import Callable, Mapping
 from enum import Enum
 from functools import partial
@@ -193,7 +194,6 @@ class TypeTable:
         """Reject a record class that customises construction, comparison or attribute access."""
         if cls in self._checked:
             return
-        self._checked.add(cls)
         written = python_class(cls)
         names = _SPECIAL_METHODS if written is cls else _PLAIN_SPECIAL_METHODS
         names += ("__iter__", "__getitem__", "__len__", "__contains__") * issubclass(written, tuple)
@@ -215,6 +215,7 @@ class TypeTable:
                     "Remove it: bounds in the annotation are checked in every state.",
                     source.at_field(cls, attribute.name),
                 )
+        self._checked.add(cls)
 
     def check_enum(self, cls: type[Enum]) -> None:
         """Reject an Enum that has a mixin type other than `str`, or that overrides equality or truthiness."""
@@ -317,7 +318,7 @@ def is_hand_written(cls: type[Any], name: str) -> bool:
         method = vars(owner).get(name)
         if method is not None:
             code = getattr(method, "__code__", None)
-            generated = ("<attrs generated", "<string>")
+            generated = ("<attrs generated", "<string>", dataclasses.__file__)
             return code is not None and owner is not Shared and not code.co_filename.startswith(generated)
     return False
 

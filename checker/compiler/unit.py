@@ -80,6 +80,7 @@ class Unit:
 
     def make_record(self, cls: type[Any], values: list[Expr], at: Location | None) -> Expr:
         """Build a record. Unless its class is declared, its fields have the types of the values."""
+        self.types.check_record(cls)
         fields = tuple(zip(field_names(cls), (value.type for value in values), strict=True))
         type_ = self.types.intern(self.records.get(cls) or RecordType(cls, fields))
         return MakeRecord(tuple(values), type=type_, at=at)

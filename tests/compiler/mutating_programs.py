@@ -42,11 +42,31 @@ class Node:
         self.v += by
         return self.v
 
+    @property
+    def next_v(self):
+        return self.bump()
+
     def take(self):
         for i, x in enumerate(self.log):
             if x > 0:
                 return self.log.pop(i)
         return 0
+
+
+@dataclass(frozen=True, slots=True)
+class Slotted:
+    v: Num
+
+
+@dataclass
+class Lenient:
+    v: Num
+
+    def __eq__(self, other):
+        return True
+
+
+LENIENT, LENIENT_TOO = Lenient(1), Lenient(2)
 
 
 class State(Shared):
@@ -100,6 +120,16 @@ def drain(xs, into):
 
 def changed(node, **changes):
     return replace(node, **changes)
+
+
+def values_of(d):
+    return d.values()
+
+
+def bump_copy(p, q):
+    copies = copy.deepcopy([p, q])
+    copies[0].v += 1
+    return copies[1].v
 
 
 def total(*numbers):

@@ -93,6 +93,11 @@ EXACT = [
     "s.xs = list(itertools.chain.from_iterable(n.log for n in s.queue))",
     "s.xs = [*itertools.dropwhile(lambda x: x > 1, s.xs), *itertools.repeat(1, 2)]",
     "s.xs = [k for k, node in sorted(s.nodes.items())]",
+    "for x in filter(lambda x: x > 0, s.xs):\n    s.m += x",
+    "i = 1\ns.m = (i := i + 1)\ns.n = i",
+    "i = 0\ns.d[(i := 2)] = i + 5",
+    "i, e = 0, {0: 1, 2: 5}\ne[i] += (i := 2)\ns.d = e",
+    "s.m = Slotted(s.n).v",
 ]
 
 NOT_EXACT = {
@@ -103,7 +108,7 @@ NOT_EXACT = {
     "TABLE.reverse()\nTABLE.reverse()": "aliasing",
     "keys = s.d.keys()\ns.d[1] = 1\ns.n = len(keys)": "aliasing",
     "s.xs.extend(x for x in (7, 7) if x not in s.xs)": "aliasing",
-    "s.st = frozenset({1})\ns.st.add(2)": "aliasing",
+    "s.st = frozenset({1})\ns.st.add(2)": "mutable",
     "for x in s.xs:\n    s.xs.remove(x)": "mutable",
     "for k in s.d:\n    del s.d[k]": "mutable",
     "s.ys = [s.xs.pop() for _ in range(1)]": "mutable",
@@ -114,6 +119,29 @@ NOT_EXACT = {
     "s.n = max(s.st, key=lambda x: 0)": "raises",
     "while s.n < 40:\n    s.n += 1": "stuck",
     "s.n = depth([0] * 12)": "stuck",
+    "s.queue[-3].v = 7": "raises",
+    "s.queue[s.n - 4].log.append(1)": "raises",
+    "s.m = max([(1, s.a), (1, s.b), (2, s.a)])[0]": "raises",
+    # a removed object that another variable may refer to
+    "a = s.queue[-1]\nb = s.queue.pop()\nb.v = 9\ns.m = a.v": "aliasing",
+    "a, b = s.nodes[s.n + 1], s.nodes[1]\ns.nodes[1] = Node()\nb.v = 9\ns.m = a.v": "aliasing",
+    # code that runs during a loop or a change, and reads what it changes
+    "for x in (y for y in s.xs if y >= s.n):\n    s.n += 1": "mutable",
+    "def ok(y):\n    return y >= s.n\nfor x in filter(ok, s.xs):\n    s.n += 1": "mutable",
+    "i = 0\nok = lambda y: y >= i\nfor x in filter(ok, s.xs):\n    i += 1\ns.m = i": "mutable",
+    "i = 0\nfor i in (y + i for y in s.xs):\n    s.m = i": "mutable",
+    "for y in (s.ys[-1] + 1 for _ in range(2)):\n    s.ys.append(y)": "mutable",
+    "l = [1, 2]\nfor x in l:\n    k, l = l, [3]\n    k.clear()\n    s.m += 1": "mutable",
+    "for x in values_of(s.d):\n    s.d[2] = 9\n    s.m += x": "mutable",
+    "s.ys.extend(s.ys[-1] + 1 for _ in range(2))": "aliasing",
+    "def f(x):\n    return x * len(s.xs)\ns.xs.sort(key=f)": "aliasing",
+    # others
+    "s.m = bump_copy(s.a, s.a)": "aliasing",
+    "s.st = frozenset({1})\nz = s.st | {2}\nw = z\nz |= {3}\ns.m = len(w)": "mutable",
+    "s.d[s.a.v] += s.a.next_v": "mutable",
+    "s.xs[s.ys.pop() :] += [1]": "expression",
+    "s.m = int(Lenient(1) == Lenient(2))": "record",
+    "s.m = int(LENIENT == LENIENT_TOO)": "record",
 }
 
 
