@@ -44,20 +44,28 @@ def search_by_native_code(task: Task) -> Explored:
     Raises SpecError `subset/...` or `native/...` if the spec cannot be compiled, and CallError `native/...`
     if this machine has no working compiler.
     """
+    adapter, disk = task.declaration.adapter, task.options.disk
+    if adapter is not None and disk is not None and disk.resume:
+        from checker.native.partitions import checkpoint
+
+        if guesses := checkpoint.read(disk.folder).guesses:
+            adapter.restore(guesses)
     system = ReferenceSystem(task.declaration)
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
     model = _compiled_in_time(task, reduction)
-    if task.options.disk is not None and task.options.disk.resume:
+    if adapter is not None and disk is not None:
+        model = evolve(model, guesses=adapter.table.to_json())
+    if disk is not None and disk.resume:
         from checker.native.partitions.folder import discard_outdated
 
-        if fresh := discard_outdated(task.options.disk, identify(type(task.declaration.model)), model):
+        if fresh := discard_outdated(disk, identify(type(task.declaration.model)), model):
             task = evolve(task, options=evolve(task.options, disk=fresh))
             notes = (*notes, Diagnostic(NoteCode.SEARCH_RESTARTED, RESTARTED.format(folder=fresh.folder)))
     try:
         with _search(task, model, system, checks, reduction) as search:
             exploration = search.run()
-            if exploration.abandoned and (adapter := task.declaration.adapter) and adapter.guesses:
+            if exploration.abandoned and adapter and adapter.guesses:
                 search.replay_escapes()
                 adapter.saturate()
             if task.liveness is not None and (exploration.complete or exploration.stopped):

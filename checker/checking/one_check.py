@@ -20,7 +20,7 @@ from checker.checking.error_trace import attach_error_trace
 from checker.checking.selection import NOT_ASKED, Selection, only_safety, select, without_temporal
 from checker.checking.task import Task
 from checker.checking.verdicts import build_result
-from checker.diagnostics import Diagnostic, WarningCode
+from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
 from checker.explore.symmetry.named_members import order_dependent_choices
@@ -33,6 +33,11 @@ from checker.temporal.check import liveness_of
 from checker.temporal.refinement.check import refining
 from checker.temporal.refinement.fairness import fairness_of, without_fairness
 
+OUTGROWN = (
+    "the search in {folder} was started again from the initial states: it reached a value that its saved states "
+    "had no room for. Explicit bounds and Literal types prevent this."
+)
+
 
 def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
     """Explore every reachable state of a model or declaration, and decide its properties.
@@ -44,15 +49,24 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
 
     @restart_if_outgrown
     def attempt() -> Result:
-        is_restart = next(attempts) > 0
-        disk = evolve(options.disk, resume=False) if is_restart and options.disk else options.disk
         declaration = redeclare(model) if isinstance(model, Declaration) else declare(model)
-        return _check(declaration, evolve(options, disk=disk), start_meter)
+        disk = options.disk
+        if next(attempts) > 0 and disk is not None and disk.resume:
+            from checker.native.partitions import checkpoint
+
+            if not checkpoint.exists(disk.folder):  # a search that outgrows a guess deletes its states
+                note = Diagnostic(NoteCode.SEARCH_RESTARTED, OUTGROWN.format(folder=disk.folder))
+                return _check(
+                    declaration, evolve(options, disk=evolve(disk, resume=False)), start_meter, note
+                )
+        return _check(declaration, options, start_meter)
 
     return attempt()
 
 
-def _check(declaration: Declaration, options: CheckOptions, start_meter: Callable[[], Meter]) -> Result:
+def _check(
+    declaration: Declaration, options: CheckOptions, start_meter: Callable[[], Meter], *notes: Diagnostic
+) -> Result:
     warnings = (*lint_warnings(declaration), *map(_order_warning, order_dependent_choices(declaration)))
     chosen = _select_checkable(declaration, options)
     meter = start_meter()
@@ -80,7 +94,7 @@ def _check(declaration: Declaration, options: CheckOptions, start_meter: Callabl
         engine=explored.engine,
         mode="check",
         deadlock=chosen.deadlock,
-        notes=(*chosen.notes, *explored.notes),
+        notes=(*notes, *chosen.notes, *explored.notes),
         warnings=(*warnings, *explored.warnings),
         not_native=explored.not_native,
         sorts=explored.sorts,

@@ -10,7 +10,7 @@ import copy
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import cached_property, wraps
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from checker.frontend import misuse
 from checker.frontend.lowering.lowered import GUARD, lowering_of
@@ -19,12 +19,12 @@ from checker.frontend.parameters import Parameter
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.freezing import Freezing, Misfit, freeze, thaw
-from checker.lang.guesses import Observed
+from checker.lang.guesses import Guesses, Observed, Outgrown
 from checker.lang.model import Model, constants_of
 from checker.lang.plain import is_mutable, python_class
 from checker.lang.records import evolve
 from checker.lang.resolve import Resolver
-from checker.lang.thawed import Iteration, seal
+from checker.lang.thawed import OTHER_ORDERS, Iteration, seal
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, RecordType
 from checker.lang.values import Map, order
@@ -49,6 +49,7 @@ class Adapter:
     ) -> None:
         self.plain, self.guesses = plain, guesses
         self._model, self._state, self._types = model, state, types
+        self.table = cast(Guesses, types.guesses)
         self._lowering = lowering_of(model)
         self._may_widen = True
         self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
@@ -59,9 +60,14 @@ class Adapter:
 
     def saturate(self) -> None:
         """Widen all guessed integers and sizes to their caps. Raises Outgrown if that changes a type."""
-        assert self._types.guesses is not None
-        self._types.guesses.saturate()
+        self.table.saturate()
         self.require_current()
+
+    def restore(self, saved: list[Any]) -> None:
+        """Take over the guesses of a saved search. Raises Outgrown if that changes a type."""
+        self.table.merge(saved)
+        if not self.is_current():
+            raise Outgrown(self.table)  # without another probe, which could widen them further
 
     def require_current(self) -> None:
         """Raise Outgrown if a guess has been widened since the model was declared."""
@@ -146,7 +152,7 @@ class Adapter:
         def run(model: Any, *frozen: Any) -> Any:
             if guard is not None and not guard(*frozen):
                 return None
-            return _in_both_orders(function, frozen[0], lambda iteration: attempt(model, frozen, iteration))
+            return _in_any_order(function, frozen[0], lambda iteration: attempt(model, frozen, iteration))
 
         return self._adapted(run, function, kinds)
 
@@ -163,7 +169,7 @@ class Adapter:
             return None if result is None else self._successor(function, result, None)
 
         def run(model: Any, *frozen: Any) -> Any:
-            return _in_both_orders(function, None, lambda iteration: attempt(model, frozen, iteration))
+            return _in_any_order(function, None, lambda iteration: attempt(model, frozen, iteration))
 
         return self._adapted(run, function, kinds[draft:])
 
@@ -187,9 +193,7 @@ class Adapter:
 
         def run(model: Any, *frozen: Any) -> Any:
             state = next((value for value in reversed(frozen) if type(value) is self._state.cls), None)
-            return _in_both_orders(
-                function, state, lambda iteration: attempt(model, frozen, state, iteration)
-            )
+            return _in_any_order(function, state, lambda iteration: attempt(model, frozen, state, iteration))
 
         return self._adapted(run, function, kinds)
 
@@ -329,15 +333,18 @@ def _entries(value: Any, part: str) -> Iterator[tuple[Any, Any]]:
         yield from enumerate(value)
 
 
-def _in_both_orders(function: Function, state: Any, attempt: Callable[[Iteration], T]) -> T:
-    """Return the result of `attempt`. If it has iterated over a dict or set, the opposite order must agree."""
+def _in_any_order(function: Function, state: Any, attempt: Callable[[Iteration], T]) -> T:
+    """Return the result of `attempt`. If it has iterated over a dict or set, other orders must agree."""
     iteration = Iteration()
     result = attempt(iteration)
     sites = list(iteration.sites)
-    if sites and attempt(Iteration(reverse=True)) != result:
+    largest = max(iteration.sites.values(), default=0)
+    for arrange in OTHER_ORDERS[: 1 if largest == 2 else largest]:  # two items have only one other order
+        if attempt(Iteration(arrange)) == result:
+            continue
         for site in sites:
             with suppress(Exception):
-                if attempt(Iteration(reverse_at=site)) != result:
+                if attempt(Iteration(arrange, site)) != result:
                     sites = [site]
                     break
         raise misuse.order_dependent(function, source.at_instruction(*sites[0]), state)

@@ -160,6 +160,21 @@ def unexplored_choice(function: Function) -> MisuseError:
     )
 
 
+def not_awaited(function: Function, coroutine: Any) -> MisuseError:
+    """Return the error for a call of an `async def` in a function that cannot await it."""
+    coroutine.close()
+    calls = [Location(file, line) for file, line, _ in coroutine.cr_origin if is_spec_file(file)]
+    return _error(
+        "process/not-awaited",
+        f"`{function.__name__}` calls the async function `{coroutine.__qualname__}`, which never runs",
+        "Only a process can await, and an `async def` does nothing until it is awaited.",
+        "Read and change the fields directly, or call a method that is defined with plain `def`. To make the call, "
+        f"write `await` before it, in `@process async def {function.__name__}(self, s)`.",
+        source.origin_of(calls[0]) if calls else source.at_function(function),
+        None,
+    )
+
+
 def changed_state(function: Function, state: Any) -> MisuseError:
     """Return the error for a property, a domain or a refinement mapping that changed its argument."""
     return _error(

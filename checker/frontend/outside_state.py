@@ -1,7 +1,9 @@
-"""Stops a spec with plain types from changing collections outside its state, and from making unexplored choices."""
+"""Stops a spec with plain types from changing collections outside its state, and from acting like a process."""
 
 from __future__ import annotations
 
+import sys
+import warnings
 from collections.abc import Callable, Collection, Sequence
 from types import ModuleType
 from typing import Any, NoReturn, cast
@@ -53,12 +55,20 @@ class _NoChoices:
 
 
 def call_confined(function: Callable[..., Any], arguments: Sequence[Any], outside: Outside) -> Any:
-    """Call a function of a spec. Raises MisuseError if it calls `choose` or changes one of the collections."""
+    """Call a function of a spec.
+
+    Raises MisuseError if it calls `choose`, drops a coroutine, or changes one of the collections.
+    """
     saved = [collection.copy() for collection, _ in outside]
     token = scheduler.set(cast(Scheduler, _NoChoices(function)))
+    # Python warns of each dropped coroutine. Those without an origin are older, and were just garbage-collected.
+    depth = sys.get_coroutine_origin_tracking_depth()
+    sys.set_coroutine_origin_tracking_depth(2)
     try:
-        result = function(*arguments)
+        with warnings.catch_warnings(record=True, action="always", category=RuntimeWarning) as caught:
+            result = function(*arguments)
     finally:
+        sys.set_coroutine_origin_tracking_depth(depth)
         scheduler.reset(token)
         changed = [(*item, old) for item, old in zip(outside, saved, strict=True) if item[0] != old]
         # The probe ignores errors, so the search must be able to find the same change again.
@@ -67,4 +77,7 @@ def call_confined(function: Callable[..., Any], arguments: Sequence[Any], outsid
             (collection.extend if type(collection) is list else collection.update)(old)
     for collection, at, _ in changed:
         raise misuse.changed_outside(function, collection, at)
+    for value in (result, *(warning.source for warning in caught)):
+        if getattr(value, "cr_origin", None):
+            raise misuse.not_awaited(function, value)
     return result

@@ -305,7 +305,7 @@ def _map(kind: MapType) -> tuple[Thaw, Freeze]:
         ]
         if not kind.mutable:
             return Map(entries)
-        table = ThawedDict(reversed(entries) if iteration.reverse else entries)
+        table = ThawedDict(entries if iteration.only_at else iteration.arrange(entries))
         table.iteration = iteration
         return table
 

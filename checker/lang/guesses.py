@@ -7,8 +7,11 @@ guess. A guess stops growing at its cap, where it is reported like any other bou
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from functools import wraps
+from pkgutil import resolve_name
 from typing import Any, ParamSpec, TypeVar
 from weakref import WeakKeyDictionary
 
@@ -53,6 +56,32 @@ class Observed:
     def part(self, name: str | int) -> Observed:
         """Return the summary of a part of these values."""
         return self._parts.get(name) or self._parts.setdefault(name, Observed())
+
+    def to_json(self) -> list[Any]:
+        """Return the summary as JSON data."""
+        known = (map(_name_of, self.classes), self.integers, self.strings, self.sizes)
+        return [*map(sorted, known), [[name, part.to_json()] for name, part in self._parts.items()]]
+
+    def merge(self, saved: list[Any]) -> None:
+        """Add the result of `to_json`."""
+        classes, integers, strings, sizes, parts = saved
+        self.classes.update(filter(None, map(_class_named, classes)))
+        self.integers.update(integers)
+        self.strings.update(strings)
+        self.sizes.update(sizes)
+        for name, part in parts:
+            self.part(name).merge(part)
+
+
+def _name_of(cls: type[Any]) -> str:
+    return "types:NoneType" if cls is type(None) else f"{cls.__module__}:{cls.__qualname__}"
+
+
+def _class_named(name: str) -> Any:
+    """Return the class with a name from `_name_of`, or None if its module has not been loaded or lacks it."""
+    with suppress(AttributeError, ValueError):
+        return resolve_name(name) if name.partition(":")[0] in sys.modules else None
+    return None
 
 
 class Guesses:
@@ -134,6 +163,26 @@ class Guesses:
         if item not in known:
             known.add(item)
             self.version += 1
+
+    # -- saved searches --
+
+    def to_json(self) -> list[Any]:
+        """Return the table as JSON data. Stored states can only be read with the types that follow from it."""
+        places = [
+            [owner if isinstance(owner, str) else _name_of(owner), name, seen.to_json()]
+            for (owner, name), seen in self._places.items()
+        ]
+        return [self._max_integer, self._max_items, self._saturated, places]
+
+    def merge(self, saved: list[Any]) -> None:
+        """Add the result of `to_json`."""
+        max_integer, max_items, saturated, places = saved
+        self._max_integer = max(self._max_integer, max_integer)
+        self._max_items = max(self._max_items, max_items)
+        self._saturated |= saturated
+        for owner, name, seen in places:
+            self.at(_class_named(owner) if ":" in owner else owner, name).merge(seen)
+        self.version += 1
 
     # -- the guesses --
 

@@ -8,6 +8,7 @@ with its source location and a suggested fix.
 from __future__ import annotations
 
 import inspect
+import sys
 import types
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Mapping
@@ -411,14 +412,17 @@ class Resolver:
                 first, second = (
                     describe(part) if use.inferred or other == kind else part for part in (other, kind)
                 )
+                instead = (
+                    "Convert one to the other." if use.inferred else "Wrap each in a separate frozen record."
+                )
+                if {type(other), type(kind)} == {BoolType, IntType}:  # True == 1
+                    instead = _INSTEAD_OF_BOOL_OR_INT
                 raise SpecError(
                     "type/ambiguous-union",
                     f"{use.place.what} {'holds both' if use.inferred else 'is a union of'} `{first}` and "
                     f"`{second}`, whose values cannot be told apart",
                     why="The Python type of a value must determine which member of the union it belongs to.",
-                    instead="Convert one to the other."
-                    if use.inferred
-                    else "Wrap each in a separate frozen record.",
+                    instead=instead,
                     at=use.place.where(),
                 )
         unique = tuple(seen.values())
@@ -459,7 +463,12 @@ class Resolver:
 
     def _field(self, record: Any, name: str, use: _Use) -> FiniteType:
         cls = get_origin(record) or record
-        place = Place(f"field `{name}` of `{cls.__name__}`", partial(_at_field, cls, name))
+        is_local = source.is_generated(getattr(sys.modules.get(cls.__module__), "__file__", ""))
+        is_local = is_local and attrs.has(cls)  # the frame of a waiting process
+        what = (
+            "a variable that is kept across this await" if is_local else f"field `{name}` of `{cls.__name__}`"
+        )
+        place = Place(what, partial(_at_field, cls, name))
         owner = next((base for base in cls.__mro__ if name in own_annotations(base)), None)
         if owner is None and attrs.has(cls):
             raise SpecError(
@@ -513,7 +522,11 @@ class Resolver:
             advice = f"Write Annotated[int, {hint}]: the type first, then its bounds."
         elif isinstance(hint, TypeVar):
             advice = f"Pass a type argument for `{name}` where the class is used: Box[bool], not Box alone."
-        elif getattr(hint, "__module__", "") in ("collections.abc", "typing") and get_args(hint):
+        elif (
+            advice is None
+            and getattr(hint, "__module__", "") in ("collections.abc", "typing")
+            and get_args(hint)
+        ):
             advice = 'Name the class itself, such as list, set or dict. See docs/writing-a-spec.md, "Types".'
         elif advice is None and isinstance(hint, type) and hint is not Any:
             advice = "Store its data in a dataclass, or write an Enum or a Sort."
@@ -535,8 +548,18 @@ _INSTEAD_OF_TYPE: dict[Any, str] = {
     deque: "Write list[Item], with pop(0) for popleft().",
     defaultdict: "Write dict[Key, Value] = each(default), or use get and setdefault on a dict.",
     Counter: "Write dict[Key, int], and count with d[key] = d.get(key, 0) + 1.",
+    **dict.fromkeys(
+        (Callable, types.FunctionType, types.MethodType, types.BuiltinFunctionType, partial),
+        "A function cannot be stored in the state, or kept across an await. Store its key, and keep the table in a "
+        'global, HANDLERS[key](...), or build it at the call: {"put": self.put, "get": self.get}[key](...).',
+    ),
     OrderedDict: "Write list[tuple[Key, Value]]; the order of a dict is not part of the state.",
 }
+
+_INSTEAD_OF_BOOL_OR_INT = (
+    'Write 0 and 1 for False and True, as in {"paid": 0, "amount": 3}. Or, for a dict that is a row, declare '
+    "class Row(NamedTuple) with the fields paid: bool and amount: int, and write Row(paid=False, amount=3)."
+)
 
 
 def _at_field(cls: type[Any], name: str) -> Location | None:

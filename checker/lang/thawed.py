@@ -1,7 +1,7 @@
 """The dicts and sets that a thawed state holds. They behave like Python's, and record where they are iterated.
 
-A state has no order of keys or members. So a function that iterated is run again in the opposite order, and
-must give the same result.
+A state has no order of keys or members. So a function that iterated is run again in other orders, and must
+give the same result.
 """
 
 from __future__ import annotations
@@ -21,25 +21,36 @@ Site = tuple[CodeType, int, int]
 """Where code iterates: its code object, the instruction and the line."""
 
 
+Arrange = Callable[[list[Any]], list[Any]]
+
+OTHER_ORDERS: tuple[Arrange, ...] = (
+    lambda items: items[::-1],
+    lambda items: items[1:] + items[:1],
+    lambda items: items[-1:] + items[:-1],
+)
+"""The reversal and two rotations. The rotations put each of three items in each position."""
+
+
 class Iteration:
     """The order of the dicts and sets in one call of a spec's function, and the `sites` that have read it.
 
-    The order is canonical, unless `reverse` is set, or the site is `reverse_at`.
+    `arrange` changes the canonical order everywhere, or else `only_at` one site. `sites` has the largest number
+    of items that each site has read.
     """
 
-    def __init__(self, *, reverse: bool = False, reverse_at: Site | None = None) -> None:
-        self.reverse = reverse
-        self.reverse_at = reverse_at
-        self.sites: dict[Site, None] = {}
+    def __init__(self, arrange: Arrange = list, only_at: Site | None = None) -> None:
+        self.arrange = arrange
+        self.only_at = only_at
+        self.sites: dict[Site, int] = {}
 
-    def record(self) -> bool:
-        """Record the code that has called a container's method, which calls this. True if it is `reverse_at`."""
+    def record(self, size: int) -> bool:
+        """Record the code that has called a container's method, which calls this. True if it is `only_at`."""
         frame = sys._getframe(1)
         while frame.f_back is not None and frame.f_globals is globals():
             frame = frame.f_back
         site = frame.f_code, frame.f_lasti, frame.f_lineno
-        self.sites[site] = None
-        return site == self.reverse_at
+        self.sites[site] = max(size, self.sites.get(site, 0))
+        return site == self.only_at
 
 
 class ThawedDict(dict[Any, Any]):
@@ -57,8 +68,9 @@ def _reading_order(name: str) -> Callable[..., Any]:
     method = getattr(dict, name)
 
     def read(self: ThawedDict) -> Any:
-        is_reversed = len(self) > 1 and self.iteration.record()
-        return method(dict(reversed(dict.items(self))) if is_reversed else self)
+        if len(self) > 1 and self.iteration.record(len(self)):
+            return method(dict(self.iteration.arrange(list(dict.items(self)))))
+        return method(self)
 
     return read
 
@@ -74,8 +86,8 @@ class _Members:
 
     def __iter__(self: Any) -> Iterator[Any]:
         members = sorted(members_of(self), key=order)
-        if len(members) > 1 and (self.iteration.record() or self.iteration.reverse):
-            members.reverse()
+        if len(members) > 1 and (self.iteration.record(len(members)) or self.iteration.only_at is None):
+            members = self.iteration.arrange(members)
         return iter(members)
 
     def __repr__(self: Any) -> str:

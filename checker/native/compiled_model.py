@@ -30,7 +30,7 @@ class NativeModel:
     """A compiled and loaded model.
 
     `bounds` maps the text of each bound to its number in C. A property's number is its index in `always`,
-    `steps` or `sometimes`.
+    `steps` or `sometimes`. `guesses` is saved with a search on disk.
     """
 
     library: Library
@@ -41,6 +41,7 @@ class NativeModel:
     sometimes: tuple[str, ...]
     source: cache.Source
     constants: dict[str, str]
+    guesses: Sequence[Any] = ()
 
 
 def compiled(

@@ -2,6 +2,7 @@
 
 A search calls a function twice and compares the results, but that misses a clock that has not advanced in between. So
 this rule looks for such calls in the code of each marked method, and in the methods and global functions that it calls.
+In a model without processes it also looks for `choose`, `step` and the like, which only a process can use.
 """
 
 from __future__ import annotations
@@ -14,13 +15,16 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.frontend.bytecode import names_in, scan
+from checker.frontend.bytecode import Reference, names_in, scan
 from checker.frontend.classes import domains_of, unwrap, user_classes
+from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import Marked
 from checker.frontend.owners import is_quorate_module
-from checker.frontend.references import lookup
+from checker.frontend.references import lookup, resolve
 from checker.frontend.walker import Namespace, Origin, Walker
 from checker.lang.errors import Errors, Location, SpecError
+from checker.lang.processes import any_order, choose, step
+from checker.lang.temporal import until
 
 _MODULES = {
     "time": "the clock",
@@ -59,6 +63,14 @@ _FUNCTIONS = {
 _HARMLESS = {("random", "Random"), ("time", "sleep")}
 """Exceptions to `_MODULES`: a seeded random generator is reproducible, and `sleep` returns no information."""
 
+_FOR_PROCESSES: dict[Any, str] = {
+    choose: "Make the choice a parameter of an action: x: int = one_of(lambda self, s: [1, 2])",
+    any_order: "Let an action handle one item, and make it a parameter: x: int = one_of(lambda self, s: s.items)",
+    step: "Split the action in two",
+    until: "Begin the action with a guard: if not condition: return None",
+}
+"""Functions that need a process, each with what an action does instead."""
+
 
 @frozen
 class ExternalRead:
@@ -89,6 +101,9 @@ class _PurityWalker(Walker):
     def __init__(self, model: type[Any], marked: Marked) -> None:
         super().__init__()
         self._model, self._marked = model, marked
+        self._has_processes = lowering_of(model) is not None or any(
+            role.kind == "process" for _, role in marked.values()
+        )
         self.errors = Errors()
 
     def find_attribute(self, namespace: Namespace, name: str) -> list[Any]:
@@ -112,6 +127,24 @@ class _PurityWalker(Walker):
             self.errors.add(self._error(origin.root, value, read))
         references = scan(value.__code__).references
         self.follow([lookup(value, use.name) for use in references if use.scope == "global"], origin)
+        for use in () if self._has_processes else references:  # with processes, the adapter sees each call
+            self._check_needs_no_process(origin.root, value, use)
+
+    def _check_needs_no_process(self, name: str, function: FunctionType, use: Reference) -> None:
+        value, rest = resolve(function, use)
+        if not isinstance(value, FunctionType) or value not in _FOR_PROCESSES:
+            return
+        if value is until and self._marked[name][1].kind in ("temporal", "fairness"):
+            return
+        self.errors.add(
+            SpecError(
+                "model/no-process",
+                f"`{name}` calls `{value.__name__}`, and is not a process",
+                why="Only a process can wait or choose in the middle of its code.",
+                instead=f"{_FOR_PROCESSES[value]}. Or write a process: @process async def {name}(self, s).",
+                at=use.location(len(use.path) - len(rest)),
+            )
+        )
 
     def _error(self, name: str, function: FunctionType, read: ExternalRead) -> SpecError:
         root, role = self._marked[name]

@@ -98,6 +98,7 @@ def _open_checkpoint(disk: DiskOptions, model: NativeModel, spec: str, options: 
         decided=True,
         constants=model.constants,
         runtime=_hash_runtime(),
+        guesses=list(model.guesses),
     )
 
 
