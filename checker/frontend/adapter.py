@@ -14,7 +14,7 @@ from typing import Any, TypeVar, cast
 
 from checker.frontend import misuse
 from checker.frontend.lowering.lowered import GUARD, lowering_of
-from checker.frontend.outside_state import Outside, call_confined, find_outside
+from checker.frontend.outside_state import Outside, OutsideFinder, call_confined
 from checker.frontend.parameters import Parameter
 from checker.lang import source
 from checker.lang.cluster import Cluster
@@ -45,10 +45,17 @@ class Adapter:
     """
 
     def __init__(
-        self, model: Model[Any], state: RecordType, types: Resolver, *, plain: bool, guesses: bool
+        self,
+        model: Model[Any],
+        state: RecordType,
+        types: Resolver,
+        finder: OutsideFinder,
+        *,
+        plain: bool,
+        guesses: bool,
     ) -> None:
         self.plain, self.guesses = plain, guesses
-        self._model, self._state, self._types = model, state, types
+        self._model, self._state, self._types, self._finder = model, state, types, finder
         self.table = cast(Guesses, types.guesses)
         self._lowering = lowering_of(model)
         self._may_widen = True
@@ -279,7 +286,7 @@ class Adapter:
 
     @cached_property
     def _outside(self) -> Outside:
-        return find_outside(type(self._model), self._state)
+        return self._finder.find(self._state)
 
     @cached_property
     def _isolated(self) -> Model[Any]:

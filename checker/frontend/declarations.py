@@ -11,7 +11,7 @@ from __future__ import annotations
 import ast
 import inspect
 from collections.abc import Callable
-from functools import partial
+from functools import cached_property, partial
 from typing import Any, TypeVar, cast, get_args, get_origin
 
 import attrs
@@ -39,6 +39,7 @@ from checker.frontend.declared import (
 from checker.frontend.definitions import definition
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import Marked, marked_methods, owner_of
+from checker.frontend.outside_state import OutsideFinder
 from checker.frontend.parameters import Signature, parameters_of
 from checker.frontend.probe import probe
 from checker.lang import source
@@ -95,17 +96,12 @@ def declare(model: object) -> Declaration:
         )
     errors = Errors()
     model = _lowered(model, errors)
-    declaration = _Reader(model, errors).declaration()
-    guesses = guesses_for(type(model), constants_of(model))
-    if declaration.adapter is None or not declaration.adapter.guesses or not guesses.needs_probe:
+    reader = _Reader(model, errors)
+    declaration = reader.declaration()
+    if declaration.adapter is None or not declaration.adapter.guesses or not reader.guesses.needs_probe:
         return declaration
-    read = partial(_read, model)
-    probe(declaration, guesses, read)
-    return read()
-
-
-def _read(model: Model[Any]) -> Declaration:
-    return _Reader(model, Errors()).declaration()
+    probe(declaration, reader.guesses, reader.declaration)
+    return reader.declaration()
 
 
 def redeclare(declaration: Declaration) -> Declaration:
@@ -188,9 +184,13 @@ class _Reader:
             errors.add(error)
             names = (name for owner in cls.__mro__ for name in own_annotations(owner))
             self.values = {name: getattr(model, name, 1) for name in names}
-        sizes = self._required(lambda: sort_sizes(cls, self.values))
-        guesses = guesses or guesses_for(cls, self.values)
-        self.types = Resolver(cls.__name__, self.values, sizes, RecordSubstitutions(cls), guesses)
+        self.sizes = self._required(lambda: sort_sizes(cls, self.values))
+        self.guesses = guesses or guesses_for(cls, self.values)
+        self.marked: Marked | None = None
+
+    @cached_property
+    def _finder(self) -> OutsideFinder:
+        return OutsideFinder(self.cls, self.marked or {})
 
     def _required(self, read: Callable[[], T]) -> T:
         """Return something without which reading cannot continue. If it is faulty, raise all errors so far."""
@@ -202,10 +202,14 @@ class _Reader:
             raise
 
     def declaration(self) -> Declaration:
+        """Return the declaration under the current guesses. A later call repeats only what depends on them."""
+        self.types = Resolver(
+            self.cls.__name__, self.values, self.sizes, RecordSubstitutions(self.cls), self.guesses
+        )
         constants = self._required(lambda: constants_in(self.cls, self.values, self.types, self.errors))
         state = self._required(self._state)
         known_errors = len(self.errors)
-        marked = marked_methods(self.cls, self.errors)
+        marked = self.marked = self.marked or marked_methods(self.cls, self.errors)
 
         def read(kinds: str, reader: Callable[[str, Function, Role], T | None]) -> tuple[T, ...]:
             items = []
@@ -250,7 +254,12 @@ class _Reader:
         if not plain and not is_guessed(*types):
             return result
         adapter = Adapter(
-            self.model, state, self.types, plain=plain, guesses=self.types.infers or is_guessed(*types)
+            self.model,
+            state,
+            self.types,
+            self._finder,
+            plain=plain,
+            guesses=self.types.infers or is_guessed(*types),
         )
         return _adapt(result, adapter) if plain else attrs.evolve(result, adapter=adapter)
 

@@ -166,10 +166,10 @@ def not_awaited(function: Function, coroutine: Any) -> MisuseError:
     calls = [Location(file, line) for file, line, _ in coroutine.cr_origin if is_spec_file(file)]
     return _error(
         "process/not-awaited",
-        f"`{function.__name__}` calls the async function `{coroutine.__qualname__}`, which never runs",
+        f"`{function.__name__}` calls an async function, which never runs",
         "Only a process can await, and an `async def` does nothing until it is awaited.",
-        "Read and change the fields directly, or call a method that is defined with plain `def`. To make the call, "
-        f"write `await` before it, in `@process async def {function.__name__}(self, s)`.",
+        "Read and change the fields directly, or call a method that is defined with plain `def`. To make this "
+        "call, write `await` before it, in a process: @process async def name(self, s).",
         source.origin_of(calls[0]) if calls else source.at_function(function),
         None,
     )

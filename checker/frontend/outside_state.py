@@ -10,7 +10,7 @@ from typing import Any, NoReturn, cast
 
 from checker.frontend import misuse
 from checker.frontend.checks.value_classes import classes_of
-from checker.frontend.marks import marked_methods
+from checker.frontend.marks import Marked
 from checker.frontend.owners import is_user_class
 from checker.frontend.walker import Origin, Walker
 from checker.lang.errors import Location
@@ -21,24 +21,26 @@ Outside = Sequence[tuple[Any, Location | None]]
 """Lists, sets and dicts that are not part of the state, each with a place where the spec refers to it."""
 
 
-def find_outside(model: type[Any], state: RecordType) -> Outside:
-    """Return the collections that a model's code can reach through globals, class attributes and defaults."""
-    finder = _Finder()
-    for cls in (model, *classes_of([state])):
-        finder.add_class(cls)
-    for function, _ in marked_methods(model).values():
-        finder.walk(function, Origin())
-    return finder.found
+class OutsideFinder(Walker):
+    """Finds the collections that a model's code can reach through globals, class attributes and defaults."""
 
-
-class _Finder(Walker):
-    def __init__(self) -> None:
+    def __init__(self, model: type[Any], marked: Marked) -> None:
         super().__init__()
-        self.found: list[tuple[Any, Location | None]] = []
+        self._model = model
+        self._found: list[tuple[Any, Location | None]] = []
+        self.follow([function for function, _ in marked.values()], Origin())
+
+    def find(self, state: RecordType) -> Outside:
+        """Return the collections. A later call walks only the classes that a wider state has added."""
+        for cls in (self._model, *classes_of([state])):
+            self.add_class(cls)
+        self.run()
+        return self._found
 
     def visit_object(self, value: Any, origin: Origin) -> None:
+        """Record a collection, and follow what it holds."""
         if type(value) in (list, set, dict):
-            self.found.append((value, origin.at))
+            self._found.append((value, origin.at))
         # The objects of libraries, such as loggers, may keep caches of their own.
         if isinstance(value, list | dict | tuple | ModuleType) or is_user_class(type(value)):
             super().visit_object(value, origin)

@@ -13,6 +13,7 @@ import linecache
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
+from itertools import accumulate
 from types import CodeType, FunctionType, TracebackType
 from typing import Any
 
@@ -31,7 +32,9 @@ _origins: dict[str, Sequence[Location | None]] = {}
 def register_generated(file: str, text: str, origins: Sequence[Location | None]) -> None:
     """Make generated source readable under the name `file`. `origins[i]` is the user's location for line i + 1."""
     linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
-    _origins[file] = origins
+    nearest = accumulate(origins, lambda above, at: at or above)
+    first = next(filter(None, origins), None)
+    _origins[file] = [at or first for at in nearest]
 
 
 def is_generated(file: str) -> bool:
@@ -44,9 +47,8 @@ def origin_of(location: Location) -> Location:
 
     A line without an origin takes that of the nearest line above it, or else below it.
     """
-    origins = _origins.get(location.file, ())
-    nearest_first = (*reversed(origins[: location.line]), *origins[location.line :])
-    return next(filter(None, nearest_first), location)
+    origins = _origins.get(location.file) or [None]
+    return origins[max(min(location.line, len(origins)) - 1, 0)] or location
 
 
 @lru_cache(maxsize=256)
