@@ -19,7 +19,7 @@ from checker.frontend.parameters import Parameter
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.freezing import Freezing, Misfit, freeze, thaw
-from checker.lang.guesses import Guesses, Observed, Outgrown
+from checker.lang.guesses import Guesses, Outgrown
 from checker.lang.model import Model, constants_of
 from checker.lang.plain import is_mutable, python_class
 from checker.lang.records import evolve
@@ -78,7 +78,7 @@ class Adapter:
 
     def require_current(self) -> None:
         """Raise Outgrown if a guess has been widened since the model was declared."""
-        self._types.widen(None, Observed(), None)
+        self._types.widen(None, self.table.unnamed, None)
 
     @contextmanager
     def without_widening(self) -> Iterator[None]:
@@ -105,13 +105,13 @@ class Adapter:
     def widen_state(self, value: Any, *, initial: bool = False) -> None:
         """Raise Outgrown if a Python state has outgrown a guess."""
         if self._may_widen:
-            self._types.widen(value, Observed(), None if initial else value, given=initial)
+            self._types.widen(value, self.table.unnamed, None if initial else value, given=initial)
 
     def widen_argument(self, parameter: Parameter, value: Any, state: Any) -> None:
         """Raise Outgrown if a Python value in a parameter's domain has outgrown a guess. `state` is frozen."""
         if self._may_widen:
             frontier = None if state is None else thaw(self._state, state)
-            self._types.widen(value, parameter.observed or Observed(), frontier)
+            self._types.widen(value, parameter.observed or self.table.unnamed, frontier)
 
     @staticmethod
     def _freeze(kind: FiniteType, value: Any, freezing: Freezing, widen: Callable[[], None]) -> Any:

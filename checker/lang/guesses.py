@@ -88,13 +88,15 @@ class Guesses:
     """The values that one model has produced, and the bounds that follow from them.
 
     `version` counts the changes. If `needs_probe` is set, the next declaration looks ahead from the Python
-    state `frontier`, or from the initial states if that is None.
+    state `frontier`, or from the initial states if that is None. `unnamed` is the summary of values that
+    no field or parameter holds, such as whole states.
     """
 
     def __init__(self) -> None:
         self.version = 0
         self.needs_probe = True
         self.frontier: Any = None
+        self.unnamed = Observed()
         self._places: dict[tuple[Any, str], Observed] = {}
         self._max_integer = MAX_INTEGER
         self._max_items = MAX_ITEMS
