@@ -10,9 +10,7 @@ from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager
 from typing import Any
 
-import attrs
-
-from checker.changes.one_sided_steps import list_changes
+from checker.changes.shared_steps import list_shared_changes
 from checker.display.changes import ABSENT, changes
 from checker.display.show import call, show
 from checker.explore.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
@@ -51,23 +49,23 @@ def describe_shared_difference(
 ) -> str:
     """Like `describe_difference`, for a model with plain types or processes. Only the shared state is compared."""
     try:
-        own = Graph(declare(original), MAX_STATES, stopped).complete()
+        own = Graph(declare(original), MAX_STATES, stopped).complete()  # it cannot run during the mutation
         with mutation() as cls:
-            changed = restart_if_outgrown(
-                lambda: Graph(declare(cls(**constants_of(original))), MAX_STATES, stopped).complete()
-            )()
-        fields = shared_fields(own.declaration)
-        added, lost = (
-            unmatched_behaviour(*pair, view_of(fields)) for pair in ((changed, own), (own, changed))
-        )
+            return _shared_difference(own, cls(**constants_of(original)), stopped)
     except (QuorateError, TooLarge):
         return ""
-    if not (moves := added or lost):
+
+
+@restart_if_outgrown
+def _shared_difference(own: Graph, mutant: Model[Any], stopped: Callable[[], bool]) -> str:
+    """The mutant is explored only up to its first difference, because it often has infinitely many states."""
+    changed, view = Graph(declare(mutant), MAX_STATES, stopped), view_of(shared_fields(own.declaration))
+    added = unmatched_behaviour(changed, own, view)
+    if not (moves := added or unmatched_behaviour(own, changed, view)):
         return "it changes the shared state in the same ways: the change is harmless, or matters only with other constants"
     if len(moves) == 1:
         return "the mutant starts in other states"
-    before, after = moves[-2].state, moves[-1].state
-    effect = list_changes(before, attrs.evolve(before, **{name: getattr(after, name) for name in fields}))
+    effect = list_shared_changes((changed if added else own).declaration, moves)
     start = "only the mutant does this" if added else "the mutant only removes steps; the first is"
     return f"{start} after {_steps_before(len(moves) - 1)}: {', '.join(map(str.strip, effect))}"
 

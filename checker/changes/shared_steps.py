@@ -5,21 +5,27 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
-import attrs
-
 from checker.changes.counterparts import field_names_in
 from checker.changes.footprint import footprint
 from checker.changes.one_sided_steps import list_changes
 from checker.changes.same_property import method_name, properties_of
 from checker.changes.written import as_written, role_in
 from checker.checking.drawn_trace import trace_of
+from checker.explore.exploration import Move
 from checker.explore.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
 from checker.frontend.declarations import Declaration
+from checker.frontend.process_view import ProcessView
 from checker.lang.errors import SpecError
 from checker.result.difference import OneSided
 
 MAX_STATES = 10_000
 """Maximum number of states of each version to expand. Only the Python engine can compare them."""
+
+
+def list_shared_changes(declaration: Declaration, behaviour: Sequence[Move]) -> list[str]:
+    """Format what the last step of a behaviour changes in the shared state."""
+    view = ProcessView(declaration)
+    return list_changes(*(view.visible(move.state) for move in behaviour[-2:]))
 
 
 class SharedSteps:
@@ -54,12 +60,10 @@ class SharedSteps:
                 continue
             why = [f"the {title} version cannot start in this state"]
             if len(moves) > 1:
-                before, after = moves[-2].state, moves[-1].state
-                shared = attrs.evolve(before, **{name: getattr(after, name) for name in self.fields})
                 heading = (
                     f"after the same changes to the shared state, the {title} version cannot make this one:"
                 )
-                why = [heading, *list_changes(before, shared)]
+                why = [heading, *list_shared_changes(own.declaration, moves)]
             sides[index] = OneSided(trace_of(own.declaration, moves, "behaviour"), tuple(why))
         return sides[0], sides[1], caveat
 

@@ -75,7 +75,7 @@ def search_warnings(
         warnings.append(Diagnostic(WarningCode.NO_PROPERTIES, text))
     elif not _checks_progress(results) and not _declares_progress(declaration):
         warnings.append(Diagnostic(WarningCode.NO_SOMETIMES, NO_SOMETIMES))
-    return [*warnings, *hidden_deadlocks(exploration.stuttering)]
+    return [*warnings, *hidden_deadlocks(exploration.stuttering, ProcessView(declaration).title)]
 
 
 def _checks_progress(results: Sequence[PropertyResult]) -> bool:
@@ -89,31 +89,28 @@ def _declares_progress(declaration: Declaration) -> bool:
 
 
 def action_coverage(exploration: Exploration, declaration: Declaration) -> tuple[ActionResult, ...]:
-    """Return the coverage of each action. An await that was inlined in several places needs to be passed in only one."""
+    """Return the coverage of each action."""
     view, counts = ProcessView(declaration), exploration.actions
-    starts = {name: step.start for name, step in view.steps.items() if step.start and not step.outcome}
-    passed = {
-        (point.at, point.kind) for name, point in starts.items() if name in counts and counts[name].taken
-    }
-    missed = {name for name, point in view.expected_awaits().items() if (point.at, point.kind) not in passed}
+    missed = view.missed([name for name, count in counts.items() if not count.taken])
     return tuple(
-        ActionResult(name, count.taken, count.added)
-        if name not in view.steps
-        else ActionResult(
-            name,
-            count.taken,
-            count.added,
-            f"{view.steps[name].process.name}: {view.label(name)}",
-            name not in missed,
-        )
+        ActionResult(name, count.taken, count.added, view.title(name), name not in missed)
+        if name in view.steps
+        else ActionResult(name, count.taken, count.added)
         for name, count in counts.items()
     )
 
 
+def format_missed(untaken: Sequence[str], declaration: Declaration) -> str:
+    """List the actions that were never taken, without the replies and faults that are generated for processes."""
+    view = ProcessView(declaration)
+    return ", ".join(dict.fromkeys(map(view.title, view.missed(untaken))))
+
+
 def _never_taken(exploration: Exploration, declaration: Declaration) -> list[str]:
     """Return a warning about the actions that were never taken, worded for how the search ended."""
-    missed = [one for one in action_coverage(exploration, declaration) if not (one.taken or one.optional)]
-    never = ", ".join(dict.fromkeys(action.title or f"`{action.name}`" for action in missed))
+    never = format_missed(
+        [name for name, count in exploration.actions.items() if not count.taken], declaration
+    )
     if not never or (exploration.violations and not exploration.complete):
         return []
     unchecked = "Their effects have not been checked."

@@ -14,7 +14,7 @@ from checker.explore.exploration import Move
 from checker.explore.twin.records import ReplayedCall, ReplayedStep
 from checker.explore.twin.replay import replay_trace
 from checker.frontend.declarations import Declaration
-from checker.frontend.lowering.lowered import Outcome, ProcessStep
+from checker.frontend.lowering.lowered import Await, Outcome, ProcessStep
 from checker.frontend.process_view import FAULTS, ProcessView, details_of, format_locals, format_place
 from checker.lang.plain import python_class
 from checker.lang.processes import Service
@@ -105,9 +105,14 @@ def _format_call(step: ProcessStep, made: ReplayedCall, service: Lane | None) ->
     text = call(f"{service or 'service'}.{made.method}", made.arguments)
     if step.start is not None and step.start.kind == "reply":
         text = f"resumes after {text}"
-    if not made.took_effect or (made.raised is None and made.result is None):
+    if not made.took_effect or (made.raised is None and made.result is None and _is_statement(step.start)):
         return text
     return f"{text} raises {made.raised}" if made.raised else f"{text} → {show(made.result)}"
+
+
+def _is_statement(point: Await | None) -> bool:
+    """True if an await begins its line, so that the process does not use its result."""
+    return point is not None and linecache.getline(point.at.file, point.at.line).lstrip().startswith("await ")
 
 
 def _format_wait(step: ProcessStep) -> str:

@@ -58,11 +58,11 @@ class StutteringRecorder:
         return Stuttering(min(self.states, MAX_COUNT), names, self.depth, way)
 
 
-def hidden_deadlocks(stuttering: Stuttering | None) -> tuple[Diagnostic, ...]:
-    """Return the warning about hidden deadlocks, or an empty tuple if there are none."""
+def hidden_deadlocks(stuttering: Stuttering | None, title: Callable[[str], str]) -> tuple[Diagnostic, ...]:
+    """Return the warning about hidden deadlocks, or an empty tuple if there are none. `title` names an action."""
     if stuttering is None:
         return ()
-    *others, last = [f"`{name}`" for name in stuttering.actions]
+    *others, last = map(title, stuttering.actions)
     names = f"{', '.join(others)} and {last}" if others else last
     effect = "it changes nothing" if not others else "they change nothing"
     where = "in 1 state" if stuttering.states == 1 else f"in {stuttering.states:,} states"

@@ -6,7 +6,7 @@ import ast
 import inspect
 import linecache
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
 from itertools import chain
 from pathlib import Path
@@ -16,7 +16,7 @@ from attrs import frozen
 
 from checker.display.show import mark_lists, show
 from checker.frontend.declared import Declaration
-from checker.frontend.lowering.lowered import Await, Lowering, Outcome, Process, ProcessStep, lowering_of
+from checker.frontend.lowering.lowered import Lowering, Outcome, Process, ProcessStep, lowering_of
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.plain import ABSENT, build, python_class, record_class
@@ -115,8 +115,9 @@ class ProcessView:
             for name, calls in self._calls.items()
         }
         numbers = lines.get(action or "") or chain.from_iterable(lines.values())
-        places = dict.fromkeys(format_place(source.origin_of(Location(file, line))) for line in numbers)
-        return f"{reason} ({' or '.join(places)})"
+        places = [source.origin_of(Location(file, line)) for line in numbers]
+        message = "".join(_assertion_message(at) for at in places[:1])
+        return f"{reason}{message} ({' or '.join(dict.fromkeys(map(format_place, places)))})"
 
     def list_failures(self, state: Any, action: str | None) -> list[str]:
         """Say which instances have failed, and why. `action` is the one that has led to the state."""
@@ -154,6 +155,11 @@ class ProcessView:
         instance = self.instance_of(step, arguments)
         return f"{instance.name}: {self.label(action, arguments)}"
 
+    def title(self, action: str) -> str:
+        """Name an action in a sentence: one of the user's by its name, and a step of a process by its await."""
+        step = self.steps.get(action)
+        return f"`{action}`" if step is None else f"{step.process.name}: {self.label(action)}"
+
     def label(self, action: str, arguments: Sequence[Any] = ()) -> str:
         """Describe a step of a process by its await, its fault and, given the arguments, its task and choices."""
         step = self.steps[action]
@@ -176,8 +182,12 @@ class ProcessView:
         suffix = f"_{step.outcome}" if step.outcome else ""
         return [*(name + suffix for name in names if name), action, process]
 
-    def expected_awaits(self) -> dict[str, Await]:
-        """Return, by action, the awaits that a run without faults could pass, judging by the code alone."""
+    def missed(self, untaken: Collection[str]) -> list[str]:
+        """Return those of the actions that were never taken which deserve a warning.
+
+        Of the steps of processes, these are the awaits that a run without faults could pass, judging by the code
+        alone. An await that was inlined in several places needs to be passed in only one.
+        """
         uses = {name: set(map(_callee, calls)) for name, calls in self._calls.items()}
         normal = {name: step.start for name, step in self.steps.items() if step.start and not step.outcome}
         uses |= {point.frame.__name__: {name} for name, point in normal.items()}
@@ -186,9 +196,13 @@ class ProcessView:
         while pending:
             reached.add(name := pending.pop())
             pending += uses.get(name, set()) - reached
-        return {
-            name: point for name, point in normal.items() if name in reached and point.kind not in IMPLICIT
+        passed = {(point.at, point.kind) for name, point in normal.items() if name not in untaken}
+        expected = {
+            name
+            for name, point in normal.items()
+            if name in reached and point.kind not in IMPLICIT and (point.at, point.kind) not in passed
         }
+        return [name for name in untaken if name in expected or name not in self.steps]
 
     def describe_path(self, path: str) -> str:
         """Reword the path of a value inside a generated field, such as `client[].old_2`. Return others unchanged."""
@@ -222,6 +236,15 @@ def _list_instances(lowering: Lowering, state: RecordType) -> tuple[Instance, ..
 
 def _callee(call: ast.Call) -> str:
     return call.func.id if isinstance(call.func, ast.Name) else getattr(call.func, "attr", "")
+
+
+def _assertion_message(at: Location) -> str:
+    """Return the source after the condition of the `assert` at a location; an empty string if there is none."""
+    tree = source.module_tree(at.file)
+    for node in ast.walk(tree) if tree else ():
+        if isinstance(node, ast.Assert) and node.lineno == at.line and node.msg:
+            return f", {ast.unparse(node.msg)}"
+    return ""
 
 
 def details_of(step: ProcessStep, arguments: Sequence[Any]) -> list[str]:

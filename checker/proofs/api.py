@@ -8,7 +8,7 @@ from pathlib import Path
 
 from attrs import evolve, frozen
 
-from checker.checking.caveats import declaration_warnings
+from checker.checking.caveats import declaration_warnings, format_missed
 from checker.checking.verdicts import trace_of
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
@@ -22,6 +22,7 @@ from checker.proofs.attempt import Attempt, Plan
 from checker.proofs.bounded import AT_DEPTH
 from checker.proofs.candidates import Candidate
 from checker.proofs.evidence import RecheckResults, recheck_conditions, write_conditions
+from checker.proofs.lemmas.awaits import reads_frames
 from checker.proofs.lemmas.scope import missing_imports
 from checker.proofs.prover import Prover
 from checker.proofs.session import DEFAULT_QUERY_S, Session
@@ -164,6 +165,8 @@ def _annotate_solvers(attempt: Attempt, first: str, second: RecheckResults | Non
 
 def _format_lemma(declaration: Declaration, lemma: Candidate) -> FoundLemma:
     """Format an inferred lemma as source, preceded by the imports that the spec's module lacks."""
+    if reads_frames(lemma.scope, lemma.text):
+        return FoundLemma(lemma.name, "", lemma.text)
     needed = [f"# {statement}" for statement in missing_imports(type(declaration.model), lemma.source)]
     return FoundLemma(lemma.name, "\n".join([*needed, lemma.source]), lemma.text)
 
@@ -192,11 +195,10 @@ def _notes(request: ProofRequest, attempt: Attempt, second: RecheckResults | Non
         yield Diagnostic(NoteCode.SOLVER_MEMORY_UNLIMITED, text)
 
 
-def _warnings(attempt: Attempt) -> tuple[Diagnostic, ...]:
+def _warnings(attempt: Attempt, declaration: Declaration) -> tuple[Diagnostic, ...]:
     """Return the reasons why a proof may be weaker than it appears."""
-    if not attempt.idle:
+    if not (names := format_missed(attempt.idle, declaration)):
         return attempt.warnings
-    names = ", ".join(f"`{name}`" for name in attempt.idle)
     text = f"never taken: {names}. No state of the invariant enables it, so the proof says nothing about its effects."
     return (*attempt.warnings, Diagnostic(WarningCode.ACTION_NOT_TAKEN, text))
 
@@ -233,7 +235,7 @@ def _result(
         )
         failures = tuple(map(request.refined.add_abstract_trace, failures))
     places = places_of(declaration, (prop.name for prop in results))
-    warnings = locate((*declaration_warnings(declaration), *_warnings(attempt)), places)
+    warnings = locate((*declaration_warnings(declaration), *_warnings(attempt, declaration)), places)
     first = f"Z3 {version()}"
     proof = Proof(
         method=attempt.method,

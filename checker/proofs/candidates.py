@@ -18,7 +18,6 @@ from checker.compiler.ir.nodes import BOOL, Expr, For, Or, Quantifier
 from checker.compiler.ir.program import Predicate, Program
 from checker.frontend.declarations import Declaration
 from checker.proofs.lemmas.atoms import SignedAtom, rename_bound
-from checker.proofs.lemmas.awaits import comments_on
 from checker.proofs.lemmas.clauses import ClauseSearch, FrameClause
 from checker.proofs.lemmas.evaluator import Frame
 from checker.proofs.lemmas.formatting import format_formula, format_method, premises_first, suggest_name
@@ -57,9 +56,8 @@ class Candidate:
 
     @property
     def source(self) -> str:
-        """Python source of a `@lemma` method, ready to paste into the model class unless a comment says otherwise."""
-        method = format_method(self.scope, self.name, self.frame, self.literals)
-        return "\n".join([*comments_on(self.scope, self.text), method])
+        """Python source of a `@lemma` method for the model class."""
+        return format_method(self.scope, self.name, self.frame, self.literals)
 
     @property
     def text(self) -> str:

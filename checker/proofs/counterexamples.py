@@ -243,12 +243,10 @@ class CounterexampleBuilder:
     def describe_bound(self, failure: Failure) -> str:
         """Describe the bound that an initial state or a step exceeds."""
         claim, model = failure.claim, self.theory.model
+        view = ProcessView(self.declaration)
+        action = view.title(claim.action)
         if claim.step is None:
-            subject = (
-                f"`{claim.action}` may exceed the bounds"
-                if claim.action
-                else "initial states may exceed the bounds"
-            )
+            subject = f"{action if claim.action else 'initial states'} may exceed the bounds"
             return f"{subject}; the solver could not decide this in time"
         if claim.action == INITIAL:
             return "an initial state can lie beyond the boundary: no step is taken from it"
@@ -256,5 +254,6 @@ class CounterexampleBuilder:
         with without_widening(self.declaration):
             fault = self.system.fault(after, None)
         if fault is None:
-            return f"`{claim.action}` can leave the boundary"
-        return f"`{claim.action}` can leave {fault.bound or fault.expected} (`{fault.path}`)"
+            return f"{action} can leave the boundary"
+        path = view.describe_path(fault.path)
+        return f"{action} can leave {fault.bound or fault.expected} ({f'`{path}`' if path == fault.path else path})"

@@ -112,7 +112,7 @@ def _fairness(result: Result, proof: Proof) -> str | None:
 
 
 def _paste(result: Result, proof: Proof) -> str | None:
-    if not proof.found:
+    if not any(lemma.source for lemma in proof.found):
         return None
     return "paste the lemmas that were found into the spec: the next proof can then skip the search."
 

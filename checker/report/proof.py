@@ -72,7 +72,12 @@ def _summary(result: Result, proof: Proof, width: int) -> list[Line]:
     )
     lines = wrapped(text, width)
     if proof.invariant:
-        lines += wrapped(f"inductive invariant: {', '.join(proof.invariant)}", width)
+        internal = {lemma.name for lemma in proof.found if not lemma.source}
+        names = [name for name in proof.invariant if name not in internal]
+        names += [f"{counted(len(internal), 'lemma')} about the awaits and locals of processes"] * bool(
+            internal
+        )
+        lines += wrapped(f"inductive invariant: {', '.join(names)}", width)
     lines += [each for agreement in _agreed(proof.obligations) for each in wrapped(agreement, width)]
     if proof.candidates:
         lines += wrapped(
@@ -107,11 +112,12 @@ def _open(obligations: Iterable[Obligation], width: int) -> list[Line]:
 
 def _found(proof: Proof) -> list[Line]:
     """Format the discovered lemmas as source code to paste into the spec."""
-    if not proof.found:
+    lemmas = [lemma for lemma in proof.found if lemma.source]
+    if not lemmas:
         return []
-    kept = counted(len(proof.found), "lemma")
+    kept = counted(len(lemmas), "lemma")
     lines = [line(), line(f"{kept} found, to paste into the class of the spec", "bold")]
-    for lemma in proof.found:
+    for lemma in lemmas:
         source = textwrap.indent(textwrap.dedent(lemma.source).strip("\n"), " " * 4)
         lines += [line(), *map(line, source.splitlines())]
     return lines
@@ -155,7 +161,8 @@ def _claim(failure: InductionFailure) -> str:
         return f"an initial state violates {failure.conjunct}"
     if len(failure.trace.steps) == 1:
         return f"a state that satisfies the invariant violates {failure.conjunct}"
-    return f"{failure.action} does not preserve {failure.conjunct}"
+    action = "a step of a process" if failure.trace.steps[-1].of_process else failure.action
+    return f"{action} does not preserve {failure.conjunct}"
 
 
 def _size(failure: InductionFailure) -> str:

@@ -66,7 +66,10 @@ class InductionFailure:
 
 @frozen
 class FoundLemma:
-    """An inferred lemma: `source` is code to paste into the spec, and `text` is a one-line summary."""
+    """An inferred lemma: `source` is code to paste into the spec, and `text` is a one-line summary.
+
+    `source` is empty for a lemma about the locals or unlabelled awaits of processes, which properties cannot see.
+    """
 
     name: str
     source: str

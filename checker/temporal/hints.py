@@ -1,6 +1,6 @@
 """Suggests additional fairness assumptions under which a violated claim would hold.
 
-The candidates are each action as a whole, and each action per value of one parameter. Single assumptions are
+The candidates are each action or process as a whole, and per value of one parameter. Single assumptions are
 tried first: one that the current lasso already satisfies cannot help, and the others are tested on the graph.
 If no single assumption is enough, all are assumed and then weakened one by one for as long as the claim
 holds. A hint states what an assumption would imply for the tested constants, never that the assumption is
@@ -15,7 +15,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator
 from attrs import frozen
 
 from checker.display.show import show
-from checker.frontend.declarations import Declaration
+from checker.frontend.declared import Action, Declaration
+from checker.frontend.lowering.lowered import Outcome, lowering_of
 from checker.frontend.parameters import Parameter
 from checker.lang.temporal import Pattern, Strength, Taken
 from checker.lang.types import BoolType, EnumType, SortType
@@ -62,27 +63,37 @@ def candidates(
     which are asymmetric anyway. None means all sorts.
     """
     size = _describe_constants(declaration)
-    offered = [
-        Candidate(action.name, f"`{action.name}`", (number,), size)
-        for number, action in enumerate(declaration.actions)
-        if not action.fault
-    ]
+    lowering = lowering_of(declaration.model)
+    steps = lowering.steps if lowering else {}
+    offered: list[Candidate] = []
+    groups: dict[str, list[Action]] = {}
+    for number, action in enumerate(declaration.actions):
+        step = steps.get(action.name)
+        if step is None and not action.fault:
+            offered.append(Candidate(action.name, f"`{action.name}`", (number,), size))
+            groups[action.name] = [action]
+        elif step is not None and not action.fault and step.outcome in (Outcome.NORMAL, Outcome.EXPIRES):
+            groups.setdefault(step.process.name, []).append(action)
     added = 0
-    for action in (other for other in declaration.actions if not other.fault):
-        for parameter in action.parameters:
+    for name, actions in groups.items():
+        title, parameters = f"`{name}`", actions[0].parameters
+        if (step := steps.get(actions[0].name)) is not None:
+            title, parameters = f"the process `{name}`", parameters[: bool(step.process.identity)]
+            offered.append(Candidate(name, title, (_mark(letters, actions),), size))
+        for parameter in parameters:
             values = _values(parameter)
             if apart is not None and isinstance(parameter.type, SortType) and parameter.type.cls not in apart:
                 continue
             if not values or added + len(values) > MAX_HINT_MARKS:
                 continue
             added += len(values)
-            marks = tuple(
-                letters.mark(Taken((Pattern(action.name, ((parameter.name, value),)),))) for value in values
-            )
-            offered.append(
-                Candidate(action.name, f"`{action.name}` for each `{parameter.name}`", marks, size)
-            )
+            marks = tuple(_mark(letters, actions, (parameter.name, value)) for value in values)
+            offered.append(Candidate(name, f"{title} for each `{parameter.name}`", marks, size))
     return tuple(offered)
+
+
+def _mark(letters: Letters, actions: Iterable[Action], *arguments: tuple[str, object]) -> int:
+    return letters.mark(Taken(tuple(Pattern(action.name, arguments) for action in actions)))
 
 
 def _describe_constants(declaration: Declaration) -> str:

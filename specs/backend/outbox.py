@@ -84,7 +84,12 @@ class Outbox(Model[State]):
     @always
     def charged_at_most_once(self, s: State) -> bool:
         """No order is charged twice."""
-        return all(s.billing.rows.get(("charges", order), 0) <= 1 for order in self.every(Order))
+        return all(s.billing.rows.get(("charges", order), 0) in (0, 1) for order in self.every(Order))
+
+    @always
+    def only_crashes_repeat_messages(self, s: State) -> bool:
+        """Each order is published once, and at most once more for each crash."""
+        return s.broker.sent <= self.orders + self.crashes
 
     @at_end
     def stored_orders_are_charged(self, s: State) -> bool:
@@ -98,6 +103,11 @@ class Outbox(Model[State]):
     def an_order_is_published_twice(self, s: State) -> bool:
         """The relay can repeat a message."""
         return s.broker.sent > self.orders
+
+    @sometimes
+    def a_message_is_acknowledged(self, s: State) -> bool:
+        """A message can leave the queue. Otherwise the work would end only if no order was stored."""
+        return len(s.broker.messages) < s.broker.sent
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -87,9 +87,9 @@ def test_a_deadlock_beside_such_a_state_is_found() -> None:
 )
 def test_the_sentence_says_where_and_what_to_write(stuttering: Stuttering, begins: str, reached: str) -> None:
     """How many, by which actions, how the first is reached, and both ways out of the doubt."""
-    (told,) = hidden_deadlocks(stuttering)
+    (told,) = hidden_deadlocks(stuttering, "`{}`".format)
     assert told.startswith(begins)
     assert reached in told
     assert "return None" in told
     assert "@final" in told
-    assert hidden_deadlocks(None) == ()
+    assert hidden_deadlocks(None, str) == ()

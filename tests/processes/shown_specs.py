@@ -71,6 +71,9 @@ class Store(Service):
     async def get(self) -> int:
         return self.value
 
+    async def find(self) -> int | None:
+        return self.value or None
+
     async def put(self, new: int) -> None:
         self.value = new
 
@@ -117,7 +120,7 @@ class Asserting(Model[Stored]):
     @process()
     async def checker(self, s: Stored) -> None:
         await s.store.put(choose((1, 2)))
-        assert await s.store.get() == 1
+        assert await s.store.get() == 1, "overwritten"
 
 
 @frozen
@@ -138,6 +141,40 @@ class Starving(Model[Stored]):
     @temporal
     def value_changes(self) -> Formula[Stored]:
         return eventually(lambda s: s.store.value == 1)
+
+
+@frozen
+class Unfair(LostUpdate):
+    @temporal
+    def value_changes(self) -> Formula[Stored]:
+        return eventually(lambda s: s.store.value > 0)
+
+    none_is_lost = None  # type: ignore[assignment]
+
+
+@frozen
+class Formatting(Model[Stored]):
+    clients: Size[Client] = 2
+
+    @process()
+    async def client(self, s: Stored, me: Client) -> None:
+        await s.store.put(len(f"{me}"))
+
+
+@frozen
+class Missing(Model[Stored]):
+    @process()
+    async def reader(self, s: Stored) -> None:
+        await s.store.put(0)
+        assert await s.store.find()
+
+
+@frozen
+class Polling(Model[Stored]):
+    @process()
+    async def waiter(self, s: Stored) -> None:
+        while await s.store.get() == 0:
+            pass
 
 
 @frozen
@@ -181,3 +218,19 @@ class Broadcast(Model[Replicas]):
     @at_end
     def all_agree(self, s: Replicas) -> bool:
         return len({replica.value for replica in s.replicas.values()}) == 1
+
+
+class Gate(Shared):
+    is_open: bool = False
+
+
+@frozen
+class Stuck(Model[Gate]):
+    @process()
+    async def waiter(self, s: Gate) -> None:
+        await step()
+        await until(lambda: s.is_open)
+
+    @always
+    def stays_closed(self, s: Gate) -> bool:
+        return not s.is_open

@@ -10,13 +10,14 @@ import pytest
 from click.testing import CliRunner
 from hypothesis import given, settings
 
-from checker import check
+from checker.api import check, prove
 from checker.browser.explorer import Explorer
 from checker.browser.saved import render_saved_page
 from checker.browser.stepper import Stepper
 from checker.cli.replay import command as replay_command
 from checker.cli.show import command as show_command
 from checker.cli.validate import command as validate_command
+from checker.diagnostics import WarningCode
 from checker.frontend import probe
 from checker.frontend.declarations import declare
 from checker.lang import guesses
@@ -84,7 +85,14 @@ def validate(folder: Path, name: str, *lines: Any) -> tuple[int, str]:
             ],
         ),
         (specs.Retry(), ["store.put(new=1), late effect", "timeout before the effect"]),
-        (specs.Asserting(), ["choosing 2", "checker has failed: assert await s.store.get() == 1"]),
+        (
+            specs.Asserting(),
+            ["choosing 2", "checker has failed: assert await s.store.get() == 1, 'overwritten' ("],
+        ),
+        (specs.Missing(), ["store.put(new=0) │", "store.find() → None"]),
+        (specs.Formatting(), ["no symmetry over `Client`: a process formats a value"]),
+        (specs.Unfair(), ["it holds under weak fairness of the process `client` ("]),
+        (specs.Polling(), ["only waiter: `await s.store.get()` ("]),
         (specs.Broadcast(), ["replicas[client1].put(new=1), in task client1", "crashes"]),
         (specs.Skipping(), ["never taken: reader: `await s.store.put(0)`"]),
         (specs.Counting(), ["the local `total` of `counter`: "]),
@@ -116,6 +124,15 @@ def test_awaits_that_only_a_fault_reaches_need_not_be_taken() -> None:
     assert any(not action.taken for action in result.actions)
     assert result.holds
     assert not result.warnings
+
+
+@pytest.mark.slow
+def test_a_proof_warns_only_about_awaits_of_the_source() -> None:
+    result = prove(specs.Stuck(), deadlock=False, method="induction")
+    (warning,) = [one for one in result.warnings if one.code is WarningCode.ACTION_NOT_TAKEN]
+    assert re.match(
+        r"never taken: waiter: `await until\(lambda: s.is_open\)` \(shown_specs.py:\d+\)\. ", warning
+    )
 
 
 def test_an_error_in_a_step_names_the_process() -> None:

@@ -21,6 +21,7 @@ from checker.lang import (
     step,
     until,
 )
+from checker.report.text import render
 from checker.result.result import Evidence, Result
 from tests.benchmarks.cache_aside import AsProcesses
 from tests.processes.pluscal.locks import Peterson, PetersonState, Side
@@ -255,13 +256,13 @@ def test_a_counterexample_to_induction_says_where_each_process_waits() -> None:
 
 
 @pytest.mark.full
-def test_lemmas_about_calls_and_locals_name_the_source_line() -> None:
+def test_lemmas_about_calls_and_locals_are_only_counted() -> None:
     result = prove(AsProcesses(), deadlock=False)
     assert evidence(result, "fresh_when_quiet") is Evidence.PROVED
-    text = "\n".join(lemma.source for lemma in result.proof.found)
-    assert "# Not for pasting" in text
-    assert "is the await at cache_aside.py:" in text
-    assert "isinstance" not in text
+    report = " ".join(render(result, width=100).split())
+    assert "lemmas about the awaits and locals of processes" in report
+    assert "waits_at" not in report
+    assert "isinstance" not in report
 
 
 @frozen

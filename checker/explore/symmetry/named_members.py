@@ -23,6 +23,7 @@ from checker.explore.system import Predicate
 from checker.frontend.bytecode import Reference, scan
 from checker.frontend.declarations import Declaration
 from checker.frontend.inference.fields import Types, add_fields
+from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.owners import is_trusted_module, is_user_class, is_user_function
 from checker.frontend.per_class import once_per_class
 from checker.frontend.references import MISSING, resolve
@@ -96,7 +97,7 @@ def order_dependent_choices(declaration: Declaration) -> tuple[str, ...]:
     """
     naming = MemberUseFinder.of(declaration)
     for step in declaration.actions:
-        naming.look(step.function, f"`{step.name}`")
+        naming.look(step.function, _title(declaration, step.name))
     return tuple(naming.choices)
 
 
@@ -105,12 +106,18 @@ def _walk_model(naming: MemberUseFinder, declaration: Declaration, names: Collec
     properties = [item for item in (*declaration.properties, *declaration.lemmas) if item.name in names]
     mappings = [item for item in declaration.refinements if item.name in names]
     for item in (*declaration.boundary, *declaration.final, *properties):
-        naming.look(item.function, f"`{item.name}`")
+        naming.look(item.function, _title(declaration, item.name))
     for mapping in mappings:
         naming.look(mapping.function, f"`{mapping.name}`")
     for step in (*declaration.initial, *declaration.actions):
         for function in (step.function, *(parameter.function for parameter in step.parameters)):
-            naming.look(function, f"`{step.name}`")
+            naming.look(function, _title(declaration, step.name))
+
+
+def _title(declaration: Declaration, name: str) -> str:
+    """Name a method in a note. A generated one may lead to the code of any process."""
+    lowering = lowering_of(declaration.model)
+    return f"`{name}`" if lowering is None or hasattr(lowering.original, name) else "a process"
 
 
 class MemberUseFinder(Walker):

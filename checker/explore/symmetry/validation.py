@@ -26,6 +26,7 @@ from checker.explore.symmetry.group import Permutation, inverse
 from checker.explore.symmetry.orbits import Orbits
 from checker.explore.system import Predicate, State, System
 from checker.frontend.declarations import Declaration
+from checker.frontend.process_view import ProcessView
 from checker.lang import source
 from checker.lang.errors import SpecError
 
@@ -213,6 +214,7 @@ class SymmetryValidator:
         sorts = [str(sort) for sort in group.sorts if any(images[m] is not m for m in sort.members())]
         moved = self._orbits.moved(state, permutation)
         is_short = _is_short(state)
+        culprit = ProcessView(self._declaration).title(breach.culprit)
         becomes = "it is unchanged, so the second state equals the first"
         if moved != state:
             becomes = (
@@ -220,7 +222,7 @@ class SymmetryValidator:
             )
         return SpecError(
             "symmetry/broken",
-            f"`{breach.culprit}` of `{self._declaration.name}` tells the members of "
+            f"{culprit} of `{self._declaration.name}` tells the members of "
             f"{' and '.join(f'`{sort}`' for sort in sorts)} apart",
             why=WHY,
             instead=INSTEAD,
@@ -228,7 +230,7 @@ class SymmetryValidator:
             notes=(
                 f"The first state is {show(state) if is_short else self._describe_from_initial(state)}.",
                 f"Under {group.show(permutation)} {becomes}.",
-                f"`{breach.culprit}`: {breach.how}",
+                f"{culprit}: {breach.how}",
             ),
         )
 

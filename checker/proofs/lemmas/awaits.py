@@ -1,15 +1,13 @@
 """Writes where a process waits in terms of the user's source, and not of the generated classes of its frames.
 
 An await with a label of its own is `s.at(a, "label")`, as in a property. A property cannot name any other await,
-or read a local, so a lemma that does is for reading only. It has `waits_at(s.client[a], "name")`, with the
-name that the await has in traces.
+or read a local, so a lemma that does is not shown. Internally it has `waits_at(s.client[a], "name")`.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator
-from pathlib import Path
+from collections.abc import Callable
 from typing import Any
 
 from checker.compiler.ir.nodes import Field, Get, Local
@@ -56,16 +54,9 @@ def namespace_of(scope: Scope) -> dict[str, Callable[[Any, str], bool]]:
     return {WAITS_AT: lambda frame, name: await_name(lowering, type(frame)) == name} if lowering else {}
 
 
-def comments_on(scope: Scope, source: str) -> Iterator[str]:
-    """Yield comments that explain the parts of a lemma's source that a spec cannot contain."""
-    if scope.lowering is None:
-        return
-    if any(f"{scope.state.source}.{name}" in _paths_in(source) for name in scope.lowering.fields):
-        yield "# Not for pasting: a property sees only shared state and the labels of awaits."
-    for point in scope.lowering.awaits.values():
-        if f', "{point.name}")' in source and f"{WAITS_AT}(" in source:
-            yield f"# {point.name} is the await at {Path(point.at.file).name}:{point.at.line}"
-
-
-def _paths_in(source: str) -> list[str]:
-    return re.findall(r"(?<![\w.])\w+\.\w+", source)
+def reads_frames(scope: Scope, source: str) -> bool:
+    """True if a lemma's source reads a generated field of the state, so that no spec can contain it."""
+    paths = re.findall(r"(?<![\w.])\w+\.\w+", source)
+    return scope.lowering is not None and any(
+        f"{scope.state.source}.{name}" in paths for name in scope.lowering.fields
+    )
