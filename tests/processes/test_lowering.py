@@ -268,6 +268,7 @@ def test_a_repository_that_knows_nothing_of_the_checker(bug, tmp_path):
 SURROUNDINGS = """
 import enum
 LOG = []
+MUTEX = asyncio.Lock()
 
 class Node(Sort): ...
 class Colour(enum.Enum):
@@ -275,8 +276,19 @@ class Colour(enum.Enum):
     GREEN = 2
     BLUE = 3
 
+@dataclass
+class Batch:
+    items: list[int]
+
+    @property
+    def size(self):
+        return len(self.items)
+
 class Store(Service):
     value: int = 0
+
+    async def batch(self) -> Batch:
+        return Batch([1])
 
     async def get(self):
         return self.value
@@ -293,6 +305,9 @@ class Store(Service):
     async def paint(self, colour):
         self.value = colour.value
 
+    async def row(self):
+        return {"id": self.value, "tags": [1]}
+
     async def slow(self):
         self.value = 1
         await step()  # in a service
@@ -302,6 +317,22 @@ class State(Shared):
     items: list[int] = [1, 2]
     colours: set[Colour] = set()
     n: int = 0
+
+class Client:
+    def __init__(self, store):
+        self.store, self.lock, self.cache = store, asyncio.Lock(), {}
+
+    async def add(self):
+        async with self.lock:
+            await self.store.put(await self.store.get() + 1)
+
+    async def refresh(self):
+        self.cache.update(await self.store.row())
+
+async def count_tags(s, row):
+    tags = row["tags"]
+    await step()
+    tags.append(2)
 
 async def descend(store):
     await store.get()
@@ -366,6 +397,21 @@ s.n = choose([None, 1]) or 2
     "a list that grows in place keeps its other name": "a = b = [1]\na += [2]\nawait step()\na.pop()\ns.n = len(b)",
     "two names that are rebound together": "a = [1]\nb = a\nif await s.db.get() == 0:\n    a = b = [2]\nawait step()\na.pop()\ns.n = len(b)",
     "an await as the iterable of a generator": "s.n = sum(k for k in range(await s.db.get() + 2))",
+    "a stored generator sees a later assignment": "k = 1\nsums = (x + k for x in s.items)\nk = 2\ns.n = sum(sums)",
+    "a lambda in a stored map does too": "k = s.n\nsums = map(lambda x: x + k, s.items)\nk = 2\ns.n = sum(sums)",
+    "and so does the generator of a loop": "k = 1\nfor y in (x + k for x in s.items):\n    k = 3\n    s.n = y",
+    "a generator that a log message consumes": "xs = (x for x in s.items)\nprint(sum(xs))\ns.n = sum(xs)",
+    "a lookup in a log message raises": "try:\n    print(f'{s.items[2]}')\nexcept IndexError:\n    s.n = 1",
+    "a guarded lookup in a log message": "print(s.items[2] if s.n else 0, s.n and s.items[2])",
+    "a reply and a part of it": "row = await s.db.row()\nawait count_tags(s, row)\nawait step()\ns.n = len(row['tags'])",
+    "a part that is taken out of a reply": "row = await s.db.row()\ntags = row['tags']\nrow['tags'] = []\nawait step()\ns.n = len(tags) - len(row['tags'])",
+    "a part that is replaced through another name": "row = await s.db.row()\ntags = row['tags']\nsame = [row]\nsame.pop().clear()\nawait step()\ns.n = len(tags) + len(row)",
+    "a field and a property of a reply": "b = await s.db.batch()\nitems = b.items\nn = b.size\nitems.append(2)\nawait step()\nitems.append(n)\ns.n = n + b.size",
+    "a part of an earlier reply": "row = await s.db.row()\nold = row['id']\nawait s.db.put(1)\nrow = await s.db.row()\nawait step()\ns.n = row['id'] - old",
+    "tasks update a shared dict with a reply": "c = Client(s.db)\nawait asyncio.gather(c.refresh(), c.refresh())\ns.n = len(c.cache)",
+    "tasks take a lock": "c = Client(s.db)\nawait asyncio.gather(c.add(), c.add())\nassert s.db.value == 2",
+    "the methods of a lock": "lock = asyncio.Lock()\nawait lock.acquire()\ns.n = int(lock.locked())\nlock.release()\nlock.release()",
+    "a timeout while a lock is held": "c = Client(s.db)\nasync with c.lock:\n    await asyncio.wait_for(c.add(), 1)",
 }
 
 
@@ -395,6 +441,45 @@ def test_only_a_loop_that_keeps_an_item_depends_on_its_order(body, depends, tmp_
     assert bool(order_dependent_choices(declare(model))) == depends
 
 
+SLICES = """
+from quorate import Table
+
+class Replica(Service):
+    value: int = 0
+
+    async def put(self, value):
+        self.value = value
+
+class State(Shared):
+    replicas: list[Replica] = [Replica(), Replica(), Replica()]
+    table: Table
+
+@frozen
+class Quorum(Model[State]):
+    @process
+    async def main(self, s):
+        await asyncio.gather(*(replica.put(1) for replica in s.replicas[1:]))
+        assert [replica.value for replica in s.replicas] == [0, 1, 1]
+
+@frozen
+class Unhashable(Model[State]):
+    @process
+    async def main(self, s):
+        await s.table.put([], 1)
+"""
+
+
+def test_tasks_over_a_slice_of_services(tmp_path):
+    assert check(load(SLICES, tmp_path).Quorum(), engine="python").holds
+
+
+def test_an_error_inside_a_ready_made_service_is_reported_at_the_call(tmp_path):
+    module = load(SLICES, tmp_path)
+    with pytest.raises(SpecError) as raised:
+        check(module.Unhashable(), engine="python")
+    assert raised.value.problem.at.file == module.__file__
+
+
 def test_a_random_delay_is_accepted_beside_an_initial_method(tmp_path):
     body = "        await asyncio.sleep(random.random())\n\n    @initial\n    def setup(self, s):\n        s.n = 1\n"
     assert check(load("from quorate import initial\n" + SURROUNDINGS + body, tmp_path).Spec()).holds
@@ -408,8 +493,11 @@ await s.db.put()  # arguments
 asyncio.create_task(s.db.get())  # asyncio
 time.sleep(1)  # asyncio
 await asyncio.wait_for(step(), 0)  # asyncio
+await asyncio.wait_for(step(), -1)  # asyncio
 s.n = int(time.time())  # outside
 LOG.append(1)  # global
+async with MUTEX:  # global
+    pass
 await until(s.n > 0)  # until
 await step(str(s.n))  # label
 s.items.append(ValueError())  # object

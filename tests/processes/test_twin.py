@@ -138,20 +138,36 @@ def test_no_command_passes_a_model_that_differs(command, monkeypatch, tmp_path):
         command(module.Account(timeouts=0, crashes=0))
 
 
-@pytest.mark.slow
-def test_every_counterexample_is_replayed(monkeypatch, tmp_path):
+SAFETY = """
+    @always
+    def is_small(self, s):
+        return s.notes < 2
+"""
+
+LIVENESS = """
+    @temporal
+    def is_small_again(self):
+        return leads_to(lambda s: s.notes == 2, lambda s: s.notes < 2)
+"""
+
+
+@pytest.mark.parametrize(
+    "engine", [pytest.param("python", marks=pytest.mark.slow), pytest.param("native", marks=pytest.mark.full)]
+)
+@pytest.mark.parametrize("prop", [SAFETY, LIVENESS], ids=["trace", "lasso"])
+def test_every_counterexample_is_replayed(prop, engine, monkeypatch, tmp_path):
     monkeypatch.setattr("checker.explore.twin.replay.SAMPLE_STEPS", 0)
     seed_fault(monkeypatch, "s.notes = old", "s.notes = 2")
-    text = f"{ACCOUNT}\n    @always\n    def is_small(self, s):\n        return s.notes < 2\n"
+    text = f"from quorate import leads_to, temporal\n{ACCOUNT}{prop}"
     with pytest.raises(InternalError, match="is 1 in CPython, but 2"):
-        check(load(text, tmp_path).Account(timeouts=0, crashes=0))
+        check(load(text, tmp_path).Account(timeouts=0, crashes=0), engine=engine)
 
 
 LIMITS = """
 TICKETS = itertools.count()
 
 class State(Shared):
-    names: dict[int, int] = {}
+    name: str | None = None
     n: int = 0
 
 @frozen
@@ -159,7 +175,7 @@ class Logs(Model[State]):
     @process
     async def main(self, s):
         await step()
-        logging.info("%s", s.names[3])
+        logging.info("%s", s.name.upper)
 
 @frozen
 class Counts(Model[State]):
@@ -172,7 +188,7 @@ class Counts(Model[State]):
 
 @pytest.mark.parametrize(
     ("name", "code", "text"),
-    [("Logs", "process/raised", "KeyError"), ("Counts", "process/global", "TICKETS")],
+    [("Logs", "process/raised", "AttributeError"), ("Counts", "process/global", "TICKETS")],
 )
 def test_a_known_limit_is_a_mistake_in_the_spec(name, code, text, tmp_path):
     module = load(LIMITS, tmp_path)

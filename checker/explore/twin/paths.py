@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, redirect_stderr, redirect_stdout
 from io import StringIO
-from typing import Any, TypeVar
+from typing import Any, Literal, TypeVar
 
 from checker.explore.exploration import Move
 from checker.explore.twin.comparison import Twin
@@ -17,6 +17,7 @@ from checker.explore.twin.records import ReplayedStep
 from checker.explore.twin.values import fingerprint
 from checker.frontend.declared import Declaration
 from checker.frontend.lowering.lowered import lowering_of
+from checker.lang.processes import scheduler, wait_until
 
 T = TypeVar("T")
 
@@ -120,13 +121,30 @@ def _run_silently(function: Callable[[], T]) -> T:
     level = logging.root.manager.disable
     logging.disable()
     try:
-        with redirect_stdout(StringIO()), redirect_stderr(StringIO()):
+        with redirect_stdout(StringIO()), redirect_stderr(StringIO()), _scheduled_locks():
             if not _is_loop_running():
                 return function()
             with ThreadPoolExecutor(1) as pool:  # as in a notebook; a thread can run only one loop
                 return pool.submit(function).result()
     finally:
         logging.disable(level)
+
+
+@contextmanager
+def _scheduled_locks() -> Iterator[None]:
+    """Let the scheduler decide who acquires an `asyncio.Lock`. A free lock does not suspend, so a loop cannot."""
+    original = asyncio.Lock.acquire
+
+    async def acquire(self: asyncio.Lock) -> Literal[True]:
+        if scheduler.get() is not None:
+            await wait_until(lambda: not self.locked())
+        return await original(self)
+
+    asyncio.Lock.acquire = acquire  # type: ignore[method-assign]
+    try:
+        yield
+    finally:
+        asyncio.Lock.acquire = original  # type: ignore[method-assign]
 
 
 def _is_loop_running() -> bool:

@@ -1,7 +1,7 @@
 """Runs real asyncio tasks on an event loop that lets a task continue only when it is told to.
 
 Every task's coroutine is wrapped in a driver, which parks it at each await where the model can end a step. So
-`gather`, `wait_for`, `timeout` and `sleep` are asyncio's own, and nothing is patched.
+`gather`, `wait_for`, `timeout` and `sleep` are asyncio's own, and are not patched.
 """
 
 from __future__ import annotations

@@ -172,7 +172,10 @@ class ProcessWriter:
 
     def first_frame(self, point: Point) -> str:
         """Return the code for the frame of a thread that is at `point`, after any code that nothing can observe."""
-        stored = self.analysis.layouts[point].stored
+        layout = self.analysis.layouts[point]
+        stored = [
+            f"{self.code(snapshot)}({name})" if name in layout.parts else name for name in layout.stored
+        ]
         if point in self.analysis.folded:
             return f"self._{self.names[point]}({', '.join(['s', *filter(None, [self.setting.identity]), *stored])})"
         return f"{self.frames[point]}({', '.join(stored)})"
@@ -181,7 +184,7 @@ class ProcessWriter:
         """Return the statements that give the live variables of a point their values."""
         layout = self.analysis.layouts[point]
         stored = [f"{name} = {self.code(snapshot)}(frame.{name})" for name in layout.stored if from_frame]
-        aliases = [f"{name} = {other}" for name, other in layout.aliases.items()]
+        aliases = [f"{name} = {other}" for name, other in (layout.parts | layout.aliases).items()]
         places = [f"{name} = {fact.code}" for name, fact in layout.places.items()]
         return [Line(text, point.at) for text in (*stored, *aliases, *places)]
 

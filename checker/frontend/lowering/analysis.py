@@ -34,7 +34,8 @@ from checker.frontend.lowering.graph import (
     writes,
 )
 from checker.frontend.lowering.names import parse
-from checker.frontend.lowering.objects import holds_services, is_service
+from checker.frontend.lowering.objects import MUTATORS, holds_services, is_service
+from checker.lang.processes import snapshot
 
 _ARITHMETIC = frozenset({"min", "max", "abs", "round", "float", "int"})
 
@@ -56,9 +57,14 @@ Facts = dict[str, Fact]
 
 @frozen
 class Layout:
-    """The variables of a frame: those that are `stored`, their `aliases`, and those that refer to `places`."""
+    """The variables of a frame: those that are `stored`, their `aliases`, and those that refer to `places`.
+
+    `parts` has the code for the stored ones that are a field or an item of another. The frame holds a copy of
+    each, for reports, and the next step looks it up again.
+    """
 
     stored: tuple[str, ...]
+    parts: dict[str, str]
     aliases: dict[str, str]
     places: Facts
 
@@ -77,6 +83,7 @@ class Analysis:
         waits = {op.point: i for i in graph.reachable if isinstance(op := self.operations[i], Wait)}
         self._facts: dict[int, Facts] = {}
         self._flags: dict[int, str] = {}
+        self._captured = {name for slot in builder.captured for name in (slot.variable, slot.flag)}
         self._live = self._liveness(set())
         self._facts = self._available()
         self._references = self._possible_references()
@@ -116,7 +123,11 @@ class Analysis:
         return after
 
     def _is_removable(self, operation: Operation, live: frozenset[str]) -> bool:
-        if not isinstance(operation, Assign) or operation.variable in live:
+        if (
+            not isinstance(operation, Assign)
+            or operation.variable in live
+            or operation.variable in self._captured
+        ):
             return False
         is_field = operation.value.path is not None and "[" not in operation.code
         impure = self._builder.globals.impure.keys()
@@ -143,7 +154,55 @@ class Analysis:
         first = {same: name for name, same in reversed(objects.items())}
         aliases = {name: first[same] for name, same in objects.items() if first[same] != name}
         stored = tuple(name for name in objects if name not in aliases)
-        return Layout(stored, aliases, self._places(index, self._live[index]))
+        parts = {name: code for name in stored if stored[1:] and (code := self._as_part(name, index, stored))}
+        return Layout(stored, parts, aliases, self._places(index, self._live[index]))
+
+    # -- parts of a reply --
+
+    def _as_part(self, name: str, index: int, stored: tuple[str, ...]) -> str | None:
+        """Return code such as `message.body` if, at an operation, a variable is that part of a stored one."""
+        since: set[int] = set()
+        while True:
+            sources, between = self._sources(name, index)
+            since |= between
+            if len(sources) != 1 or not isinstance(source := self.operations[index := sources[0]], Assign):
+                return None
+            if (name := source.code) not in self._builder.variables or index in since:
+                break
+            since.add(index)
+        match parse(source.code):
+            case ast.Attribute(ast.Name(whole)) | ast.Subscript(ast.Name(whole), ast.Constant()) as part:
+                objects = {whole: whole} | _objects(self._facts[index])
+                changed = {variable for i in (*since, index) for variable in writes(self.operations[i])}
+                holders = [one for one in stored if objects.get(one) == objects[whole] and one not in changed]
+                if holders and self._is_read_only(whole, getattr(part, "attr", None)):
+                    return holders[0] + ast.unparse(part).removeprefix(whole)
+        return None
+
+    def _sources(self, name: str, index: int) -> tuple[list[int], set[int]]:
+        """Return the assignments to a variable that can reach an operation, and the operations in between."""
+        before = self.graph.predecessors
+        region = reach(before[index], lambda i: () if name in writes(self.operations[i]) else before[i])
+        sources = {i for i in region if name in writes(self.operations[i])}
+        return sorted(sources), region - sources
+
+    def _is_read_only(self, name: str, field: str | None) -> bool:
+        """True if a variable holds only replies whose parts nothing replaces, and which have `field` if it is given."""
+        operations = [self.operations[index] for index in self.graph.reachable]
+        copies = [op for op in operations if isinstance(op, Assign) and op.code in self._builder.variables]
+        pairs = [{op.variable, op.code} for op in copies]
+        names = {name}
+        while more := {other for pair in pairs if pair & names for other in pair} - names:
+            names |= more
+        copy = self._builder.globals.code(snapshot)
+        for operation in (op for op in operations if op not in copies):
+            for variable in names.intersection(writes(operation)):
+                fields = self._builder.replies.get(variable)
+                if operation.code.strip("()") != "None" and (fields is None or field not in (None, *fields)):
+                    return False
+            if names & names_in(operation.code) and not _only_reads(ast.parse(operation.code), names, copy):
+                return False
+        return True
 
     # -- aliases --
 
@@ -234,6 +293,20 @@ class Analysis:
         while copies := {op.variable for op in assignments if op.code in references} - references:
             references |= copies
         return references
+
+
+def _only_reads(node: ast.AST, names: set[str], copy: str) -> bool:
+    """True if code only tests some variables, copies them with the function `copy`, or reads their parts."""
+    if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and node.func.attr != "get":
+        return all(_only_reads(part, names, copy) for part in (node.func.value, *node.args, *node.keywords))
+    is_lookup = isinstance(node, ast.Attribute | ast.Subscript) and isinstance(node.ctx, ast.Load)
+    is_method = getattr(node, "attr", "") in MUTATORS
+    is_copy = isinstance(node, ast.Call) and getattr(node.func, "id", "") == copy
+    reads = (is_lookup and not is_method) or is_copy or isinstance(node, ast.Compare | ast.UnaryOp | ast.Expr)
+    return getattr(node, "id", "") not in names and all(
+        (reads and isinstance(child, ast.Name)) or _only_reads(child, names, copy)
+        for child in ast.iter_child_nodes(node)
+    )
 
 
 def _objects(facts: Facts) -> dict[str, str]:

@@ -60,6 +60,7 @@ from checker.frontend.lowering.graph import (
     writes,
 )
 from checker.frontend.lowering.names import Globals, parse, unique
+from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, Problem, SpecError
 from checker.lang.hints import field_hints
@@ -72,24 +73,30 @@ _CONSTANT_SYNTAX = (
     ast.FormattedValue, ast.Load, ast.operator, ast.unaryop, ast.cmpop,
 )  # fmt: skip
 
+_CONSUMERS = frozenset(
+    {"all", "any", "dict", "frozenset", "list", "max", "min", "next", "set", "sorted", "sum", "tuple"}
+)
+"""The built-ins that are done with a generator or a lambda when they return."""
+
 
 @define
 class Decisions:
     """What earlier passes found out about slots, by key.
 
     A `dynamic` slot has several bindings, so it is always a variable. A `checked` one may be read before it is
-    assigned. A `shared` one is used by several tasks, so it lives in the state. `exceptions` are the classes of
-    the exceptions that are kept in variables.
+    assigned. A `shared` one is used by several tasks, so it lives in the state; it is `rebound` if it can be
+    assigned more than once. `exceptions` are the classes of the exceptions that are kept in variables.
     """
 
     dynamic: set[SlotKey] = field(factory=set)
     checked: set[SlotKey] = field(factory=set)
     shared: set[SlotKey] = field(factory=set)
+    rebound: set[SlotKey] = field(factory=set)
     exceptions: dict[type[BaseException], None] = field(factory=dict)
 
     def count(self) -> int:
         """Return the number of decisions, which only grows."""
-        return len(self.dynamic) + len(self.checked) + len(self.shared) + len(self.exceptions)
+        return sum(map(len, (self.dynamic, self.checked, self.shared, self.rebound, self.exceptions)))
 
 
 @frozen
@@ -147,7 +154,12 @@ class Region:
 
 
 class Builder(ABC):
-    """The state of one pass over one process."""
+    """The state of one pass over one process.
+
+    `enclosed` holds the slots that the lambdas and comprehensions of the current statement read. They become
+    `captured` if that code may run after the statement, as a stored generator does. `replies` has the
+    variables that receive a copy of a service's result, each with the fields that its annotation declares.
+    """
 
     scope: Scope
 
@@ -161,6 +173,7 @@ class Builder(ABC):
         self.threads = [self.thread]
         self.gathers: list[Gather] = []
         self.shared: dict[str, Slot] = {}
+        self.replies: dict[str, list[str]] = {}
         self.replaced: set[Path] = set()
         self.inlined: set[CodeType] = set()
         self.stack: list[Scope] = []
@@ -170,6 +183,8 @@ class Builder(ABC):
         self.service: Value | None = None
         self.service_start = 0
         self.pure = False
+        self.enclosed: set[Slot] = set()
+        self.captured: set[Slot] = set()
         self.reachable = True
         self._names: set[str] = {setting.identity or ""}
 
@@ -204,14 +219,20 @@ class Builder(ABC):
     ) -> Invalid:
         """Record an error at a node or at the current location. Lowering goes on, to find the other errors."""
         at = self.at if node is None else self.locate(node)
-        self.errors.append(SpecError(f"process/{code}", what, why=why, instead=instead, at=at))
+        self.errors.append(SpecError(f"process/{code}", what, why=why, instead=instead, at=self._blame(at)))
         return INVALID
+
+    def _blame(self, at: Location) -> Location:
+        """Return a location, or the user's call that leads to it if it is in a ready-made service."""
+        callers = [scope.key[-1] for scope in reversed(self.stack)]
+        places = (place for place in (at, *callers) if isinstance(place, Location))
+        return next((place for place in places if owner_of(place.file) is not Owner.LIBRARY), at)
 
     # -- operations --
 
     def emit(self, operation: Operation) -> None:
         """Append an operation, unless it is unreachable."""
-        operation.at = self.at
+        operation.at = self._blame(self.at)
         if isinstance(operation, Mark):
             self.reachable |= operation.label.targeted
         elif not self.reachable:
@@ -225,6 +246,8 @@ class Builder(ABC):
             )
         elif isinstance(operation, Jump):
             operation.target.targeted = True
+        if self.enclosed and _runs_later(ast.parse(operation.code)):
+            self.captured |= self.enclosed
         self.operations.append(operation)
         if type(operation) is Jump or isinstance(operation, Stop):
             self.reachable = False
@@ -473,6 +496,9 @@ class Builder(ABC):
         slot.sites.add(self.at)
         if slot.owner.thread != self.thread.number or slot.is_read_by_task:
             self.decisions.shared.add(slot.key)
+        repeats = slot.owner.thread != self.thread.number or (self.loops and not slot.owner.in_loop)
+        if slot.key in self.decisions.shared and (repeats or slot.binding is not None):
+            self.decisions.rebound.add(slot.key)
         varies = any(slot.key in keys for keys in (self.decisions.dynamic, self.decisions.shared))
         if varies and isinstance(binding, Instance) and is_exception(binding):
             binding = self.exception_value(binding)
@@ -494,6 +520,8 @@ class Builder(ABC):
         """Return the binding that a slot is assumed to have here."""
         binding = slot.binding or Value(self._variable_of(slot))
         self.emit(Use(slot, binding))
+        if self.pure:
+            self.enclosed.add(slot)
         if slot.owner.thread != self.thread.number:
             slot.is_read_by_task = True
             is_data = isinstance(binding, Value) and binding.path is None and not self.is_constant(binding)
@@ -529,6 +557,15 @@ class Builder(ABC):
             self.emit(Assign(place, value, code=value.code))
         else:
             self.emit(Do(code=f"{place} = {value.code}"))
+
+
+def _runs_later(node: ast.AST) -> bool:
+    """True if some code has a generator expression or a lambda that may outlive it."""
+    if isinstance(node, ast.Call) and getattr(node.func, "id", "") in _CONSUMERS:
+        return any(_runs_later(part.elt) for part in ast.walk(node) if hasattr(part, "elt"))
+    return isinstance(node, ast.GeneratorExp | ast.Lambda) or any(
+        map(_runs_later, ast.iter_child_nodes(node))
+    )
 
 
 def _has_constant_syntax(node: ast.AST) -> bool:
@@ -572,4 +609,10 @@ class Operands:
         return result[::-1]
 
     def _survives(self, value: Value, later: list[Operation]) -> bool:
-        return value.code in self._builder.variables and not any(value.code in writes(op) for op in later)
+        builder = self._builder
+        if any(
+            s.variable == value.code and s.key not in builder.decisions.rebound
+            for s in builder.shared.values()
+        ):
+            return True
+        return value.code in builder.variables and not any(value.code in writes(op) for op in later)

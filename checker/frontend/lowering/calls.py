@@ -9,7 +9,7 @@ import inspect
 import logging
 import time
 from collections.abc import Callable, Sequence
-from types import FunctionType, MappingProxyType
+from types import FunctionType
 from typing import Any, TypeVar
 
 from checker.frontend.checks.purity import describe_impurity
@@ -42,8 +42,16 @@ from checker.frontend.lowering.inlining import (
     manager_generator,
     needs_inlining,
 )
-from checker.frontend.lowering.objects import attribute, lower_super
-from checker.frontend.lowering.waits import call_service, choose_from, pause, timeout, wait_for
+from checker.frontend.lowering.objects import MUTATORS, attribute, lower_super
+from checker.frontend.lowering.waits import (
+    call_lock,
+    call_service,
+    choose_from,
+    create_lock,
+    pause,
+    timeout,
+    wait_for,
+)
 from checker.frontend.owners import is_user_class, is_user_function
 from checker.lang import source
 from checker.lang.errors import SpecError
@@ -57,16 +65,10 @@ _ASYNCIO_ADVICE = {
     "create_task": "Await asyncio.gather(...), or make the task a @process of its own.",
     "ensure_future": "Await asyncio.gather(...), or make the task a @process of its own.",
     "TaskGroup": "Await asyncio.gather(...).",
-    "Lock": "Keep a bool in the state: await until(lambda: not s.locked), then s.locked = True.",
     "Event": "Keep a bool in the state, and await until(lambda: s.ready).",
     "Semaphore": "Keep an int in the state: await until(lambda: s.free > 0), then s.free -= 1.",
     "Queue": "Keep a list in the state: await until(lambda: s.queue), then s.queue.pop(0).",
 }
-
-_MUTATORS = frozenset(
-    {*dir(list), *dir(set), *dir(dict)} - {*dir(tuple), *dir(frozenset), *dir(MappingProxyType), "fromkeys"}
-)
-"""The methods that change a list, a set or a dict."""
 
 
 def lower_call(b: Builder, node: ast.Call) -> Binding:
@@ -82,7 +84,7 @@ def lower_call(b: Builder, node: ast.Call) -> Binding:
             if (
                 isinstance(head, Known)
                 and isinstance(head.value, list | set | dict)
-                and function.attr in _MUTATORS
+                and function.attr in MUTATORS
             ):
                 return b.refuse(
                     "global", f"`{head.name}` is not part of the state", "Make it a field of the state."
@@ -143,6 +145,8 @@ def invoke(
             return invoke(b, attribute(b, callee, "__call__"), arguments, named)
         case Method(function, Value(path=tuple()) as service) if hasattr(function, LOCAL_METHOD):
             return call_service(b, getattr(function, LOCAL_METHOD), service, arguments, named)
+        case Method(_, Instance(cls=asyncio.Lock) as lock, name):
+            return call_lock(b, lock, name)
         case Method(_, Value(path=()), "at"):
             return b.refuse("label", "only a property can test a label", "Keep a flag in the state.")
         case Method(function, receiver, name):
@@ -184,7 +188,7 @@ def _call_known(
     name, operands = getattr(callee, "__name__", ""), [*arguments, *named.values()]
     if str(getattr(callee, "__module__", "")).lstrip("_").startswith("asyncio") and not _is_exception(callee):
         instead = _ASYNCIO_ADVICE.get(
-            name, "Of asyncio, a process can use gather, sleep, timeout and wait_for."
+            name, "Of asyncio, a process can use gather, Lock, sleep, timeout and wait_for."
         )
         return b.refuse("asyncio", f"`asyncio.{name}` is not supported in a process", instead)
     if isinstance(callee, type) and issubclass(callee, Service):
@@ -255,14 +259,15 @@ def _is_logging(function: ast.expr) -> bool:
 
 def _ignore_arguments(b: Builder, node: ast.Call) -> Binding:
     for argument in (*node.args, *node.keywords):
-        discard(b, argument)
+        discard(b, argument, with_lookups=True)
     return Known(logging.getLogger()) if getattr(node.func, "attr", "") in ("getLogger", "getChild") else NONE
 
 
 def _sleep(b: Builder, node: ast.Call) -> Binding:
     if len(node.args) + len(node.keywords) > 1:
         return b.refuse("asyncio", "`sleep` with a result is not supported", "Assign the result afterwards.")
-    _ignore_arguments(b, node)
+    for argument in (*node.args, *node.keywords):
+        discard(b, argument)
     return pause(b, "sleep")
 
 
@@ -275,7 +280,7 @@ def _delay(b: Builder, delays: Sequence[ast.expr]) -> Binding:
     """Lower the delay of a timeout. All that matters is whether it is None, so one that varies becomes a number."""
     if len(delays) != 1:
         return b.refuse("arguments", "a timeout takes exactly one delay", "Pass the seconds, or None.")
-    if not isinstance(delays[0], ast.Constant | ast.Name | ast.Attribute):
+    if not isinstance(delays[0], ast.Constant | ast.Name | ast.Attribute | ast.UnaryOp):
         discard(b, delays[0])
         return Known(1)
     delay = b.expression(delays[0])
@@ -385,5 +390,6 @@ _PRIMITIVES: dict[Any, Callable[[Builder, Sequence[Binding], Named, Any], Bindin
     choose: _choose,
     any_order: _any_order,
     asyncio.gather: _gather,
+    asyncio.Lock: lambda b, arguments, named, node: create_lock(b),
     contextlib.suppress: _suppress,
 }

@@ -29,8 +29,7 @@ from checker.frontend.lowering.objects import attribute, holds_services, is_serv
 
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 
-_HARMLESS = frozenset({"str", "repr", "len", "type", "min", "max", "abs", "round", "float", "int", "sum"})
-"""Built-ins that are not called if their result is unused."""
+_HARMLESS = frozenset({"str", "repr", "len", "type", "abs", "round", "float", "int"})
 
 _ACCUMULATORS = {
     ast.ListComp: ("[]", "append"),
@@ -70,7 +69,7 @@ def lower_expression(b: Builder, node: ast.expr) -> Binding:
             return _conditional(b, node)
         case ast.Tuple() | ast.List():
             return _sequence(b, node)
-    return _rebuild(b, node, _lower_leaves(b, node))
+    return rebuild(b, node, lower_leaves(b, node))
 
 
 def in_order(b: Builder, nodes: list[ast.expr]) -> list[Binding]:
@@ -120,12 +119,16 @@ def _builtin_name(b: Builder, call: ast.Call) -> str | None:
     return name if name in vars(builtins) and not is_hidden else None
 
 
-def discard(b: Builder, node: ast.AST) -> None:
-    """Lower only the side effects of an expression whose value the model ignores, such as a delay or a log text."""
+def discard(b: Builder, node: ast.AST, *, with_lookups: bool = False) -> None:
+    """Lower only the side effects of an expression whose value the model ignores, such as a delay or a log text.
+
+    `with_lookups` also evaluates each `x[key]` of a variable that is sure to run, because it may raise.
+    """
     is_conditional = isinstance(node, ast.BoolOp | ast.IfExp | Comprehension)
-    is_call = isinstance(node, ast.Call) and _builtin_name(b, node) not in _HARMLESS
+    is_call = isinstance(node, ast.Call) and not _is_harmless(b, node)
     if (
         is_call
+        or (with_lookups and _is_lookup(b, node))
         or isinstance(node, ast.Await | ast.NamedExpr)
         or (is_conditional and needs_statements(b, node))
     ):
@@ -133,7 +136,22 @@ def discard(b: Builder, node: ast.AST) -> None:
         b.settle(b.expression(node))
     elif not isinstance(node, ast.Lambda):
         for child in ast.iter_child_nodes(node):
-            discard(b, child)
+            discard(b, child, with_lookups=with_lookups and not is_conditional)
+
+
+def _is_harmless(b: Builder, call: ast.Call) -> bool:
+    """True for a built-in that need not be called if its result is unused. It must not consume an iterator."""
+    name = _builtin_name(b, call)
+    return name in _HARMLESS or (name in ("min", "max") and len(call.args) > 1)
+
+
+def _is_lookup(b: Builder, node: ast.AST) -> bool:
+    """True for `x[key]` in a local or in the state. An exception's `args` do not count, since they are not kept."""
+    if not isinstance(node, ast.Subscript) or isinstance(node.slice, ast.Slice):
+        return False
+    while isinstance(node, ast.Subscript | ast.Attribute) and getattr(node, "attr", "") != "args":
+        node = node.value
+    return isinstance(node, ast.Name) and slot_of(b.scope, node.id) is not None
 
 
 # -- operators and displays --
@@ -155,7 +173,8 @@ def _leaves(node: ast.AST) -> Iterator[tuple[ast.expr, str]]:
             yield child, ""
 
 
-def _lower_leaves(b: Builder, node: ast.expr) -> list[Binding]:
+def lower_leaves(b: Builder, node: ast.expr) -> list[Binding]:
+    """Lower the operands of an expression."""
     operands = Operands(b)
     for position, (leaf, consume) in enumerate(_leaves(node)):
         is_conditional = isinstance(node, ast.Compare) and position > 1
@@ -163,7 +182,7 @@ def _lower_leaves(b: Builder, node: ast.expr) -> list[Binding]:
     return operands.finish()
 
 
-def _rebuild(b: Builder, node: ast.expr, operands: list[Binding]) -> Binding:
+def rebuild(b: Builder, node: ast.expr, operands: list[Binding]) -> Binding:
     """Return an expression with its operands replaced. Operators on literals are evaluated now."""
     if INVALID in operands:
         return INVALID
@@ -195,9 +214,9 @@ def _is_literal(binding: Binding) -> bool:
 
 
 def _sequence(b: Builder, node: ast.Tuple | ast.List) -> Binding:
-    operands = _lower_leaves(b, node)
+    operands = lower_leaves(b, node)
     if not any(map(is_static, operands)):
-        return _rebuild(b, node, operands)
+        return rebuild(b, node, operands)
     items: list[Binding] = []
     for element, operand in zip(node.elts, operands, strict=True):
         if not isinstance(element, ast.Starred):
@@ -205,7 +224,7 @@ def _sequence(b: Builder, node: ast.Tuple | ast.List) -> Binding:
         elif isinstance(operand, Group):
             items += operand.items
         else:
-            return _rebuild(b, node, operands)
+            return rebuild(b, node, operands)
     return Group(tuple(items))
 
 

@@ -221,10 +221,13 @@ def _statements(node: Definition) -> list[ast.stmt]:
 
 
 def _substitute(b: Builder, scope: Scope, arguments: Named) -> Binding | None:
-    """Lower a function that is a single `return` as an expression; None if it is longer or an argument has a call."""
+    """Lower a function that is a single `return` as an expression; None if it is longer or an argument has a call
+    or a comprehension, which must be evaluated only once.
+    """
     assert scope.node is not None
     body = _statements(scope.node)
-    has_call = any(isinstance(one, Value) and "(" in one.code.lstrip("(") for one in arguments.values())
+    codes = [one.code for one in arguments.values() if isinstance(one, Value)]
+    has_call = any("(" in code.lstrip("(") or " for " in code for code in codes)
     if has_call or len(body) != 1 or not isinstance(body[0], ast.Return) or body[0].value is None:
         return None
     for parameter, argument in arguments.items():

@@ -12,7 +12,7 @@ from attrs import frozen
 from checker.frontend.lowering import support
 from checker.frontend.lowering.bindings import INVALID, Binding, Group, Invalid, Known, Path, Value
 from checker.frontend.lowering.builder import Builder
-from checker.frontend.lowering.expressions import in_order, is_static
+from checker.frontend.lowering.expressions import in_order, is_static, lower_leaves, rebuild
 from checker.frontend.lowering.graph import For, Jump, Label, names_in
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import class_of, holds_services, item, slot_of, type_arguments
@@ -147,6 +147,8 @@ def iteration_over(b: Builder, node: ast.expr, body: list[ast.stmt]) -> Iteratio
                 return _ADAPTERS[callee](b, arguments, body)
         case ast.Call(ast.Attribute(owner, "keys" | "values" | "items" as view), [], []):
             return _dict_view(b, owner, view, body)
+        case ast.Subscript(_, ast.Slice()):
+            return _slice(b, node)
     items = b.expression(node)
     if isinstance(items, Group | Invalid):
         return items
@@ -203,6 +205,18 @@ def _indexed(b: Builder, sequence: Value, *, backwards: bool = False) -> Cursor:
     else:
         index = _counter(b, "0", "1", lambda index: f"{index} < len({items.code})")
     return Cursor(index.has_next, lambda: b.settle(item(b, items, index.advance()), "item"))
+
+
+def _slice(b: Builder, node: ast.expr) -> Iteration:
+    """Iterate over a slice. Services cannot be copied into one, so for them it is taken of their indices."""
+    owner, *limits = lower_leaves(b, node)
+    if not isinstance(owner, Value) or not holds_services(owner.hint):
+        items = rebuild(b, node, [owner, *limits])
+        return items if isinstance(items, Invalid) else _indexed(b, b.value(items))
+    services = b.spill(owner, "services")
+    indices = rebuild(b, node, [Value(f"tuple(range(len({services.code})))"), *limits])
+    cursor = _indexed(b, b.value(indices))
+    return Cursor(cursor.has_next, lambda: b.settle(item(b, services, cursor.advance()), "item"))
 
 
 def _keys(b: Builder, table: Value, item_of: Callable[[Value], Binding]) -> Cursor | Unordered:

@@ -6,7 +6,7 @@ import ast
 import dataclasses
 import inspect
 from enum import Enum
-from types import FunctionType, ModuleType
+from types import FunctionType, MappingProxyType, ModuleType
 from typing import Annotated, Any, get_args, get_origin
 
 import attrs
@@ -34,6 +34,11 @@ from checker.lang.hints import field_hints_of
 from checker.lang.processes import Service
 from checker.lang.shared import Each, default_of
 from checker.lang.values import Sort
+
+MUTATORS = frozenset(
+    {*dir(list), *dir(set), *dir(dict)} - {*dir(tuple), *dir(frozenset), *dir(MappingProxyType), "fromkeys"}
+)
+"""The methods that change a list, a set or a dict."""
 
 
 def class_of(hint: Any) -> type[Any] | None:

@@ -83,6 +83,8 @@ def _verify_bindings(b: Builder, graph: Graph) -> None:
     for (slot, assumed), indices in uses.items():
         b.at = graph.operations[indices[0]].at
         reaching = _reaching(graph, slot, indices)
+        if slot in b.captured:  # a stored generator sees later assignments too
+            reaching |= {op.binding for op in graph.operations if isinstance(op, Bind) and op.slot is slot}
         bindings = {assumed, *(binding for binding in reaching if binding is not None)}
         name = "the result of this call" if slot.name == RESULT else f"`{slot.name}`"
         if INVALID in bindings or (len(bindings) == 1 and None not in reaching):

@@ -26,6 +26,7 @@ from checker.frontend.lowering.inlining import RESULT
 from checker.frontend.lowering.loops import lower_for, lower_while, static_callee
 from checker.frontend.lowering.objects import attribute, slot_of
 from checker.frontend.lowering.targets import assign_target, lower_augmented, lower_delete, match_pattern
+from checker.frontend.lowering.waits import SHARED_LOCK
 
 _UNSUPPORTED: dict[type[ast.stmt], tuple[str, str]] = {
     ast.AsyncFor: ("`async for`", "Write `while True:` around a call that returns the next item."),
@@ -42,7 +43,7 @@ def lower_block(b: Builder, statements: Sequence[ast.stmt]) -> None:
     for node, following in zip(statements, [*statements[1:], None], strict=False):
         if not b.reachable:
             return
-        with b.setting_attributes(at=b.locate(node)):
+        with b.setting_attributes(at=b.locate(node), enclosed=set()):
             match node:
                 case ast.Assign([ast.Name(name) as target], ast.ListComp() | ast.GeneratorExp() as tasks) if (
                     _is_gathered(b, name, following)
@@ -223,6 +224,8 @@ def _with(
             assign_target(b, items[0].optional_vars, value)
         _with(b, node, items[1:], body)
 
+    if isinstance(manager, Known) and isinstance(manager.value, asyncio.Lock):
+        manager = b.refuse("global", f"the lock `{manager.name}` is not part of the state", SHARED_LOCK)
     if isinstance(manager, Manager):
         b.stack[-1].line = node.lineno
         return manager.wrap(inside)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from enum import Enum
@@ -24,6 +25,7 @@ from checker.frontend.lowering.bindings import (
     Value,
 )
 from checker.frontend.lowering.builder import Builder, Region, Timeout, Way
+from checker.frontend.lowering.expressions import branch
 from checker.frontend.lowering.graph import (
     Assign,
     Bind,
@@ -44,11 +46,24 @@ from checker.frontend.lowering.lowered import Outcome, WaitKind
 from checker.frontend.lowering.objects import class_of
 from checker.lang.errors import note
 from checker.lang.hints import members, readable_hints
+from checker.lang.introspection import is_record_class
+from checker.lang.plain import field_names
 from checker.lang.processes import snapshot
 from checker.lang.values import Sort
 
 EXPIRED = "<expired>"
 """The slot that says whether a timeout has expired. It must be known at every await."""
+
+SHARED_LOCK = (
+    "Create the lock inside a process. To share it between processes, pass in a field of the state of this class:\n"
+    "class Lock(Shared):\n"
+    "    held: bool = False\n"
+    "    async def __aenter__(self):\n"
+    "        await until(lambda: not self.held)\n"
+    "        self.held = True\n"
+    "    async def __aexit__(self, *error):\n"
+    "        self.held = False"
+)
 
 
 def wait(
@@ -173,6 +188,49 @@ def choose_from(b: Builder, options: Value, *, may_be_empty: bool) -> Value:
     return Value(variable)
 
 
+# -- locks --
+
+
+def create_lock(b: Builder) -> Instance:
+    """Lower `asyncio.Lock()`."""
+    lock = Instance(*b.origin(), asyncio.Lock)
+    b.enter(lock)
+    b.assign(lock.slot("is_held"), Known(False))
+    return lock
+
+
+def call_lock(b: Builder, lock: Instance, method: str) -> Binding:
+    """Lower a method of an `asyncio.Lock`. Acquiring it always ends the step, and any waiter may be next."""
+    slot = lock.slot("is_held")
+
+    def acquire() -> Binding:
+        if b.service is not None:
+            return b.refuse(
+                "service", "a method of a service takes a lock", "Remove it: the method is atomic."
+            )
+        wait(b, "until", "lock")
+        b.emit(Guard(code=f"not {b.value(b.read(slot)).code}"))
+        b.assign(slot, Known(True))
+        return Known(True) if method == "acquire" else NONE
+
+    def release() -> Binding:
+        branch(
+            b, b.read(slot), lambda: b.assign(slot, Known(False)), lambda: b.leave(b.exception(RuntimeError))
+        )
+        return NONE
+
+    match method:
+        case "acquire" | "__aenter__":
+            return Coroutine("acquire()", acquire)
+        case "__aexit__":
+            return Coroutine("release()", release)
+        case "release":
+            return release()
+        case "locked":
+            return b.read(slot)
+    return b.refuse("asyncio", f"`Lock.{method}` is not supported in a process", "Write `async with lock:`.")
+
+
 # -- services --
 
 
@@ -222,6 +280,9 @@ def _perform(b: Builder, name: str, service: Value, body: Coroutine, result_hint
     def effect() -> None:
         with b.setting_attributes(service=service, service_start=len(b.operations)):
             results.append(b.settle(_copy(b, body.run(), result_hint), "reply"))
+        if isinstance(results[-1], Value):
+            classes = filter(is_record_class, map(class_of, members(result_hint)))
+            b.replies[results[-1].code] = [name for cls in classes if cls for name in field_names(cls)]
         b.leave(None)
 
     def reply(way: Way) -> None:
