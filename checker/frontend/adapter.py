@@ -303,7 +303,13 @@ class Adapter:
 
             return handle
 
-        return _with_methods(model, {name: isolate(name, getattr(model, name)) for name in HANDLERS})
+        def boot(me: Any) -> Any:
+            node = model.boot(me)
+            self.widen_state(node, initial=True)  # compiled code stores it, even if `start` then changes it
+            return node
+
+        handlers = {name: isolate(name, getattr(model, name)) for name in HANDLERS}
+        return _with_methods(model, {**handlers, "boot": boot})
 
     def _successor(self, function: Function, value: Any, before: Any) -> Any:
         """Freeze the state that `function` has produced from the frozen state `before`, which is None at first."""

@@ -394,10 +394,15 @@ def extends(new: Any, old: Any) -> bool:
 # -- markers in `Annotated` --
 
 
+PYTHON_CLASS = "__quorate_python_class__"
+"""The attribute in which a generated record class stores the user's class, which has the annotations."""
+
+
 def durability(cls: type[Any]) -> dict[str, bool]:
     """Map each field of a node's state to True if it is durable and False if it is volatile. Unmarked fields
     are omitted.
     """
+    cls = getattr(cls, PYTHON_CLASS, cls)
     if cls in _durable:
         return _durable[cls]
     is_durable = {

@@ -35,7 +35,7 @@ import attrs
 
 from checker.lang import source
 from checker.lang.errors import nearest
-from checker.lang.hints import memoize
+from checker.lang.hints import PYTHON_CLASS, memoize
 from checker.lang.introspection import is_named_tuple, own_annotations
 from checker.lang.shared import initial_value
 from checker.lang.type_parts import all_parts
@@ -77,21 +77,21 @@ class _RecordMeta(type):
 @cache
 def record_class(cls: type[Any]) -> type[Any]:
     """Return the frozen record class for a dataclass, NamedTuple, `Shared` class, plain class or exception."""
-    namespace: dict[str, Any] = {"__module__": cls.__module__, "__qualname__": cls.__qualname__}
+    namespace: dict[str, Any] = {
+        "__module__": cls.__module__,
+        "__qualname__": cls.__qualname__,
+        PYTHON_CLASS: cls,
+    }
     if hasattr(cls, "shown_as"):
         namespace["shown_as"] = cls.shown_as
     fields = {name: attrs.field(alias=name) for name in field_names(cls)}
     record: Any = attrs.frozen(_RecordMeta(cls.__name__, (), namespace), these=fields, cache_hash=True)
-    _python_classes[record] = cls
     return cast("type[Any]", record)
-
-
-_python_classes: dict[type[Any], type[Any]] = {}
 
 
 def python_class(cls: type[Any]) -> type[Any]:
     """Return the user's class for a generated record class, and any other class unchanged."""
-    return _python_classes.get(cls, cls)
+    return getattr(cls, PYTHON_CLASS, cls)
 
 
 copyreg.pickle(_RecordMeta, lambda cls: (cast(Any, record_class), (python_class(cls),)))
@@ -128,7 +128,9 @@ def is_mutable(kind: FiniteType) -> bool:
 def is_plain(*kinds: FiniteType) -> bool:
     """True if the Python value of any of these types differs from its frozen value."""
     return any(
-        is_mutable(part) or is_text(part) or (isinstance(part, RecordType) and part.cls in _python_classes)
+        is_mutable(part)
+        or is_text(part)
+        or (isinstance(part, RecordType) and hasattr(part.cls, PYTHON_CLASS))
         for part in all_parts(*kinds)
     )
 

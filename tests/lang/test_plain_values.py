@@ -1,5 +1,6 @@
 """Specs with plain types and mutation: what they mean, and which mistakes are refused."""
 
+import json
 import pickle
 from collections import deque
 from dataclasses import dataclass, field
@@ -9,7 +10,9 @@ from typing import Annotated, Any, Literal, NamedTuple
 import pytest
 
 from checker.api import check, prove, simulate
-from checker.frontend import probe
+from checker.diagnostics import NoteCode
+from checker.explore.storage import DiskOptions
+from checker.frontend import declarations, outside_state, probe
 from checker.frontend.declarations import declare
 from checker.lang import (
     Between,
@@ -28,11 +31,13 @@ from checker.lang import (
     always,
     at_end,
     boundary,
+    choose,
     each,
     eventually,
     evolve,
     extend,
     frozen,
+    guesses,
     initial,
     one_of,
     process,
@@ -41,12 +46,17 @@ from checker.lang import (
     step,
     taken,
     temporal,
+    until,
 )
 from checker.lang.errors import SpecError
+from checker.lang.hints import durability
 from checker.lang.introspection import copy_function
-from checker.lang.plain import python_class
+from checker.lang.plain import python_class, record_class
 from checker.library.constants import instantiate
 from checker.library.discovery import find
+from checker.report.as_json import trace_file
+from checker.traces.recorded import read_trace
+from checker.traces.replay import replay
 
 DRAFTS = Path(__file__).parent / "drafts"
 
@@ -388,6 +398,96 @@ def test_a_proof_does_not_stop_at_a_guess() -> None:
     assert violated(prove(Overflowing(70), deadlock=False)) == ["stays_low"]
 
 
+@dataclass(frozen=True)
+class Alarm:
+    reason: str
+
+
+class Timeline(Shared):
+    tick: Annotated[int, Between(0, 99)] = 0
+    event: Any = None
+
+
+@frozen
+class Late(Model[Timeline]):
+    """Stores a new class and a new string where no probe looks: at ticks 50 and 95."""
+
+    @action
+    def time(self, s, reason: Any = one_of(lambda self, s: ["first" if s.tick < 95 else "second"])):
+        if s.tick < 99:
+            s.tick += 1
+            s.event = Alarm(reason) if s.tick > 50 else None
+
+
+@pytest.fixture
+def forget_guesses(monkeypatch: pytest.MonkeyPatch) -> Any:
+    """Start without guesses, and return a function that drops them again, as a new process would."""
+    monkeypatch.setattr(guesses, "_tables", {})
+    return guesses._tables.clear
+
+
+def test_saved_guesses_give_the_same_types(forget_guesses: Any) -> None:
+    assert run(Late()).states.distinct == 100
+    wide = declare(Late())
+    saved = json.loads(json.dumps(wide.adapter.table.to_json()))
+    forget_guesses()
+    with pytest.raises(guesses.Outgrown):
+        declare(Late()).adapter.restore(saved)
+    restored = declare(Late())
+    assert (restored.state, restored.actions[0].parameters[0].type) == (
+        wide.state,
+        wide.actions[0].parameters[0].type,
+    )
+
+
+@pytest.mark.full
+def test_a_search_on_disk_resumes_after_a_widening(forget_guesses: Any, tmp_path: Path) -> None:
+    def search(limit: int | None, *, resume: bool) -> tuple[int | None, bool]:
+        forget_guesses()
+        disk = DiskOptions(tmp_path / "states", resume=resume, parts=2)
+        result = run(Late(), engine="native", workers=1, max_states=limit, disk=disk)
+        is_restarted = any(note.code is NoteCode.SEARCH_RESTARTED for note in result.notes)
+        return result.states.distinct if result.holds else None, is_restarted
+
+    assert search(60, resume=False) == (None, False)
+    assert search(70, resume=True) == (None, False)
+    assert search(None, resume=True) == (100, True)
+
+
+@frozen
+class Alarmed(Late):
+    @always
+    def has_one_reason(self, s):
+        return s.event != Alarm("second")
+
+
+@pytest.mark.slow
+def test_a_saved_trace_replays_under_new_guesses(forget_guesses: Any) -> None:
+    (prop,) = simulate(Alarmed(), behaviours=1, depth=100, deadlock=False, engine="python").violated
+    recorded = read_trace(json.loads(trace_file("alarmed", (), prop.name, prop.trace)))
+    forget_guesses()
+    result = replay(declare(Alarmed()), recorded)
+    assert (result.divergence, result.followed) == (None, 96)
+
+
+def test_a_probe_reads_the_class_once(forget_guesses: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    calls = []
+    for module, name in ((declarations, "marked_methods"), (outside_state.OutsideFinder, "__init__")):
+        original = getattr(module, name)
+        monkeypatch.setattr(module, name, lambda *given, call=original: calls.append(call) or call(*given))
+    declare(Everything())
+    assert len(calls) == 3  # the first is the search for processes
+
+
+def test_a_state_out_of_bounds_is_no_news_the_second_time() -> None:
+    declaration = declare(Late())
+    state = declaration.initial[0].function(declaration.model)
+    declaration.widen(state)
+    version = declaration.adapter.table.version
+    declaration.widen(state)
+    assert declaration.adapter.table.version == version
+
+
 class Names(Shared):
     name: str = "0"
 
@@ -412,6 +512,9 @@ def test_strings_have_a_cap_too() -> None:
 class Job:
     done: bool = False
 
+    async def finish(self) -> None:
+        self.done = True
+
 
 class Work(Shared):
     table: dict[str, int] = {"a": 1, "b": 2}  # noqa: RUF012
@@ -419,6 +522,8 @@ class Work(Shared):
     jobs: list[Job] = [Job()]  # noqa: RUF012
     entry: Entry = Entry(0)
     pair: Pair = Pair("a", 0)
+    three: dict[int, int] = {0: 0, 1: 1, 2: 0}  # noqa: RUF012
+    digits: set[int] = {0, 1, 2}  # noqa: RUF012
     last: str = ""
     digit: Annotated[int, Between(0, 1)] = 0
     anything: Any = None
@@ -432,6 +537,31 @@ def by_dict_order(self, s):
 
 def by_set_order(self, s):
     s.last = (s.names - {"c"}).pop()
+
+
+def by_middle_key(self, s):
+    s.digit = list(s.three)[1] % 2
+
+
+def by_middle_member(self, s):
+    s.digit = list(s.digits)[1] % 2
+
+
+def by_last_value(self, s):
+    for value in s.three.values():
+        s.digit = value
+
+
+def drops_coroutine(self, s):
+    s.jobs[0].finish()
+
+
+def compares_coroutine(self, s):
+    return s.jobs[0].finish() is not None
+
+
+def returns_coroutine(self, s):
+    return s.jobs[0].finish()
 
 
 def forgets_return(self, s):
@@ -478,6 +608,12 @@ def pops(self, s):
     [
         (action, by_dict_order, "action/order-dependent", "for key in s.table:"),
         (action, by_set_order, "action/order-dependent", "s.last = (s.names"),
+        (action, by_middle_key, "action/order-dependent", "s.digit = list(s.three)"),
+        (action, by_middle_member, "action/order-dependent", "s.digit = list(s.digits)"),
+        (action, by_last_value, "action/order-dependent", "for value in"),
+        (action, drops_coroutine, "process/not-awaited", "s.jobs[0].finish()"),
+        (sometimes, compares_coroutine, "process/not-awaited", "return s.jobs[0].finish()"),
+        (sometimes, returns_coroutine, "process/not-awaited", "return s.jobs[0].finish()"),
         (action, forgets_return, "action/discarded-changes", "def forgets_return"),
         (action, changes_argument, "action/changes-argument", "def changes_argument"),
         (action, changes_constant, "action/changes-argument", "self.menu.append"),
@@ -503,6 +639,37 @@ def test_a_misuse_is_refused_at_its_line(mark: Any, function: Any, code: str, li
 
     found, text = refusal(Faulty())
     assert (found, text[: len(line)]) == (code, line)
+
+
+@pytest.mark.parametrize(
+    ("value", "text"),
+    [({"paid": False, "amount": 3}, "class Row(NamedTuple)"), ({"pop": pops}, "HANDLERS[key](...)")],
+)
+def test_a_mixed_row_or_a_handler_table_gets_text_to_paste(value: Any, text: str) -> None:
+    @frozen
+    class Storing(Model[Work]):
+        @action
+        def store(self, s):
+            s.anything = dict(value)
+
+    with pytest.raises(SpecError) as raised:
+        run(Storing())
+    assert text in raised.value.problem.instead
+
+
+def test_a_frozen_spec_cannot_choose_or_wait() -> None:
+    @frozen
+    class Impatient(Counting):
+        def count(self, s: Count) -> Count:
+            step()
+            until(lambda: s.number > 0)
+            return Count(choose([1, 2]))
+
+    with pytest.raises(SpecError) as raised:
+        run(Impatient())
+    lines = Path(__file__).read_text().splitlines()
+    found = [(p.code, lines[p.at.line - 1][p.at.column - 1 : p.at.end - 1]) for p in raised.value.problems]
+    assert found == [("model/no-process", name) for name in ("step", "until", "choose")]
 
 
 def test_symmetry_analyses_the_function_as_written() -> None:
@@ -550,6 +717,24 @@ class Replacing(Model[System]):
     @action
     def reset(self, s: System) -> None:
         s.store = Store()
+
+
+@frozen
+class NotAwaiting(Replacing):
+    def reset(self, s: System) -> None:
+        s.store.add()
+
+
+@frozen
+class NotWaiting(Replacing):
+    def reset(self, s: System) -> None:
+        until(lambda: s.backup)
+
+
+@pytest.mark.slow
+def test_an_action_cannot_call_a_service_or_wait() -> None:
+    assert refusal(NotAwaiting()) == ("process/not-awaited", "s.store.add()")
+    assert refusal(NotWaiting()) == ("process/not-awaited", "until(lambda: s.backup)")
 
 
 def test_processes_may_not_share_or_lose_an_object() -> None:
@@ -602,6 +787,10 @@ class Talking(Talker, Cluster[Node, Peer, Gossip, None, None, None, int]):
     @sometimes
     def four_words(self, w) -> bool:
         return w.history == 4
+
+
+def test_the_frozen_form_of_a_node_has_the_same_durable_fields() -> None:
+    assert durability(record_class(Peer)) == {"heard": True, "count": False}
 
 
 @pytest.mark.slow
