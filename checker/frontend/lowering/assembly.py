@@ -175,7 +175,7 @@ class _Assembly:
             parameters = parameters[takes_state:]
             listed = "".join(f", {self._parameter(parameter, hints)}" for parameter in parameters)
             call = f"super().{name}({', '.join(['s'] * takes_state + [parameter.name for parameter in parameters])})"
-            if takes_state and not _returns_value(function):
+            if takes_state and not source.returns_value(function):
                 header, code = f"{name}(self, s: {state}{listed}) -> None", f"{call}\n{assignments}"
             else:
                 header = f"{name}(self{f', s: {state}' * takes_state}{listed}) -> {state} | None"
@@ -305,12 +305,6 @@ class _Assembly:
             notes=tuple(dict.fromkeys(note for writer in self.writers for note in writer.builder.notes)),
             constants=self.globals.constants,
         )
-
-
-def _returns_value(function: Callable[..., Any]) -> bool:
-    found = source.function_node(function)
-    returns = [node for node in ast.walk(found[1]) if isinstance(node, ast.Return)] if found else []
-    return any(node.value is not None and ast.unparse(node.value) != "None" for node in returns)
 
 
 def _tidy(line: str) -> str:

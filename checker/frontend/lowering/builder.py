@@ -451,7 +451,7 @@ class Builder(ABC):
             case ast.Name(name):
                 return isinstance(self.globals.namespace.get(name), list | set | dict)
             case ast.Attribute(ast.Name("self"), name):
-                hint = field_hints(self.setting.model).get(name)
+                hint: Any = field_hints(self.setting.model).get(name)
                 hint = hint.__origin__ if get_origin(hint) is Annotated else hint
                 return (get_origin(hint) or hint) not in (int, float, str, tuple, frozenset)
         return isinstance(node, ast.Attribute)
