@@ -82,7 +82,7 @@ class Unread(Pairs):
 
     @lemma
     def printed_is_short(self, s: State) -> bool:
-        return len(f"{s.n}") == 1
+        return len(bin(s.n)) < 8
 
 
 LEMMAS = ["n_is_even", "n_stays_small", "n_is_below_ten"]

@@ -96,7 +96,7 @@ def test_words_without_letters_leave_nothing_out(quorate: Any) -> None:
         (["paxso"], "Did you mean `quorate list paxos`?"),
         (["raft", "sketh"], "Did you mean `quorate list raft sketch`?"),
         (["raft", "qqqq"], "Leave out `qqqq`."),
-        (["qqqq"], "Try a family (availability, consensus,"),
+        (["qqqq"], "Try a family (availability, backend,"),
         (["locks", "raft"], "together they match none."),
     ],
 )
