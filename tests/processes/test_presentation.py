@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 from click.testing import CliRunner
-from hypothesis import given, settings
+from hypothesis import Phase, given, settings
 
 from checker.api import check, prove
 from checker.browser.explorer import Explorer
@@ -256,7 +256,7 @@ def test_a_state_machine_finds_a_violation_beyond_its_first_guesses(cls: Any, na
     narrow()
     case = state_machine(cls()).TestCase
     case.settings = settings(
-        derandomize=True, database=None, deadline=None, phases=["generate"], stateful_step_count=60
+        derandomize=True, database=None, deadline=None, phases=[Phase.generate], stateful_step_count=60
     )
     with pytest.raises(AssertionError, match=name):
         case().runTest()
