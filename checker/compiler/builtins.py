@@ -190,11 +190,11 @@ def _extreme(which: Any) -> Handler:
             else None
         )
         numbers = (
-            [iteration.item] if default is None or not _is_number(default) else [iteration.item, default]
+            [iteration.item] if default is None or not is_ordered(default.type) else [iteration.item, default]
         )
         type_ = _ordered_type(ctx, numbers, node)
         item = build.coerce(iteration.item, type_)
-        if default is None or _is_number(default):
+        if default is None or is_ordered(default.type):
             fallback = None if default is None else build.coerce(default, type_)
             return Aggregate(which, iteration.qualifiers, item, fallback, type=type_, at=at)
         return ctx.share(
@@ -212,10 +212,6 @@ def _extreme_or_default(ctx: Context, which: Any, numbers: Expr, default: Expr, 
     extreme = Aggregate(which, iteration.qualifiers, iteration.item, type=iteration.item.type, at=at)
     non_empty = Less(build.number(0), Length(numbers, type=INT, at=at), True, type=BOOL, at=at)
     return build.conditional(non_empty, extreme, default, at)
-
-
-def _is_number(value: Expr) -> bool:
-    return is_ordered(value.type)
 
 
 def _ordered_type(ctx: Context, values: list[Expr], node: ast.Call) -> FiniteType:

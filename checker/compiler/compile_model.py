@@ -214,7 +214,7 @@ class ModelCompiler:
             domain = Field(Local(state, type=self.state), parameter.field, type=field_type)
         elif parameter.function is not None:
             values = [bindings[state or ""] if name == "" else bindings[name] for name in parameter.arguments]
-            domain = self._domain(ctx, as_written(parameter.function), values)
+            domain = call_values(ctx, Callee(self._source(parameter.function)), [SELF, *values])
         expected = type_.item if parameter.subsets and isinstance(type_, SetType) else type_
         if domain is not None and self.unit.guessed:
             members = domain_of(ctx, domain, Scope({}), ctx.source.node)
@@ -230,16 +230,6 @@ class ModelCompiler:
                 item_type, expected, locations.at_parameter(ctx.source.function, parameter.name)
             )
         return Choice(parameter.name, type_, domain, parameter.subsets)
-
-    def _domain(self, ctx: Context, function: Callable[..., Any], values: list[Binding]) -> Expr:
-        """Compile the domain of an action parameter: a call of the method that lists its possible values.
-
-        The method receives the state and the earlier parameters.
-        """
-        mro = type(self.declaration.model).__mro__
-        owner = next((owner for owner in mro if function in vars(owner).values()), None)
-        source = self.unit.source(function, owner, locations.at_function(function))
-        return call_values(ctx, Callee(source), [SELF, *values])
 
     def _predicate(self, declared: Property, kind: Any) -> Predicate:
         ctx, names = self.begin_method(declared.function, BOOL)

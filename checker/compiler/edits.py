@@ -26,7 +26,7 @@ from checker.compiler.ir.nodes import (
 from checker.compiler.ir.typing import options
 from checker.compiler.reads import read_reference, read_step
 from checker.compiler.scope import Binding, Scope
-from checker.compiler.sharing import reference_to, sources_of
+from checker.compiler.sharing import inner_classes, reference_to, sources_of
 from checker.lang.types import FiniteType, MapType, NoneType, RecordType, SeqType, TupleType, UnionType
 
 Change = Callable[[Expr, bool], Expr]
@@ -307,9 +307,10 @@ class Edit:
         """Record that the items of a held collection have been added to the collection at a place."""
         reference = self.binding(name)
         assert isinstance(reference, Ref)
-        if reference.place.cell in self.scope.heap.stale:
-            raise aliasing_error("this may store an object inside itself", self.at)
-        self._set_heap(self.scope.heap.share(place.at(ANY), reference.place.at(ANY), exact=True))
+        if inner_classes(
+            self.read(reference).type
+        ):  # the read is refused if the change has reached the items
+            self._set_heap(self.scope.heap.share(place.at(ANY), reference.place.at(ANY), exact=True))
 
     def seal(self, place: Place) -> None:
         """Record that the set at a place is really a frozenset."""

@@ -10,7 +10,7 @@ is given a name. Its parameters are then references into the caller's cells, so 
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
 from attrs import evolve, frozen
@@ -31,7 +31,7 @@ from checker.compiler.errors import (
     unknown_field,
 )
 from checker.compiler.flavours import changeable_classes
-from checker.compiler.heap import ANY, CONSTANT, DRAFT, Heap, Ref
+from checker.compiler.heap import ANY, CONSTANT, DRAFT, Ref
 from checker.compiler.heap import Place as Position
 from checker.compiler.heap import Source as Origin
 from checker.compiler.ir.nodes import INT, As, Call, Expr, Local
@@ -348,13 +348,18 @@ def _compile_function(
 
 def entry_scope(arguments: Mapping[str, Binding], draft: str | None = None) -> Scope:
     """Return the scope at the start of a function. It may change only the argument that is named by `draft`."""
-    scope = Scope(arguments)
-    for name, value in arguments.items():
+    scope = _with_cells(Scope(arguments), arguments, draft)
+    return scope if draft is None else scope.bind(ORIGINAL, arguments[draft])
+
+
+def _with_cells(scope: Scope, parameters: Iterable[str], draft: str | None = None) -> Scope:
+    """Put each mutable argument into a cell, and mark all cells but the draft as borrowed."""
+    for name in parameters:
+        value = scope.names[name]
         if isinstance(value, Expr) and changeable_classes(value.type):
             cell = DRAFT if name == draft else scope.unused_cell(name)
             scope = scope.bind(cell, value).bind(name, Ref(Position(cell)))
-    scope = evolve(scope, heap=Heap(borrowed=scope.cells() - {DRAFT}))
-    return scope if draft is None else scope.bind(ORIGINAL, arguments[draft])
+    return evolve(scope, heap=evolve(scope.heap, borrowed=scope.cells() - {draft and DRAFT}))
 
 
 def compile_function_body(ctx: Context, scope: Scope, at: Location | None) -> Expr:
@@ -550,13 +555,8 @@ def call_closure(ctx: Context, closure: Closure, node: ast.Call, scope: Scope) -
 
 
 def _nested_body(ctx: Context, definition: ast.FunctionDef, scope: Scope, parameters: list[str]) -> Expr:
-    for name in parameters:
-        value = scope.names[name]
-        if isinstance(value, Expr) and changeable_classes(value.type):
-            cell = scope.unused_cell(name)
-            scope = scope.bind(cell, value).bind(name, Ref(Position(cell)))
     others = [name for name, bound in scope.names.items() if isinstance(bound, Closure)]
-    scope = evolve(scope.without(others), heap=evolve(scope.heap, borrowed=scope.cells()), enclosing={})
+    scope = evolve(_with_cells(scope, parameters).without(others), enclosing={})
     if used := used_names(definition.body) & set(others):
         raise _nested_recursion_error(
             f"this nested function calls the nested function `{min(used)}`", ctx.at(definition)

@@ -518,8 +518,7 @@ def _compile_loop(
 def _in_any_order(ctx: Context, fold: Fold, node: ast.stmt) -> Expr:
     """Make a loop over a set or dict stuck if its result depends on the order.
 
-    Like the reference engine, this compares the results forwards and backwards. A rotated order is tried too,
-    because CPython iterates over a local set in the order of its hashes.
+    It compares the same orders as the reference engine: the canonical one and `checker.lang.thawed.OTHER_ORDERS`.
     """
     assert isinstance(fold.type, TupleType)
     types = fold.type.items
@@ -536,13 +535,16 @@ def _in_any_order(ctx: Context, fold: Fold, node: ast.stmt) -> Expr:
         return Comprehension((For(item.name, value),), item, type=BagType(item.type, None, None))
 
     def compare(items: Expr) -> Expr:
-        text = "[xs[i if k == 0 else -1 - i if k == 1 else i - 1] for i in range(len(xs))]"
+        text = (
+            "[xs[i if k == 0 else -1 - i if k == 1 else i + 1 - len(xs) if k == 2 else i - 1] "
+            "for i in range(len(xs))]"
+        )
         once = evolve(fold, domain=ctx.template(text, node, xs=items, k=order))
         same = (Equal(canonical(old, n), canonical(new, n), type=BOOL) for n in range(len(types)))
         agrees = build.disjunction([build.equal(order, build.number(0)), build.conjunction(same)])
         stuck = ctx.stuck("the result of the loop depends on the order of a set or dict", node)
         step = build.let(new.name, once, build.conditional(agrees, build.make_tuple([new]), stuck))
-        orders = ctx.template("range(min(len(xs), 3))", node, xs=items)
+        orders = ctx.template("range(4 if len(xs) > 2 else min(len(xs), 2))", node, xs=items)
         first = evolve(build.make_tuple(list(fold.initial)), type=fold.type)
         return Item(
             Fold((old.name,), (first,), order.name, orders, None, step, type=step.type), 0, type=fold.type

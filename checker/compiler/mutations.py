@@ -34,7 +34,7 @@ from checker.compiler.ordering import build_sorted
 from checker.compiler.reads import build_field_access, read_step
 from checker.compiler.scope import Scope
 from checker.compiler.sequences import check_arguments
-from checker.compiler.sharing import inner_classes, mentions
+from checker.compiler.sharing import mentions
 from checker.lang.errors import SpecError
 from checker.lang.plain import is_mutable
 from checker.lang.types import FiniteType, MapType, NoneType, RecordType, SeqType, SetType
@@ -247,12 +247,7 @@ def _replace_slice(m: Mutation, bounds: ast.Slice, node: ast.expr) -> None:
     name = m.hold_items(node)
     m.rearrange()
     m.rewrite("xs[:i] + ys + xs[len(xs[:i]) + len(xs[i:j]) :]", i=low, j=high, ys=m.edit.value(name))
-    _adopt_items(m, name)
-
-
-def _adopt_items(m: Mutation, name: str) -> None:
-    if inner_classes(m.edit.value(name).type):
-        m.edit.adopt_items(name, m.place)
+    m.edit.adopt_items(name, m.place)
 
 
 # -- lists ----------------------------------------------------------------------------------------
@@ -285,7 +280,7 @@ def _extend(m: Mutation, node: ast.Call) -> None:
 
     m.edit.forget_indices(m.place)
     m.edit.change(m.place, change)
-    _adopt_items(m, name)
+    m.edit.adopt_items(name, m.place)
 
 
 def _insert(m: Mutation, node: ast.Call) -> None:
@@ -415,7 +410,7 @@ def _update(m: Mutation, node: ast.Call) -> None:
         return m.edit.in_loop_order(m.place, dicts.merge(m.ctx, old, other, node))
 
     m.edit.change(m.place, change)
-    _adopt_items(m, name)
+    m.edit.adopt_items(name, m.place)
 
 
 MUTATORS: dict[tuple[type[Any] | None, str], tuple[Mutator, int, int]] = {

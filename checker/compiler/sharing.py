@@ -7,6 +7,7 @@ from `Context.compiled`. An expression that it does not know may share with ever
 from __future__ import annotations
 
 import ast
+import copy
 from collections.abc import Iterator
 
 from checker.compiler.context import Context
@@ -16,8 +17,9 @@ from checker.compiler.heap import ANY, CONSTANT, SEALED, Place, Ref, Source, Ste
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.typing import options
 from checker.compiler.scope import Closure, Keywords, Scope
+from checker.lang.processes import snapshot
 from checker.lang.type_parts import direct_parts
-from checker.lang.types import NOTHING, FiniteType, NoneType, RecordType
+from checker.lang.types import FiniteType, NoneType, RecordType
 
 _COPIES = (list, tuple, dict, sorted, reversed)
 """The built-ins whose result is a new collection with the items of the argument."""
@@ -155,8 +157,14 @@ def _comprehension(
     names = [part.id for part in targets if isinstance(part, ast.Name)]
     if not sources_of(ctx, element, scope.without(names)):
         return []
-    if len(node.generators) == 1 and isinstance(element, ast.Name) and element.id in names:
-        return copied_items(ctx, node.generators[0].iter, scope)  # a filter repeats no item
+    items = copied_items(ctx, node.generators[0].iter, scope)
+    match element if len(node.generators) == 1 else None:
+        case ast.Name(id=name) if name in names:
+            return items  # a filter repeats no item
+        case ast.Call(func=function, args=[ast.Name(id=name)]) if name in names:
+            is_copy = ctx.source.static(function, scope.names) in (copy.deepcopy, snapshot)
+            if is_copy and not _may_repeat(items, scope) and SEALED not in scope.heap.partners(items):
+                return []
     return _by_mentions(ctx, node, scope)
 
 
@@ -230,9 +238,11 @@ def _find(place: Place, type_: FiniteType, classes: frozenset[object]) -> Iterat
 def may_hold_twice(ctx: Context, node: ast.expr, scope: Scope) -> bool:
     """True if the value of an expression may contain one object in two places."""
     value = ctx.compiled.get(node)
-    if not inner_classes(NOTHING if value is None else value.type):
-        return False
-    sources = sources_of(ctx, node, scope)
+    has_parts = value is not None and bool(inner_classes(value.type))
+    return has_parts and _may_repeat(sources_of(ctx, node, scope), scope)
+
+
+def _may_repeat(sources: list[Source], scope: Scope) -> bool:
     partners = scope.heap.partners(sources)
     is_constant = any(source.place == Place(CONSTANT) for source in sources)
     return "" in partners or is_constant or len(partners & scope.heap.borrowed) > 1  # arguments may overlap

@@ -98,6 +98,7 @@ EXACT = [
     "i = 0\ns.d[(i := 2)] = i + 5",
     "i, e = 0, {0: 1, 2: 5}\ne[i] += (i := 2)\ns.d = e",
     "s.m = Slotted(s.n).v",
+    "e = {k: copy.deepcopy(n) for k, n in s.nodes.items()}\ne[1].log.clear()\ns.m = len(e[1].log)",
 ]
 
 NOT_EXACT = {
@@ -119,6 +120,8 @@ NOT_EXACT = {
     "s.n = max(s.st, key=lambda x: 0)": "raises",
     "while s.n < 40:\n    s.n += 1": "stuck",
     "s.n = depth([0] * 12)": "stuck",
+    "s.st.add(3)\nfor k in s.st:\n    s.m = 7 + (k == 2)\n    break": "raises",
+    "s.st.add(3)\nfor k in s.st:\n    s.m = 7 + (k == 2)": "raises",
     "s.queue[-3].v = 7": "raises",
     "s.queue[s.n - 4].log.append(1)": "raises",
     "s.m = max([(1, s.a), (1, s.b), (2, s.a)])[0]": "raises",
@@ -136,6 +139,7 @@ NOT_EXACT = {
     "s.ys.extend(s.ys[-1] + 1 for _ in range(2))": "aliasing",
     "def f(x):\n    return x * len(s.xs)\ns.xs.sort(key=f)": "aliasing",
     # others
+    "l = [copy.deepcopy(r) for r in [[s.xs] * 2]]\nl[0][0].clear()\ns.m = len(l[0][1])": "aliasing",
     "s.m = bump_copy(s.a, s.a)": "aliasing",
     "s.st = frozenset({1})\nz = s.st | {2}\nw = z\nz |= {3}\ns.m = len(w)": "mutable",
     "s.d[s.a.v] += s.a.next_v": "mutable",

@@ -1,0 +1,123 @@
+"""Lowered processes compile to C that agrees with CPython, unless a step could share or replace an object."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from attrs import evolve
+
+from checker.compiler.compile_model import compile_model
+from checker.frontend.declarations import declare
+from checker.lang.errors import SpecError
+from tests.native.emit.test_graphs import differences
+from tests.native.emit.test_programs import FLAGS
+from tests.processes.comparisons import load, state_graph
+from tests.processes.programs import generate
+
+STATES = 40
+SLOW_SEEDS = (2, 4)
+
+
+@pytest.mark.parametrize(
+    "seed",
+    [pytest.param(n, marks=pytest.mark.slow if n in SLOW_SEEDS else pytest.mark.full) for n in range(15)],
+)
+def test_generated_processes_mean_the_same_in_c(seed: int, tmp_path: Path) -> None:
+    graph = state_graph(load(generate(seed), tmp_path).Program(), limit=STATES)  # widens the guessed types
+    wrong, left_to_cpython = differences(graph.declaration, tmp_path, STATES, *FLAGS, anywhere=False)
+    assert wrong == []
+    assert left_to_cpython <= STATES // 4  # a parameter's guessed type may have no value yet
+
+
+SHARING = [
+    "s.b = s.a",
+    "s.a = s.b = []",
+    "s.a = s.b = TABLE",
+    "s.rows.append(s.a)",
+    "s.rows = [[0]] * 2",
+    "s.rows = [s.a for _ in range(1)]",
+    "s.rows += s.rows",
+    "s.a = max(s.rows, key=len)",
+    "s.a = first(s.rows)",
+    "put(s.rows, s.b)",
+    "row = []\nfor _ in range(2):\n    s.rows.append(row)",
+    "s.a = s.b if s.n else []",
+]
+
+REPLACING = [
+    "s.db = Store()",
+    "s.db = copy.deepcopy(s.db)",
+    "s.copies[0] = Store()",
+    "s.copies = {0: Store()}",
+    "s.copies.update({0: Store()})",
+    "s.copies.clear()",
+    "s.copies.pop(0)",
+    "s.db, s.copies[0] = s.copies[0], s.db",
+    "reset(s)",
+    "return copy.deepcopy(s)",
+]
+
+ALLOWED = [
+    "s.a, s.b = s.b, s.a",
+    "s.a = list(s.b)",
+    "s.rows.append(s.a)\ns.a = []",
+    "s.a = s.rows.pop()",
+    "s.db.value = 1",
+]
+
+SPEC = """
+import copy
+
+TABLE = [0]
+
+class Store(Service):
+    value: int = 0
+
+    async def get(self):
+        return self.value
+
+class State(Shared):
+    db: Store
+    copies: dict[int, Store] = {0: Store()}
+    n: int = 0
+    a: list[int] = [0]
+    b: list[int] = [1]
+    rows: list[list[int]] = [[0]]
+
+def first(rows):
+    return rows[0]
+
+def put(rows, row):
+    rows.append(row)
+
+def reset(s):
+    s.db = Store()
+
+@frozen
+class Steps(Model[State]):
+    @process
+    async def reader(self, s):
+        db, other = s.db, s.copies[0]
+        await step()
+        s.n = await db.get() + await other.get()
+"""
+
+
+@pytest.mark.slow
+def test_steps_that_share_an_object_or_replace_a_service_are_refused(tmp_path: Path) -> None:
+    """CPython reports these as errors, so compiled code must not take them."""
+    bodies = [*SHARING, *REPLACING, *ALLOWED]
+    actions = (
+        f"    @action\n    def step_{n}(self, s):\n" + "".join(f"        {line}\n" for line in lines)
+        for n, lines in enumerate(["if s.n < 1:", "    return None", *body.split("\n")] for body in bodies)
+    )
+    declaration = declare(load(SPEC + "".join(actions), tmp_path).Steps())
+    by_name = {action.name: action for action in declaration.actions}
+    refused = {}
+    for n, body in enumerate(bodies):
+        try:
+            compile_model(evolve(declaration, initial=(), actions=(by_name[f"step_{n}"],), properties=()))
+        except SpecError as refusal:
+            refused[body] = refusal.problem.code
+    assert refused == dict.fromkeys([*SHARING, *REPLACING], "subset/aliasing")
