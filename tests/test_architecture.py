@@ -16,7 +16,7 @@ ROOT = Path(__file__).resolve().parent.parent
 ALLOWED = {
     "checker.lang": {"annotationlib", "attrs", "typing_extensions"},
     "checker.frontend": {"checker.lang", "attrs"},
-    "checker.display": {"checker.lang", "attrs"},
+    "checker.display": {"checker.frontend", "checker.lang", "attrs"},
     "checker.diagnostics": {"checker.lang"},
     "specs": {"checker.lang"},
     "impl": {"specs", "checker.files", "checker.installation", "checker.lang", "attrs", "cattrs", "cryptography", "httptools", "httpx", "immutables", "msgpack",

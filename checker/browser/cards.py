@@ -13,8 +13,8 @@ import attrs
 
 from checker.browser.drawing import draw_value
 from checker.display.drawing import draw_lane_state
+from checker.display.process_view import Instance, ProcessView
 from checker.display.show import entries_of, show
-from checker.frontend.process_view import Instance, ProcessView
 from checker.lang.cluster import Cluster
 from checker.lang.hints import durability
 from checker.lang.model import Model

@@ -11,10 +11,10 @@ from checker.changes.one_sided_steps import list_changes
 from checker.changes.same_property import method_name, properties_of
 from checker.changes.written import as_written, role_in
 from checker.checking.drawn_trace import trace_of
+from checker.display.process_view import ProcessView
 from checker.explore.exploration import Move
 from checker.explore.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
 from checker.frontend.declarations import Declaration
-from checker.frontend.process_view import ProcessView
 from checker.lang.errors import SpecError
 from checker.result.difference import OneSided
 

@@ -8,10 +8,10 @@ from typing import Any
 from attrs import evolve
 
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
+from checker.display.process_view import ProcessView
 from checker.explore.exploration import Exploration
 from checker.explore.stuttering import hidden_deadlocks
 from checker.frontend.declarations import Declaration, declare
-from checker.frontend.process_view import ProcessView
 from checker.lang.model import Model
 from checker.library.discovery import is_broken
 from checker.lint import lint

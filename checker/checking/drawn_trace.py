@@ -13,12 +13,12 @@ from attrs import evolve
 
 from checker.checking.message_origins import MessageTracker
 from checker.display.drawing import draw_event, draw_lane_state
+from checker.display.process_view import ProcessView
 from checker.display.show import show
 from checker.explore.exploration import Move
 from checker.explore.reference.faults import describe_exception
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration
-from checker.frontend.process_view import ProcessView
 from checker.lang.model import Label, Model
 from checker.result.trace import Event, LaneState, Step, Trace
 

@@ -9,13 +9,13 @@ from typing import Any
 import attrs
 from attrs import evolve
 
+from checker.display.process_view import FAULTS, ProcessView, details_of, format_locals, format_place
 from checker.display.show import call, show
 from checker.explore.exploration import Move
 from checker.explore.twin.records import ReplayedCall, ReplayedStep
 from checker.explore.twin.replay import replay_trace
 from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.lowered import Await, Outcome, ProcessStep
-from checker.frontend.process_view import FAULTS, ProcessView, details_of, format_locals, format_place
 from checker.lang.plain import python_class
 from checker.lang.processes import Service
 from checker.lang.values import Map

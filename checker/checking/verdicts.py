@@ -20,11 +20,11 @@ from checker.checking.decisive import decisive_step
 from checker.checking.drawn_trace import format_label as format_label
 from checker.checking.drawn_trace import trace_of as trace_of
 from checker.diagnostics import Diagnostic, NoteCode
+from checker.display.process_view import ProcessView
 from checker.explore.behaviour import gc_paused
 from checker.explore.exploration import BoundReached, Exploration, TemporalOutcome, Violation
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, Property, Temporal
-from checker.frontend.process_view import ProcessView
 from checker.lang.errors import counted
 from checker.result.places import locate, places_of
 from checker.result.result import (

@@ -66,8 +66,8 @@ def draw(declaration: Declaration, file: str) -> None:
     from attrs import evolve
 
     from checker.cli.report_files import write_file
+    from checker.display.process_view import ProcessView
     from checker.frontend.declarations import redeclare
-    from checker.frontend.process_view import ProcessView
     from checker.lang.guesses import restart_if_outgrown
     from checker.report.state_graph import render
     from checker.surveys.state_graph import MAX_STATES, state_graph
@@ -87,9 +87,9 @@ def draw(declaration: Declaration, file: str) -> None:
 
 def build_sections(declaration: Declaration) -> list[Section]:
     """Group a model's declarations into sections, omitting empty ones."""
+    from checker.display.process_view import ProcessView
     from checker.display.show import show
     from checker.frontend.declarations import describe
-    from checker.frontend.process_view import ProcessView
     from checker.report.text import Section
 
     view = ProcessView(declaration)

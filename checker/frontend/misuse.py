@@ -7,10 +7,12 @@ import re
 from collections.abc import Callable
 from typing import Any
 
+from checker.frontend.lowering.lowered import GUARD
 from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.freezing import HeldTwice, Misfit, UnknownField
+from checker.lang.introspection import own_annotations
 from checker.lang.plain import python_class
 from checker.lang.types import RecordType
 
@@ -27,6 +29,11 @@ def _error(code: str, what: str, why: str, instead: str, at: Location | None, st
     return error
 
 
+def _describe(function: Function) -> str:
+    """Name a function in a message. The step of a process has no name that the user knows."""
+    return "this step" if hasattr(function, GUARD) else f"`{function.__name__}`"
+
+
 def _at_attribute(function: Function, names: list[str]) -> Location | None:
     """Return where a function mentions the first of these attributes that it does, preferring an assignment."""
     definition = source.function_node(function)
@@ -41,15 +48,17 @@ def _at_attribute(function: Function, names: list[str]) -> Location | None:
 
 def misfit(function: Function, kind: RecordType, error: Misfit, state: Any) -> MisuseError:
     """Return the error for a state, produced by `function`, that has no frozen form."""
-    fault, name = error.fault, f"`{function.__name__}`"
+    fault, name = error.fault, _describe(function)
     path, held = fault.path.lstrip("."), type(fault.value).__name__
     fields = re.findall(r"\.(\w+)", fault.path)
     declared = source.at_field(python_class(kind.cls), fields[0]) if fields else None
     at = _at_attribute(function, fields[::-1]) or declared or source.at_class(kind.cls)
     if isinstance(error, HeldTwice):
+        is_local = hasattr(function, GUARD) and fields[0] in own_annotations(python_class(kind.cls))
+        place = "that a process keeps across an await" if is_local else f"in `{path}`"
         return _error(
             "state/shared-object",
-            f"after {name}, the {held} in `{path}` is also in another variable",
+            f"after {name}, a {held} {place} is also in another variable",
             "The real processes would keep sharing it, but each variable of a stored state has its own copy.",
             "Store a copy, such as list(x), dict(x) or copy.deepcopy(x), or remove it from the other place.",
             at,
@@ -90,7 +99,7 @@ def outside_parameter(function: Function, name: str, error: Misfit, state: Any) 
     """Return the error for a parameter whose domain has a member of the wrong type."""
     return _error(
         "action/outside-parameter",
-        f"`{name}` of `{function.__name__}` ranges over a collection that holds {error.fault.value!r}, which "
+        f"`{name}` of {_describe(function)} ranges over a collection that holds {error.fault.value!r}, which "
         f"should be: {error.fault.expected}",
         "Every argument must belong to the type of its parameter.",
         "Widen the annotation of the parameter, or leave the value out of the collection.",
@@ -103,7 +112,7 @@ def discarded_changes(function: Function, state: Any) -> MisuseError:
     """Return the error for an action that returns a state on some paths, but changed it and returned None."""
     return _error(
         "action/discarded-changes",
-        f"`{function.__name__}` changed the state, and then returned None",
+        f"{_describe(function)} changed the state, and then returned None",
         "It returns a state on other paths, so None means that it is not enabled, and the changes would be lost.",
         "Write return s after the change, or remove the value from every return.",
         source.at_function(function),
@@ -115,7 +124,7 @@ def changed_argument(function: Function, name: str, state: Any) -> MisuseError:
     """Return the error for an action that changed an argument other than the state."""
     return _error(
         "action/changes-argument",
-        f"`{function.__name__}` changes its parameter `{name}`",
+        f"{_describe(function)} changes its parameter `{name}`",
         "An argument is a copy, so the change would not reach the state.",
         "Let the parameter range over keys or indices, and change s.items[key]; or change a copy.",
         source.at_parameter(function, name),
@@ -127,7 +136,7 @@ def changed_constant(function: Function, name: str) -> MisuseError:
     """Return the error for a function that changed a list, set or dict among the model's constants."""
     return _error(
         "action/changes-argument",
-        f"`{function.__name__}` changes the constant `{name}`",
+        f"{_describe(function)} changes the constant `{name}`",
         "All states share the constants of the model.",
         f"Make `{name}` a field of the state, or change a copy.",
         _at_attribute(function, [name]),
@@ -139,7 +148,7 @@ def changed_outside(function: Function, collection: Any, at: Location | None) ->
     """Return the error for a function that changed a collection in a global, a class attribute or a default."""
     return _error(
         "action/nondeterministic",
-        f"`{function.__name__}` changes a {type(collection).__name__} that is not part of the state",
+        f"{_describe(function)} changes a {type(collection).__name__} that is not part of the state",
         "All states share a global, a default argument, and a class attribute that has no annotation.",
         "Make it an annotated field of the state, or change a copy.",
         at or source.at_function(function),
@@ -151,7 +160,7 @@ def unexplored_choice(function: Function) -> MisuseError:
     """Return the error for a call of `choose` that the lowering has not turned into a parameter."""
     return _error(
         "action/nondeterministic",
-        f"`{function.__name__}` calls `choose` where the checker cannot explore the options",
+        f"{_describe(function)} calls `choose` where the checker cannot explore the options",
         "That needs a statement of a process, or of a function that it calls outside any comprehension or lambda. "
         "A method of an item of a list or dict does not qualify.",
         "Call choose(...) in the process itself, and pass the result on. In an action, use a parameter.",
@@ -166,7 +175,7 @@ def not_awaited(function: Function, coroutine: Any) -> MisuseError:
     calls = [Location(file, line) for file, line, _ in coroutine.cr_origin if is_spec_file(file)]
     return _error(
         "process/not-awaited",
-        f"`{function.__name__}` calls an async function, which never runs",
+        f"{_describe(function)} calls an async function, which never runs",
         "Only a process can await, and an `async def` does nothing until it is awaited.",
         "Read and change the fields directly, or call a method that is defined with plain `def`. To make this "
         "call, write `await` before it, in a process: @process async def name(self, s).",
@@ -179,7 +188,7 @@ def changed_state(function: Function, state: Any) -> MisuseError:
     """Return the error for a property, a domain or a refinement mapping that changed its argument."""
     return _error(
         "property/changes-state",
-        f"`{function.__name__}` changes the state",
+        f"{_describe(function)} changes the state",
         "Only an action may do that; this change would be lost.",
         "Work on a copy, as in sorted(s.items) for s.items.sort(), or s.items[-1] for s.items.pop().",
         source.at_function(function),
@@ -191,7 +200,7 @@ def order_dependent(function: Function, at: Location, state: Any) -> MisuseError
     """Return the error for a function whose result depends on the order of a dict or set, iterated `at`."""
     return _error(
         "action/order-dependent",
-        f"the result of `{function.__name__}` depends on the order of a dict or set",
+        f"the result of {_describe(function)} depends on the order of a dict or set",
         "That order is not part of the state, so the other orders would not be explored.",
         "Iterate over sorted(...), or keep the order in a list. To explore every choice, use a parameter with "
         "one_of(...) in an action, and choose(...) or any_order(...) in a process.",
@@ -205,7 +214,7 @@ def replaced(function: Function, path: tuple[str, ...], held_at: Location, state
     place = "".join("[...]" if part == "[]" else f".{part}" for part in path)
     return _error(
         "state/replaced",
-        f"`{function.__name__}` replaces or removes the object in `s{place}`",
+        f"{_describe(function)} replaces or removes the object in `s{place}`",
         f"A process that waits at {held_at} refers to that object, and would continue with the old one.",
         "Assign to the fields of the object instead.",
         _at_attribute(function, [part for part in reversed(path) if part != "[]"]),

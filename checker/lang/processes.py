@@ -161,9 +161,17 @@ def choose(options: Collection[T]) -> T:
 
     If there are none, the checker does not take the step.
     """
-    current = scheduler.get()
-    result: T = random.choice(list(options)) if current is None else current.choose(options)
-    return result
+    if (current := scheduler.get()) is not None:
+        return cast(T, current.choose(options))
+    import asyncio  # a check should not pay for this import
+
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:  # an action that reached this call indirectly; a random option would hide the others
+        raise RuntimeError(
+            "`choose` works only in a process; in an action, make the choice a parameter"
+        ) from None
+    return random.choice(list(options))
 
 
 def any_order(items: Iterable[T]) -> Iterator[T]:

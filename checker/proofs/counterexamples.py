@@ -16,13 +16,13 @@ from typing import Any
 from attrs import frozen
 
 from checker.checking.verdicts import trace_of
+from checker.display.process_view import ProcessView
 from checker.explore.deadlocks import outgoing_steps
 from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration, Property
-from checker.frontend.process_view import ProcessView
 from checker.lang.errors import InternalError, SpecError
 from checker.proofs.guessed_types import Unconfirmed, may_be_due_to_guess, without_widening
 from checker.proofs.induction import Failure

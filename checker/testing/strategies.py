@@ -21,8 +21,8 @@ import attrs
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
+from checker.display.process_view import ProcessView
 from checker.frontend.declarations import Declaration, declare
-from checker.frontend.process_view import ProcessView
 from checker.lang.errors import CallError, SpecError
 from checker.lang.freezing import thaw
 from checker.lang.guesses import Observed

@@ -15,12 +15,12 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from attrs import frozen
 
+from checker.display.process_view import IMPLICIT
 from checker.explore.bounds import bound_text
 from checker.explore.budget import Meter
 from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Arguments, OutOfBudget, State
-from checker.frontend.process_view import IMPLICIT
 from checker.lang.cluster import Cluster
 from checker.traces.events import Event
 from checker.traces.partial_values import PartialValue, fits

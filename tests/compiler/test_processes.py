@@ -27,7 +27,7 @@ def test_generated_processes_mean_the_same_in_c(seed: int, tmp_path: Path) -> No
     graph = state_graph(load(generate(seed), tmp_path).Program(), limit=STATES)  # widens the guessed types
     wrong, left_to_cpython = differences(graph.declaration, tmp_path, STATES, *FLAGS, anywhere=False)
     assert wrong == []
-    assert left_to_cpython <= STATES // 4  # a parameter's guessed type may have no value yet
+    assert left_to_cpython == 0
 
 
 SHARING = [

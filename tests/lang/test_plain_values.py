@@ -672,6 +672,18 @@ def test_a_frozen_spec_cannot_choose_or_wait() -> None:
     assert found == [("model/no-process", name) for name in ("step", "until", "choose")]
 
 
+def test_a_frozen_spec_cannot_choose_indirectly() -> None:
+    pickers = {"any": lambda options: choose(options)}
+
+    @frozen
+    class Indirect(Counting):
+        def count(self, s: Count) -> Count:
+            return Count(pickers["any"]([1, 2]))
+
+    with pytest.raises(SpecError, match="choose"):
+        run(Indirect())
+
+
 def test_symmetry_analyses_the_function_as_written() -> None:
     @frozen
     class Biased(TwoPhase):

@@ -12,7 +12,7 @@ from checker.lang.errors import Location, Problem
 from checker.report.errors import render_problem
 
 ROOT = Path(__file__).parents[2]
-RAISERS = {"Problem", "SpecError", "CallError", "subset_error"}
+RAISERS = {"Problem", "SpecError", "CallError", "subset_error", "_error", "_unbounded_error"}
 
 
 def test_a_problem_shows_what_where_why_and_what_instead(tmp_path, monkeypatch):
@@ -76,7 +76,17 @@ def codes() -> set[str]:
                 found |= _texts(node.args[0])
             elif isinstance(node, ast.Call) and getattr(node.func, "id", "") == "read_text":
                 found |= _texts(node.args[1])
+            elif file.parent.name == "lowering" and (code := _refusal(node)):
+                found.add(f"process/{code}")
     return found
+
+
+def _refusal(node: ast.AST) -> str | None:
+    """The code that a call of the lowering's `refuse` passes, without its prefix."""
+    match node:
+        case ast.Call(func=ast.Attribute(attr="refuse"), args=[ast.Constant(value=str(code)), *_]):
+            return code
+    return None
 
 
 def _texts(node: ast.expr) -> set[str]:

@@ -11,6 +11,7 @@ from typing import Any
 
 import attrs
 
+from checker.display.process_view import ProcessView
 from checker.display.show import call, show
 from checker.explore.reference.advice import advice
 from checker.explore.system import Arguments, State
@@ -18,7 +19,6 @@ from checker.frontend.declarations import Action, Declaration, Property
 from checker.frontend.misuse import MisuseError
 from checker.frontend.owners import is_spec_file
 from checker.frontend.parameters import Parameter
-from checker.frontend.process_view import ProcessView
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import InternalError, Location, SpecError

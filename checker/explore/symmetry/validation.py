@@ -21,12 +21,12 @@ from typing import Any
 from attrs import frozen
 
 from checker.display.changes import ABSENT, Change, changes
+from checker.display.process_view import ProcessView
 from checker.display.show import show
 from checker.explore.symmetry.group import Permutation, inverse
 from checker.explore.symmetry.orbits import Orbits
 from checker.explore.system import Predicate, State, System
 from checker.frontend.declarations import Declaration
-from checker.frontend.process_view import ProcessView
 from checker.lang import source
 from checker.lang.errors import SpecError
 

@@ -288,9 +288,9 @@ class ProcessWriter:
     def _task_parameters(
         self, name: str, suffix: str, tasks: str, frames: str, at: Location
     ) -> list[tuple[str, str]]:
-        group = self._domain(
-            name, "group", [], lines(f"return frozenset({self.setting.own(suffix)})", at), at
-        )
+        has_task = f"any(isinstance(frame, {frames}) for frame in {tasks}.values())"
+        code = f"return frozenset(group for group in {self.setting.own(suffix)} if {has_task})"
+        group = self._domain(name, "group", [], lines(code, at), at)
         code = f"return frozenset(task for task, frame in {tasks}.items() if isinstance(frame, {frames}))"
         return [group, self._domain(name, "task", [group], lines(code, at), at)]
 

@@ -98,7 +98,8 @@ def await_binding(b: Builder, awaited: Binding, node: ast.expr | ast.stmt) -> Bi
         "await",
         "this is not a call of an `async def` that the checker can find",
         "Annotate the service's field in the state and pass it as an argument. To select one of several "
-        "services, keep them in a dict of the state. Remove `await` if the function is not async.",
+        "services, keep them in a dict of the state. For a table of handlers, write one branch for each: "
+        'if key == "put": await put(...). Remove `await` if the function is not async.',
         node,
         why="Each await is resolved before the search, so it must always call the same function.",
     )

@@ -10,11 +10,11 @@ from typing import Any, ParamSpec
 from attrs import frozen
 
 from checker.display.drawing import draw_event
+from checker.display.process_view import ProcessView
 from checker.display.show import call, show
 from checker.explore.exploration import Move
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Action, Declaration, Property
-from checker.frontend.process_view import ProcessView
 from checker.lang import source
 from checker.lang.wrappers import as_written
 from checker.result.why.walker import Reason, walk
