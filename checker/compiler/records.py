@@ -72,6 +72,8 @@ def compile_constructor(
     type_ = _expected_record_type(frozen_class, expected) if attrs.has(cls) and not ctx.unit.guessed else None
     type_ = type_ or ctx.unit.records.get(frozen_class) or _expected_generic(ctx, frozen_class, expected)
     type_ = type_ or _declared_record_type(ctx, cls, hint, node)
+    # A generic state whose arguments are plain: its first values, such as an empty bag, would fix too narrow a type.
+    type_ = type_ or _expected_generic(ctx, frozen_class, ctx.unit.state if ctx.unit.plain else None)
     arguments = _bind_fields(ctx, cls, CallArguments.of(ctx, node), node)
     values = []
     for name in field_names(cls):

@@ -42,6 +42,7 @@ from checker.compiler.ir.nodes import (
 from checker.compiler.iteration import collect, compile_collection, compile_domain, domain_of, is_lazy
 from checker.compiler.scope import Scope
 from checker.compiler.targets import as_sequence, as_tuple
+from checker.lang import cluster
 from checker.lang.types import (
     NOTHING,
     FiniteType,
@@ -98,7 +99,9 @@ def _ordered_sequence(ctx: Context, node: ast.expr, scope: Scope) -> Expr:
         value = compile_collection(ctx, node, scope)
         if value.type == NOTHING:
             return build.coerce(value, SeqType(NOTHING, None))
-        if isinstance(value.type, SeqType) and disorder(value.type) != UNORDERED:
+        # `Cluster` numbers the effects of a step only to tell them apart, so any order will do.
+        is_label = ctx.at(node).file == cluster.__file__
+        if isinstance(value.type, SeqType) and (is_label or disorder(value.type) != UNORDERED):
             return value
     raise order_error(ctx.at(node))
 

@@ -55,6 +55,7 @@ class Unit:
         self._locals: dict[ast.FunctionDef, frozenset[str]] = {}
         self.partial_names: set[tuple[ast.AST, str]] = set()  # variables that may be read while unassigned
         self.mutations = 0
+        self.state = declaration.state
         self.plain = declaration.plain
         self.guessed = declaration.adapter is not None
         lowering = lowering_of(declaration.model)

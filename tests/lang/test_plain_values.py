@@ -809,3 +809,45 @@ def test_the_frozen_form_of_a_node_has_the_same_durable_fields() -> None:
 @pytest.mark.parametrize("fifo", [False, True])
 def test_a_handler_may_change_its_node(fifo: bool) -> None:
     assert run(Talking(lossy=True, crashes=1, fifo=fifo)).holds
+
+
+class Ack(NamedTuple):
+    key: str
+
+
+@dataclass
+class Replica:
+    keys: Durable[set[str]] = field(default_factory=set)
+    status: Volatile[str] = "booted"
+
+
+@frozen
+class Announcer(NodeProtocol[Node, Replica, Alarm | Ack]):
+    nodes: Size[Node] = 2
+
+    def boot(self, me: Node) -> Replica:
+        return Replica()
+
+    def start(self, me: Node, node: Replica):
+        node.status = "started"
+        return node, [Send(peer, Alarm("fire")) for peer in self.every(Node) if peer != me]
+
+    def receive(self, me: Node, node: Replica, sender: Node, message: Alarm | Ack):
+        if isinstance(message, Ack):
+            return node, []
+        node.keys.add(message.reason)
+        return node, [Send(sender, Ack(message.reason))]
+
+
+@frozen
+class Announcing(Announcer, Cluster[Node, Replica, Alarm | Ack, None, None, None, None]):
+    crashes: int = 1
+    lossy: bool = True
+
+
+@pytest.mark.full
+def test_both_engines_agree_on_a_broadcast_with_plain_types() -> None:
+    python, native = (
+        run(Announcing(), engine=engine, larger_bounds=False) for engine in ("python", "native")
+    )
+    assert (native.engine, native.holds, native.states) == ("native", True, python.states)
