@@ -329,6 +329,36 @@ class Client:
     async def refresh(self):
         self.cache.update(await self.store.row())
 
+@dataclass
+class Job:
+    store: Store
+    value: int
+    tries = 1
+
+    async def run(self):
+        await self.store.get()
+        return self.value * self.tries
+
+class Urgent(Job):
+    @property
+    def tries(self):
+        return 2
+
+class Rejected(Exception):
+    retry = False
+
+    def __init__(self, retry):
+        self.retry = retry
+
+@contextmanager
+def attempts(count):
+    for _ in range(count):
+        with suppress(ValueError):
+            yield
+
+async def first(item, *others):
+    return item
+
 async def count_tags(s, row):
     tags = row["tags"]
     await step()
@@ -409,6 +439,16 @@ s.n = choose([None, 1]) or 2
     "a field and a property of a reply": "b = await s.db.batch()\nitems = b.items\nn = b.size\nitems.append(2)\nawait step()\nitems.append(n)\ns.n = n + b.size",
     "a part of an earlier reply": "row = await s.db.row()\nold = row['id']\nawait s.db.put(1)\nrow = await s.db.row()\nawait step()\ns.n = row['id'] - old",
     "tasks update a shared dict with a reply": "c = Client(s.db)\nawait asyncio.gather(c.refresh(), c.refresh())\ns.n = len(c.cache)",
+    "each task has its own object": """
+jobs = [Job(s.db, k).run() for k in range(2)]
+s.n = sum(r == 1 for r in await asyncio.gather(*jobs, return_exceptions=True))
+""",
+    "a property hides a class attribute": "s.n = await Urgent(s.db, 1).run()",
+    "arguments are evaluated in order": """
+s.n = await first(s.items.pop(), s.items.pop())
+""",
+    "a generator yields twice": "with attempts(2):\n    s.n += 1\n    await step()\n    raise ValueError",
+    "a generator does not yield": "with attempts(s.n):\n    s.n = 2",
     "tasks take a lock": "c = Client(s.db)\nawait asyncio.gather(c.add(), c.add())\nassert s.db.value == 2",
     "the methods of a lock": "lock = asyncio.Lock()\nawait lock.acquire()\ns.n = int(lock.locked())\nlock.release()\nlock.release()",
     "a timeout while a lock is held": "c = Client(s.db)\nasync with c.lock:\n    await asyncio.wait_for(c.add(), 1)",
@@ -480,6 +520,13 @@ def test_an_error_inside_a_ready_made_service_is_reported_at_the_call(tmp_path):
     assert raised.value.problem.at.file == module.__file__
 
 
+def test_the_name_of_an_exception_is_unassigned_after_its_handler(tmp_path):
+    body = "try:\n    raise ValueError\nexcept ValueError as error:\n    pass\nawait step()\nraise error"
+    with pytest.raises(SpecError) as raised:
+        state_graph(load(SURROUNDINGS + indent(body, " " * 8), tmp_path).Spec())
+    assert raised.value.problem.code == "action/raises"
+
+
 def test_a_random_delay_is_accepted_beside_an_initial_method(tmp_path):
     body = "        await asyncio.sleep(random.random())\n\n    @initial\n    def setup(self, s):\n        s.n = 1\n"
     assert check(load("from quorate import initial\n" + SURROUNDINGS + body, tmp_path).Spec()).holds
@@ -512,6 +559,18 @@ for name in {"a", "b"}:  # order
     await step()
 later = asyncio.gather(s.db.get())  # gather
 await asyncio.wait_for(asyncio.gather(tidy(s)), 1)  # gather
+[(last := 1) for _ in s.items]  # expression
+reply = s.db.get()
+for _ in range(2):
+    await reply  # await
+calls = [s.db.put(s.n) for _ in range(2)]  # gather
+with suppress(TimeoutError):
+    await step()
+    await asyncio.gather(*calls)
+error = None
+if s.n:
+    error = Rejected(True)  # exception
+s.n = int(error is None)
 async with asyncio.timeout(1):  # exception
     with suppress(asyncio.CancelledError):
         await step()

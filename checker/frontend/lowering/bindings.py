@@ -156,10 +156,14 @@ class Coroutine:
 
 @frozen(eq=False)
 class Family:
-    """A comprehension of coroutines, which is evaluated when `gather` starts them."""
+    """A comprehension of coroutines, which is evaluated when `gather` starts them.
+
+    Python evaluates it earlier, before the operation with the index `position`.
+    """
 
     node: ast.ListComp | ast.GeneratorExp
     scope: Scope
+    position: int
 
 
 @frozen(eq=False)

@@ -516,10 +516,18 @@ class Builder(ABC):
         slot.binding = binding
         self.emit(Bind(slot, binding))
 
+    def unassign(self, slot: Slot) -> None:
+        """Make a slot unassigned again."""
+        if slot.flag:
+            self.assign_variable(slot.flag, Value("False"))
+        self.emit(Bind(slot, None))
+
     def read(self, slot: Slot) -> Binding:
         """Return the binding that a slot is assumed to have here."""
         binding = slot.binding or Value(self._variable_of(slot))
         self.emit(Use(slot, binding))
+        if isinstance(binding, Coroutine | Family):  # whatever reads it awaits it, which works only once
+            self.emit(Bind(slot, None))
         if self.pure:
             self.enclosed.add(slot)
         if slot.owner.thread != self.thread.number:
@@ -534,6 +542,14 @@ class Builder(ABC):
 
     def exception_value(self, exception: Instance) -> Value:
         """Return code for an exception that is kept in the state. Only its class remains."""
+        for name, slot in exception.slots.items():
+            if len(slot.sites) > 1 and hasattr(exception.cls, name):
+                self.refuse(
+                    "exception",
+                    f"this `{exception.cls.__name__}` is kept in the state, where it loses its `{name}`",
+                    f"Keep `{name}` in a variable of its own, or raise a subclass for each value.",
+                    why="The state has only the class of an exception, so the class attribute would be read instead.",
+                )
         self.decisions.exceptions[exception.cls] = None
         return Value(f"{self.globals.code(support.bare_exception)}({self.globals.code(exception.cls)})")
 

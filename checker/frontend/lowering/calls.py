@@ -108,7 +108,7 @@ def _add_argument(b: Builder, operands: Operands, node: ast.expr, *, is_gather: 
     if not isinstance(node, ast.Starred):
         operands.add(b.expression(node))
     elif is_gather and isinstance(node.value, ast.ListComp | ast.GeneratorExp):
-        operands.add(Family(node.value, b.scope))
+        operands.add(Family(node.value, b.scope, len(b.operations)))
     else:
         operands.add(b.expression(node.value), "tuple")
 

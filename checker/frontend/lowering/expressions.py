@@ -10,6 +10,8 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from enum import Enum
 
+from attrs import evolve
+
 from checker.frontend.lowering.bindings import (
     INVALID,
     NONE,
@@ -19,6 +21,7 @@ from checker.frontend.lowering.bindings import (
     Group,
     Invalid,
     Known,
+    Method,
     Scope,
     Value,
 )
@@ -46,11 +49,17 @@ def lower_expression(b: Builder, node: ast.expr) -> Binding:
         case ast.Name():
             return lower_name(b, node)
         case ast.Attribute(owner, name):
-            return attribute(b, b.expression(owner), name)
+            member = attribute(b, b.expression(owner), name)
+            if isinstance(member, Method) and not b.pure:  # it keeps its object, whenever it is called
+                return evolve(member, receiver=b.settle(member.receiver))
+            return member
         case ast.Subscript(owner, key) if not isinstance(key, ast.Slice):
             return item(b, *in_order(b, [owner, key]))
         case ast.Await(awaited):
             return await_binding(b, b.expression(awaited), node)
+        case ast.NamedExpr() if b.pure:
+            what = "`:=` is inside a lambda, a comprehension or a chain of comparisons"
+            return b.refuse("expression", what, "Assign the variable first, or write a `for` loop.", node)
         case ast.NamedExpr(target, value):
             b.assign_target(target, b.expression(value))
             return b.expression(target)

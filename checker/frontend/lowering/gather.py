@@ -14,7 +14,21 @@ from checker.frontend.lowering import support
 from checker.frontend.lowering.bindings import Binding, Coroutine, Family, Instance, Invalid, Path, Value
 from checker.frontend.lowering.builder import Builder, Region, Way
 from checker.frontend.lowering.expressions import await_binding, inner_scope, target_names
-from checker.frontend.lowering.graph import Branch, Do, Fork, Gather, Guard, Jump, Label, Stop, Thread
+from checker.frontend.lowering.graph import (
+    Bind,
+    Branch,
+    Do,
+    Enter,
+    Fork,
+    Gather,
+    Guard,
+    Jump,
+    Label,
+    Operation,
+    Stop,
+    Thread,
+    Wait,
+)
 from checker.frontend.lowering.loops import Unordered, iteration_over, run_loop
 from checker.frontend.lowering.lowered import Join
 from checker.frontend.lowering.waits import abandon_calls, wait
@@ -26,6 +40,13 @@ def lower_gather(b: Builder, tasks: Sequence[Binding], returns_exceptions: bool,
     if b.service is not None:
         return b.refuse("service", "a method of a service uses `gather`", "Let a process make the calls.")
     return _Gathering(b, returns_exceptions, node).lower(tasks) if tasks else Value("[]")
+
+
+def _could_affect(operation: Operation, family: Family) -> bool:
+    """True if a comprehension might give other tasks after an operation than before it."""
+    if isinstance(operation, Bind):
+        return operation.slot.owner is family.scope and operation.binding not in (family, None)
+    return isinstance(operation, Wait) or (isinstance(operation, Do) and not operation.writes)
 
 
 class _Gathering:
@@ -40,6 +61,7 @@ class _Gathering:
         self.group = f"{self.table}[{self.handle}]"
         self.threads: list[Thread] = []
         self.errors: list[Instance] = []
+        self.position = len(b.operations)
         self.is_ordered = True
         self.over: Path | None = None
         b.gathers.append(self.site)
@@ -65,6 +87,7 @@ class _Gathering:
 
     def _start_family(self, family: Family, *, is_alone: bool) -> None:
         b, (clause, *others) = self.b, family.node.generators
+        earlier = b.operations[family.position : self.position]
         with b.setting_attributes(scope=family.scope):
             iteration = iteration_over(b, clause.iter, [])
         if isinstance(iteration, Unordered):
@@ -72,6 +95,9 @@ class _Gathering:
         if any(isinstance(part, ast.Await) for part in ast.walk(family.node)):
             instead = "Await the values first, and then build the list of coroutines."
             b.refuse("gather", "the arguments of this `gather` await", instead, family.node)
+        if any(_could_affect(operation, family) for operation in earlier):
+            what = "other code runs between this list of coroutines and its `gather`"
+            b.refuse("gather", what, "Build the list directly before the `gather`.", family.node)
         if others or not (self.is_ordered or is_alone):
             instead = "Use one `for` clause, and if it ranges over a set, no other arguments."
             b.refuse("gather", "the tasks of this `gather` cannot be numbered", instead, family.node)
@@ -80,7 +106,12 @@ class _Gathering:
             skip = Label()
             for test in clause.ifs:
                 b.unless(b.expression(test), skip)
-            self._start(b.expression(family.node.elt), key)
+            position = len(b.operations)
+            task = b.expression(family.node.elt)
+            # Each task has its own instance of what this creates, as in `Job(item).run()`.
+            for entry in (op for op in b.operations[position:] if isinstance(op, Enter)):
+                entry.namespace.thread = len(b.threads)
+            self._start(task, key)
             b.mark(skip)
 
         with b.setting_attributes(scope=inner_scope(b, family.scope, target_names(family.node))):

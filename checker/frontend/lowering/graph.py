@@ -178,10 +178,10 @@ class Enter(Note):
 
 @define(eq=False)
 class Bind(Note):
-    """A slot gets a binding."""
+    """A slot gets a binding, or with None, loses it."""
 
     slot: Slot
-    binding: Binding
+    binding: Binding | None
 
 
 @define(eq=False)

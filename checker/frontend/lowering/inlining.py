@@ -6,6 +6,7 @@ import ast
 import dataclasses
 import inspect
 import logging
+from collections import ChainMap
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from inspect import Parameter
 from types import FunctionType
@@ -29,6 +30,7 @@ from checker.frontend.lowering.bindings import (
     Value,
 )
 from checker.frontend.lowering.builder import Builder, Region, Way
+from checker.frontend.lowering.expressions import branch
 from checker.frontend.lowering.graph import Label
 from checker.frontend.lowering.objects import attribute
 from checker.frontend.owners import is_user_class, is_user_function
@@ -109,9 +111,6 @@ def inline(b: Builder, callee: FunctionType | Closure, arguments: Sequence[Bindi
         return b.refuse(
             "recursion", f"`{name}` is recursive, and it awaits or changes the state", "Write a loop."
         )
-    if named and not b.pure:  # keywords may be bound in another order than they are evaluated in
-        arguments = [b.settle(argument) for argument in arguments]
-        named = {key: b.settle(argument, key) for key, argument in named.items()}
     bound = bind_arguments(b, name, _signature(closure), arguments, named)
     if bound is None:
         return INVALID
@@ -171,6 +170,10 @@ def bind_arguments(
     if "**" in named or any(isinstance(one, Value) and one.code.startswith("*") for one in arguments):
         b.refuse("arguments", f"the number of arguments of `{name}` is not fixed", "Pass them one by one.")
         return None
+    is_variadic = any(one.kind is Parameter.VAR_POSITIONAL for one in signature.parameters.values())
+    if (named or is_variadic) and not b.pure:  # these are bound in another order than they are evaluated in
+        arguments = [b.settle(argument) for argument in arguments]
+        named = {key: b.settle(argument, key) for key, argument in named.items()}
     try:
         bound = signature.bind(*arguments, **named)
     except TypeError as error:
@@ -183,7 +186,7 @@ def bind_arguments(
     result = dict(bound.arguments)
     for parameter, value in result.items():
         if type(value) is tuple:
-            result[parameter] = Group(tuple(item if b.pure else b.settle(item) for item in value))
+            result[parameter] = Group(value)
         elif type(value) is dict:
             result[parameter] = Keywords(tuple(value.items()))
     return result
@@ -256,24 +259,32 @@ def _wrap_in_generator(b: Builder, scope: Scope, body: Callable[[Binding], None]
     """Lower a `with` on a generator: its body runs at the `yield`.
 
     An exception in the body surfaces at the `yield`. A `return`, `break` or `continue` waits for the generator's end.
+    A generator that does not yield exactly once raises `RuntimeError`.
     """
     outside = {"scope": b.scope, "stack": b.stack, "loops": b.loops, "at": b.at}
     caller, line = b.stack[-1], b.stack[-1].line
     deferred: list[Way] = []
-    pending = b.variable("pending")
+    pending, has_yielded, regions = b.variable("pending"), scope.slot("<has_yielded>"), b.regions
 
     def defer(way: Way) -> None:
         deferred.append(way)
         b.do(f"{pending} = {len(deferred)}", pending)
 
+    def fail() -> None:
+        with b.setting_attributes(regions=regions):
+            b.leave(b.exception(RuntimeError))
+
     def at_yield(value: Binding) -> None:
+        branch(b, b.read(has_yielded), fail, lambda: b.assign(has_yielded, Known(True)))
         with b.setting_attributes(**outside):
             b.region(Region(lambda way: not isinstance(way, Instance)), lambda: body(value), defer)
         caller.line = line
 
     b.do(f"{pending} = 0", pending)
-    scope.on_yield = at_yield
+    scope.on_yield, scope.thread = at_yield, b.thread.number
+    b.assign(has_yielded, Known(False))
     _run(b, scope)
+    branch(b, b.read(has_yielded), lambda: None, fail)
     for number, way in enumerate(deferred, start=1):
         b.unless(Value(f"{pending} == {number}"), other := Label())
         b.leave(way)
@@ -293,10 +304,9 @@ def instantiate(b: Builder, cls: type[Any], arguments: Sequence[Binding], named:
         )
     instance = Instance(*b.origin(), cls)
     b.enter(instance)
-    for base in reversed([base for base in cls.__mro__ if is_user_class(base)]):
-        for name, value in vars(base).items():
-            if not name.startswith("__") and not hasattr(type(value), "__get__"):
-                b.assign(instance.slot(name), Known(value, name))
+    for name, value in ChainMap(*(dict(vars(base)) for base in cls.__mro__ if is_user_class(base))).items():
+        if not name.startswith("__") and not hasattr(type(value), "__get__"):
+            b.assign(instance.slot(name), Known(value, name))
     constructor = cls.__init__
     if not isinstance(constructor, FunctionType):
         for argument in (*arguments, *named.values()):  # the message of an exception
@@ -312,7 +322,6 @@ def _initialise_dataclass(b: Builder, instance: Instance, arguments: Sequence[Bi
     cls = instance.cls
     parameters = introspection.signature(cls).parameters.values()
     optional = [one if one.default is Parameter.empty else one.replace(default=None) for one in parameters]
-    named = {key: b.settle(argument, key) for key, argument in named.items()}
     bound = bind_arguments(b, cls.__name__, inspect.Signature(optional), arguments, named)
     for field in dataclasses.fields(cls) if bound is not None else ():
         if (argument := (bound or {}).get(field.name)) is not None:

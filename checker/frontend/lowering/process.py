@@ -12,6 +12,7 @@ from checker.frontend.lowering.bindings import (
     Binding,
     Closure,
     Coroutine,
+    Family,
     Known,
     Scope,
     Slot,
@@ -96,6 +97,14 @@ def _verify_bindings(b: Builder, graph: Graph) -> None:
                 "the code inside this timeout suppresses its cancellation, and then awaits again",
                 "Let `CancelledError` propagate: catch `Exception`, or end the handler with `raise`.",
                 why="The timeout would never raise `TimeoutError`, and could not expire again.",
+            )
+            continue
+        if len(bindings) == 1 and isinstance(assumed, Coroutine | Family):
+            b.refuse(
+                "await",
+                f"{name} may be awaited twice, or before it is assigned",
+                "Make the call where you await it. To retry it, pass a function: retry(lambda: db.get(key)).",
+                why="A coroutine runs only once; a second await raises `RuntimeError`.",
             )
             continue
         if not all(isinstance(binding, Value | Known) or is_exception(binding) for binding in bindings):

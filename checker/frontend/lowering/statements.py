@@ -48,7 +48,7 @@ def lower_block(b: Builder, statements: Sequence[ast.stmt]) -> None:
                 case ast.Assign([ast.Name(name) as target], ast.ListComp() | ast.GeneratorExp() as tasks) if (
                     _is_gathered(b, name, following)
                 ):
-                    assign_target(b, target, Family(tasks, b.scope))
+                    assign_target(b, target, Family(tasks, b.scope, len(b.operations)))
                 case _:
                     _statement(b, node)
 
@@ -179,10 +179,8 @@ def _try_except(b: Builder, node: ast.Try) -> None:
     def handle(way: Way) -> None:
         assert isinstance(way, Instance)
         handler = next(handler for classes, handler in clauses if issubclass(way.cls, classes))
-        if handler.name is not None:
-            assign_target(b, ast.Name(handler.name), way)
         with b.setting_attributes(handling=[*b.handling, way]):
-            b.block(handler.body)
+            _run_handler(b, handler, way)
 
     b.region(
         Region(lambda way: isinstance(way, Instance) and issubclass(way.cls, named), named), body, handle
@@ -191,6 +189,24 @@ def _try_except(b: Builder, node: ast.Try) -> None:
     b.mark(orelse)
     b.block(node.orelse)
     b.mark(end)
+
+
+def _run_handler(b: Builder, handler: ast.ExceptHandler, error: Instance) -> None:
+    """Lower an `except` clause. As in Python, its name is unassigned on every way out."""
+    slot = slot_of(b.scope, handler.name or "")
+    if slot is None:
+        return b.block(handler.body)
+
+    def leave(way: Way) -> None:
+        b.unassign(slot)
+        b.leave(way)
+
+    def body() -> None:
+        b.block(handler.body)
+        b.unassign(slot)
+
+    b.assign(slot, error)
+    return b.region(Region(lambda way: True), body, leave)
 
 
 def _classes(b: Builder, node: ast.expr | None) -> tuple[type[Any], ...]:

@@ -8,7 +8,7 @@ from checker.frontend.lowering.bindings import INVALID, ITEM, Binding, Group, In
 from checker.frontend.lowering.builder import Builder, Operands
 from checker.frontend.lowering.expressions import needs_statements, pure
 from checker.frontend.lowering.graph import Do, Jump, Label
-from checker.frontend.lowering.objects import attribute, is_frozen_class, item, mangle, slot_of
+from checker.frontend.lowering.objects import attribute, class_of, is_frozen_class, item, mangle, slot_of
 
 _OPERATORS = {
     ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.Div: "/", ast.FloorDiv: "//", ast.Mod: "%", ast.Pow: "**",
@@ -138,9 +138,10 @@ def _combine(b: Builder, left: Binding, operator: str, node: ast.expr) -> Bindin
         return Value(f"({first.code} {operator} {second.code})")
     second = b.spill(second) if b.catchable(second.code) else second
     # A part of the state that is updated in place stays the same object. So does whatever a list can be added to.
-    is_in_place = first.path or (operator == "+" and isinstance(node, ast.List | ast.ListComp))
+    is_container = class_of(first.hint) in (list, set, dict)
+    is_in_place = is_container or (operator == "+" and isinstance(node, ast.List | ast.ListComp))
     b.emit(Do(() if is_in_place else (first.code,), code=f"{first.code} {operator}= {second.code}"))
-    return first
+    return first if is_in_place else Value(first.code)
 
 
 def lower_delete(b: Builder, target: ast.expr) -> None:
