@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import operator
+from functools import partial
 from itertools import product
 from typing import Any
 
@@ -36,6 +37,7 @@ from checker.compiler.ir.nodes import (
     Local,
     Member,
     Quantifier,
+    Stuck,
     Subset,
 )
 from checker.compiler.ir.scopes import item_type_of
@@ -248,6 +250,20 @@ def _check_bool_vs_int(ctx: Context, left: Expr, right: Expr, node: Any) -> None
 def _build_ordering(ctx: Context, left: Expr, right: Expr, strict: bool, scope: Scope, node: Any) -> Expr:
     at = ctx.at(node)
     left, right = ctx.downcast(left, scope), ctx.downcast(right, scope)
+    kinds = [{_scalar_kind(option) for option in options(side.type)} for side in (left, right)]
+    if any(kind >= {int, str} for kind in kinds) and object not in kinds[0] | kinds[1]:
+
+        def order(first: Expr, second: Expr) -> Expr:
+            if {_scalar_kind(first.type), _scalar_kind(second.type)} in ({int}, {str}):
+                return _build_ordering(ctx, first, second, strict, scope, node)
+            return Stuck("these values have no order", type=BOOL, at=at)
+
+        def split(sides: list[Expr]) -> Expr:
+            return ctx.each_option(
+                sides[0], scope, lambda first: ctx.each_option(sides[1], scope, partial(order, first))
+            )
+
+        return ctx.share_all([left, right], split)
     if isinstance(left.type, BoolType | IntType) and isinstance(right.type, BoolType | IntType):
         first, second = ctx.as_integer(left, scope, node), ctx.as_integer(right, scope, node)
         return Less(first, second, strict, type=BOOL, at=at)
@@ -273,6 +289,13 @@ def _build_ordering(ctx: Context, left: Expr, right: Expr, strict: bool, scope: 
 
         return ctx.share_all(unify_operands(ctx, left, right, node), compare)
     raise _no_order_error(left, right, at)
+
+
+def _scalar_kind(type_: FiniteType) -> type[Any] | None:
+    """Return `int`, `str` or None for the type of such a value, and `object` for any other."""
+    if isinstance(type_, NoneType):
+        return None
+    return int if isinstance(type_, IntType) else str if is_text(type_) else object
 
 
 def _no_order_error(left: Expr, right: Expr, at: Location) -> Exception:

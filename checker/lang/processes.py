@@ -81,8 +81,15 @@ class Service(Shared):
         super().__init_subclass__()
         for name in dir(cls):
             method = inspect.getattr_static(cls, name)
-            if inspect.iscoroutinefunction(method) and not hasattr(method, LOCAL_METHOD):
+            if _returns_coroutine(method) and not hasattr(method, LOCAL_METHOD):
                 setattr(cls, name, _remote(method))
+
+
+def _returns_coroutine(method: object) -> bool:
+    """True for an `async def`, even under a decorator whose wrapper is a plain function."""
+    return inspect.isfunction(method) and inspect.iscoroutinefunction(
+        inspect.unwrap(method, stop=inspect.iscoroutinefunction)
+    )
 
 
 def _remote(method: Callable[..., Awaitable[Any]]) -> Callable[..., Awaitable[Any]]:

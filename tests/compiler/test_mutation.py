@@ -88,6 +88,8 @@ EXACT = [
     "while s.xs:\n    if s.xs.pop() == 0:\n        break\nelse:\n    s.n = 9",
     "for x in s.ys:\n    last = x\ns.n = last",
     "s.st = frozenset({1})",
+    "x = s.n if s.n else s.name\ny = s.m if s.n else s.other\ns.m = int(x <= y)",
+    "x = s.n if s.n else s.name\ns.m = int(1 < x)",
     "s.xs = [x * y for x, y in itertools.product(s.ys, (1, 2))]",
     "s.xs = [y - x for x, y in itertools.combinations(s.xs, 2)]",
     "s.xs = list(itertools.chain.from_iterable(n.log for n in s.queue))",

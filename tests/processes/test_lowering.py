@@ -284,8 +284,18 @@ class Batch:
     def size(self):
         return len(self.items)
 
+def traced(method):
+    @functools.wraps(method)
+    def wrapper(*arguments):
+        return method(*arguments)
+    return wrapper
+
 class Store(Service):
     value: int = 0
+
+    @traced
+    async def peek(self):
+        return self.value
 
     async def batch(self) -> Batch:
         return Batch([1])
@@ -449,6 +459,12 @@ s.n = await first(s.items.pop(), s.items.pop())
 """,
     "a generator yields twice": "with attempts(2):\n    s.n += 1\n    await step()\n    raise ValueError",
     "a generator does not yield": "with attempts(s.n):\n    s.n = 2",
+    "a coroutine does not raise StopIteration": """
+async def find():
+    return next(x for x in s.items if x > 2)
+with suppress(StopIteration):
+    await find()
+""",
     "tasks take a lock": "c = Client(s.db)\nawait asyncio.gather(c.add(), c.add())\nassert s.db.value == 2",
     "the methods of a lock": "lock = asyncio.Lock()\nawait lock.acquire()\ns.n = int(lock.locked())\nlock.release()\nlock.release()",
     "a timeout while a lock is held": "c = Client(s.db)\nasync with c.lock:\n    await asyncio.wait_for(c.add(), 1)",
@@ -527,6 +543,13 @@ def test_the_name_of_an_exception_is_unassigned_after_its_handler(tmp_path):
     assert raised.value.problem.code == "action/raises"
 
 
+def test_a_method_of_a_service_is_a_call_under_a_plain_decorator(tmp_path):
+    spec = load(SURROUNDINGS + "        s.n = 1 + await s.db.peek()", tmp_path).Spec
+    graph = state_graph(spec(timeouts=0))
+    assert len(graph.moves) == 3
+    compare_everywhere(graph)
+
+
 def test_a_random_delay_is_accepted_beside_an_initial_method(tmp_path):
     body = "        await asyncio.sleep(random.random())\n\n    @initial\n    def setup(self, s):\n        s.n = 1\n"
     assert check(load("from quorate import initial\n" + SURROUNDINGS + body, tmp_path).Spec()).holds
@@ -567,6 +590,14 @@ calls = [s.db.put(s.n) for _ in range(2)]  # gather
 with suppress(TimeoutError):
     await step()
     await asyncio.gather(*calls)
+job = Job(s.db, 1)
+async def use():
+    await step()
+    await job.run()  # object
+async def close():
+    nonlocal job
+    job = None
+await asyncio.gather(use(), close())
 error = None
 if s.n:
     error = Rejected(True)  # exception

@@ -64,6 +64,7 @@ class Slot:
     """A local variable, or an attribute of a local object. `variable` is its name in the generated code.
 
     `flag` is the variable that says whether it is assigned, if that is in doubt. `sites` are its assignments.
+    `concurrent` has the bindings that it gets while another task may be using it.
     """
 
     owner: Namespace
@@ -73,6 +74,7 @@ class Slot:
     flag: str = ""
     sites: set[Location] = field(factory=set)
     is_read_by_task: bool = False
+    concurrent: set[Binding] = field(factory=set)
 
     @property
     def key(self) -> SlotKey:

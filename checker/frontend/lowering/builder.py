@@ -513,6 +513,9 @@ class Builder(ABC):
             binding = evolve(binding, code=slot.variable)
         if slot.flag:
             self.assign_variable(slot.flag, Value("True"))
+        outlived = slot.is_read_by_task and any(gather.can_be_abandoned for gather in self.gathers)
+        if slot.owner.thread != self.thread.number or outlived:
+            slot.concurrent.add(binding)
         slot.binding = binding
         self.emit(Bind(slot, binding))
 

@@ -250,8 +250,16 @@ def _run(b: Builder, scope: Scope) -> Binding:
         if b.reachable:
             b.assign(result, NONE)
 
+    def escapes(way: Way) -> bool:  # Python turns it into a `RuntimeError`
+        is_stop = isinstance(way, Instance) and issubclass(way.cls, StopIteration)
+        return is_stop and isinstance(scope.node, ast.AsyncFunctionDef)
+
+    def finish(way: Way) -> None:
+        if way is not result:
+            b.leave(b.exception(RuntimeError))
+
     with b.setting_attributes(scope=scope, stack=[*b.stack, scope], at=b.at):
-        b.until_exit(result, lower_body)
+        b.region(Region(lambda way: way is result or escapes(way)), lower_body, finish)
     return b.read(result) if b.reachable else INVALID
 
 

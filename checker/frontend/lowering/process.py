@@ -83,7 +83,7 @@ def _verify_bindings(b: Builder, graph: Graph) -> None:
             uses[use.slot, use.binding].append(index)
     for (slot, assumed), indices in uses.items():
         b.at = graph.operations[indices[0]].at
-        reaching = _reaching(graph, slot, indices)
+        reaching = _reaching(graph, slot, indices) | slot.concurrent
         if slot in b.captured:  # a stored generator sees later assignments too
             reaching |= {op.binding for op in graph.operations if isinstance(op, Bind) and op.slot is slot}
         bindings = {assumed, *(binding for binding in reaching if binding is not None)}
