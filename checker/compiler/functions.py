@@ -31,7 +31,7 @@ from checker.compiler.errors import (
     unknown_field,
 )
 from checker.compiler.flavours import changeable_classes
-from checker.compiler.heap import ANY, CONSTANT, DRAFT, Ref
+from checker.compiler.heap import ANY, CONSTANT, DRAFT, SEALED, Ref
 from checker.compiler.heap import Place as Position
 from checker.compiler.heap import Source as Origin
 from checker.compiler.ir.nodes import INT, As, Call, Expr, Local
@@ -40,7 +40,7 @@ from checker.compiler.join_points import shared_continuation
 from checker.compiler.records import CallArguments
 from checker.compiler.results import ORIGINAL, compile_return_value
 from checker.compiler.scope import SELF, Binding, Closure, Keywords, Scope, Self
-from checker.compiler.sharing import may_hold_twice
+from checker.compiler.sharing import may_hold_twice, sources_of
 from checker.compiler.sources import MISSING, Source
 from checker.compiler.unit import Unit
 from checker.frontend.adapter import HANDLERS
@@ -155,6 +155,14 @@ def _compile_call(ctx: Context, target: Callee, node: ast.expr, scope: Scope) ->
             "Make it an ordinary method.",
             change.at,
         ) from None
+    if any(SEALED in scope.heap.partners(sources_of(ctx, given, scope)) for given in syntax):
+        raise subset_error(
+            "subset/mutable",
+            f"`{target.source.title}` gets a frozenset that was just stored as a set",
+            "It becomes a set only when the step ends, but the function is compiled for a set.",
+            "Store set(...) instead of the frozenset.",
+            ctx.at(node),
+        )
     if borrows:
         is_split = (
             target.receiver_node is not None

@@ -108,6 +108,10 @@ def pick(s, k):
     return s.a
 
 
+def has_set(s):
+    return isinstance(s.st, set)
+
+
 def depth(xs):
     return 0 if not xs else 1 + depth(xs[1:])
 

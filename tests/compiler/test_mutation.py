@@ -144,6 +144,7 @@ NOT_EXACT = {
     "l = [copy.deepcopy(r) for r in [[s.xs] * 2]]\nl[0][0].clear()\ns.m = len(l[0][1])": "aliasing",
     "s.m = bump_copy(s.a, s.a)": "aliasing",
     "s.st = frozenset({1})\nz = s.st | {2}\nw = z\nz |= {3}\ns.m = len(w)": "mutable",
+    "s.st = frozenset({1})\ns.m = int(has_set(s))": "mutable",
     "s.d[s.a.v] += s.a.next_v": "mutable",
     "s.xs[s.ys.pop() :] += [1]": "expression",
     "s.m = int(Lenient(1) == Lenient(2))": "record",
