@@ -586,6 +586,13 @@ await asyncio.wait_for(asyncio.gather(tidy(s)), 1)  # gather
 reply = s.db.get()
 for _ in range(2):
     await reply  # await
+def double(x):
+    y = 2 * x  # expression
+    return y  # expression
+s.n = sum(double(x) for x in s.items)  # expression
+both = [s.db.get(), s.db.get()]
+for _ in range(2):
+    await asyncio.gather(*both)  # await
 calls = [s.db.put(s.n) for _ in range(2)]  # gather
 with suppress(TimeoutError):
     await step()

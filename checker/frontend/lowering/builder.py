@@ -244,7 +244,7 @@ class Builder(ABC):
                 "Compute the value first and assign it to a variable, or write a `for` loop.",
                 why="It awaits, chooses, or calls a method of a local object that is more than one `return`.",
             )
-        elif isinstance(operation, Jump):
+        if isinstance(operation, Jump):
             operation.target.targeted = True
         if self.enclosed and _runs_later(ast.parse(operation.code)):
             self.captured |= self.enclosed
@@ -529,7 +529,7 @@ class Builder(ABC):
         """Return the binding that a slot is assumed to have here."""
         binding = slot.binding or Value(self._variable_of(slot))
         self.emit(Use(slot, binding))
-        if isinstance(binding, Coroutine | Family):  # whatever reads it awaits it, which works only once
+        if isinstance(binding, Coroutine):  # whatever reads it awaits it, which works only once
             self.emit(Bind(slot, None))
         if self.pure:
             self.enclosed.add(slot)

@@ -42,7 +42,7 @@ from checker.frontend.lowering.inlining import (
     manager_generator,
     needs_inlining,
 )
-from checker.frontend.lowering.objects import MUTATORS, attribute, lower_super
+from checker.frontend.lowering.objects import MUTATORS, attribute, lower_super, slot_of
 from checker.frontend.lowering.waits import (
     call_lock,
     call_service,
@@ -110,7 +110,10 @@ def _add_argument(b: Builder, operands: Operands, node: ast.expr, *, is_gather: 
     elif is_gather and isinstance(node.value, ast.ListComp | ast.GeneratorExp):
         operands.add(Family(node.value, b.scope, len(b.operations)))
     else:
-        operands.add(b.expression(node.value), "tuple")
+        operands.add(items := b.expression(node.value), "tuple")
+        slot = slot_of(b.scope, getattr(node.value, "id", ""))
+        if is_gather and slot is not None and isinstance(items, Group | Family):  # they run only once
+            b.unassign(slot)
 
 
 def _unpack(b: Builder, node: ast.Call, values: list[Binding]) -> tuple[list[Binding], dict[str, Binding]]:

@@ -13,6 +13,7 @@ from checker.frontend.lowering.bindings import (
     Closure,
     Coroutine,
     Family,
+    Group,
     Known,
     Scope,
     Slot,
@@ -99,7 +100,7 @@ def _verify_bindings(b: Builder, graph: Graph) -> None:
                 why="The timeout would never raise `TimeoutError`, and could not expire again.",
             )
             continue
-        if len(bindings) == 1 and isinstance(assumed, Coroutine | Family):
+        if len(bindings) == 1 and isinstance(assumed, Coroutine | Family | Group):
             b.refuse(
                 "await",
                 f"{name} may be awaited twice, or before it is assigned",
