@@ -541,6 +541,7 @@ def call_closure(ctx: Context, closure: Closure, node: ast.Call, scope: Scope) -
     values = [ctx.require_reusable(ctx.expr(part, scope), ctx.at(part)) for part in supplied.positional]
     outer = scope.forbid_walrus().nested()
     if definition is not node.func:  # a named function sees the variables of the function that defines it
+        assert outer.enclosing is not None
         outer = evolve(outer.commit_walrus(), names=outer.enclosing)
 
     def call(shared: list[Expr]) -> Expr:
