@@ -10,6 +10,7 @@ from checker.api import check
 from checker.explore.symmetry.named_members import order_dependent_choices
 from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
+from checker.report.text import render
 from checker.result.result import Evidence
 from tests.processes.comparisons import HEADER, compare_everywhere, load, state_graph
 
@@ -284,6 +285,26 @@ class Batch:
     def size(self):
         return len(self.items)
 
+@dataclass(frozen=True)
+class Policy:
+    attempts: int = 2
+    backoff: float = 0.1
+    retry_on: tuple = (TimeoutError,)
+
+@dataclass(frozen=True)
+class Basket:
+    items: list[int] = field(default_factory=list)
+
+@dataclass
+class Gauge:
+    level: int = 0
+
+    def __add__(self, other):
+        return Gauge(self.level + other.level)
+
+    def read(self):
+        return self.level
+
 def traced(method):
     @functools.wraps(method)
     def wrapper(*arguments):
@@ -326,6 +347,7 @@ class State(Shared):
     db: Store
     items: list[int] = [1, 2]
     colours: set[Colour] = set()
+    gauge: Gauge = Gauge()
     n: int = 0
 
 class Client:
@@ -457,6 +479,44 @@ s.n = sum(r == 1 for r in await asyncio.gather(*jobs, return_exceptions=True))
     "arguments are evaluated in order": """
 s.n = await first(s.items.pop(), s.items.pop())
 """,
+    "a constant configuration has floats and exception classes": """
+policy = Policy(3, retry_on=(KeyError, OverflowError))
+for attempt in range(policy.attempts):
+    try:
+        raise OverflowError
+    except policy.retry_on:
+        s.n += 1
+        delay = min(2.0, policy.backoff * 2**attempt) * random.uniform(0.5, 1.5)
+        await asyncio.sleep(delay)
+""",
+    "jitter on an attribute": "gauge = Gauge(1)\ndelay = gauge.level * random.random()\nawait asyncio.sleep(delay)",
+    "a frozen object with a list is no constant": """
+for _ in range(2):
+    basket = Basket()
+    basket.items.append(1)
+    await step()
+    s.n += len(basket.items)
+""",
+    "an f-string formats a value at once": """
+async def take():
+    return s.items.pop()
+s.n = len(f"{s.items} {await take()}")
+""",
+    "a bound method keeps its receiver": """
+gauge = s.gauge
+read = gauge.read
+gauge = Gauge(2)
+s.n = read() + gauge.level
+read = s.gauge.read
+s.gauge = Gauge(5)
+s.n += read()
+""",
+    "an object without __iadd__ is not updated in place": """
+gauge = s.gauge
+gauge += Gauge(1)
+await step()
+s.n = gauge.level + 2 * s.gauge.level
+""",
     "a generator yields twice": "with attempts(2):\n    s.n += 1\n    await step()\n    raise ValueError",
     "a generator does not yield": "with attempts(s.n):\n    s.n = 2",
     "a coroutine does not raise StopIteration": """
@@ -543,6 +603,20 @@ def test_the_name_of_an_exception_is_unassigned_after_its_handler(tmp_path):
     assert raised.value.problem.code == "action/raises"
 
 
+def test_a_constant_configuration_is_not_stored(tmp_path):
+    body = "policy = Policy()\nawait step()\ns.n = policy.attempts"
+    graph = state_graph(load(SURROUNDINGS + indent(body, " " * 8), tmp_path).Spec())
+    assert "Policy" not in repr(list(graph.moves))
+
+
+def test_an_uncaught_exception_is_reported_where_it_was_raised(tmp_path):
+    text = SURROUNDINGS + indent("try:\n    raise OverflowError\nfinally:\n    await step()", " " * 8)
+    module = load(text, tmp_path)
+    line = (HEADER + text).splitlines().index(" " * 12 + "raise OverflowError") + 1
+    report = render(check(module.Spec(), engine="python"), width=100)
+    assert f"uncaught OverflowError ({module.__name__}.py:{line})" in report
+
+
 def test_a_method_of_a_service_is_a_call_under_a_plain_decorator(tmp_path):
     spec = load(SURROUNDINGS + "        s.n = 1 + await s.db.peek()", tmp_path).Spec
     graph = state_graph(spec(timeouts=0))
@@ -573,6 +647,12 @@ await step(str(s.n))  # label
 s.items.append(ValueError())  # object
 s.n = len([choose([k, 1]) for k in s.items])  # expression
 import os  # syntax
+await asyncio.gather(*[s.db.put(k) for k in s.items], Job(s.db, s.items.pop()).run())  # gather
+await asyncio.gather(*[s.db.put(s.items.pop()) for _ in range(2)], s.db.put(len(s.items)))  # gather
+try:
+    await step()
+except Policy(s.n).retry_on:  # exception
+    pass
 Store()  # service
 await s.db.slow()
 await descend(s.db)

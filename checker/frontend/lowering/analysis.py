@@ -130,8 +130,10 @@ class Analysis:
         ):
             return False
         is_field = operation.value.path is not None and "[" not in operation.code
-        impure = self._builder.globals.impure.keys()
-        return is_field or all(name in _ARITHMETIC or name in impure for name in _effects(operation.code))
+        effects, impure = _effects(operation.code), self._builder.globals.impure.keys()
+        if effects & impure:  # no step can evaluate it, so its attributes are skipped like those of a delay
+            effects -= {"."}
+        return is_field or all(name in _ARITHMETIC or name in impure for name in effects)
 
     def is_dead(self, index: int) -> bool:
         """True for an assignment that has no effect."""
@@ -332,7 +334,10 @@ def _meet(one: Facts, other: Facts) -> Facts:
 
 @cache
 def _effects(code: str) -> frozenset[str]:
-    """Return the names of the functions that an expression calls, and "" if it could raise in another way."""
+    """Return the names of the functions that an expression calls.
+
+    "." stands for the reading of an attribute, and "" for any other way to raise.
+    """
     risky = (ast.Subscript, ast.Attribute, ast.FloorDiv, ast.Mod, ast.Div, ast.Compare, ast.comprehension)
     effects = set()
     for node in ast.walk(parse(code)):
@@ -343,5 +348,5 @@ def _effects(code: str) -> frozenset[str]:
         elif isinstance(node, risky) and not (
             isinstance(node, ast.Attribute) and ast.unparse(node.value) == "self"
         ):
-            effects.add("")
+            effects.add("." if isinstance(node, ast.Attribute) else "")
     return frozenset(effects)

@@ -114,11 +114,13 @@ class Scope(Namespace):
 class Instance(Namespace):
     """A local object whose attributes become variables: a client class, a lock, an exception.
 
-    `timeout` is the timeout whose expiry raised this `CancelledError`.
+    `timeout` is the timeout whose expiry raised this `CancelledError`. `raised_at` has the places that raise an
+    exception; there are several if exceptions of one class share a handler.
     """
 
     cls: type[Any]
     timeout: object = None
+    raised_at: set[Location] = field(factory=set)
 
 
 @frozen(eq=False)
@@ -196,6 +198,11 @@ Binding = (
 )
 
 NONE, INVALID = Known(None), Invalid()
+
+
+def is_exception_class(value: object) -> bool:
+    """True for an exception class."""
+    return isinstance(value, type) and issubclass(value, BaseException)
 
 
 def is_exception(binding: Binding) -> bool:

@@ -331,14 +331,22 @@ class Builder(ABC):
         """Jump to the handler for a way out. An exception that nothing catches makes the process fail."""
         if not self.reachable:
             return
+        if isinstance(way, Instance) and not way.raised_at:
+            way.raised_at.add(self._blame(self.at))
         region = next((region for region in reversed(self.regions) if region.accepts(way)), None)
         if region is None:
             assert isinstance(way, Instance)
-            self.emit(End(f"uncaught {way.cls.__name__}"))
+            with self.setting_attributes(
+                at=next(iter(way.raised_at)) if len(way.raised_at) == 1 else self.at
+            ):
+                self.emit(End(f"uncaught {way.cls.__name__}"))
             return
         # Exceptions that have only a class share their handler, and so the awaits in it.
         key = (way.cls, way.timeout) if isinstance(way, Instance) and not way.slots else way
-        self.emit(Jump(region.exits.setdefault(key, (way, Label()))[1]))
+        first, label = region.exits.setdefault(key, (way, Label()))
+        if isinstance(first, Instance) and isinstance(way, Instance):
+            first.raised_at |= way.raised_at
+        self.emit(Jump(label))
 
     def protect(self, body: Callable[[], object], cleanup: Callable[[Way], object]) -> None:
         """Lower a body, and `cleanup` for every way out of it, which is None after its last statement.

@@ -28,6 +28,7 @@ from checker.frontend.lowering.bindings import (
     Manager,
     Method,
     Value,
+    is_exception_class,
 )
 from checker.frontend.lowering.builder import Builder, Operands, Region
 from checker.frontend.lowering.expressions import discard, is_static
@@ -36,6 +37,7 @@ from checker.frontend.lowering.graph import Jump, Wait
 from checker.frontend.lowering.inlining import (
     Named,
     bind_arguments,
+    constant_object,
     has_coroutines,
     inline,
     instantiate,
@@ -189,7 +191,9 @@ def _call_known(
     if (handler := _lookup(_PRIMITIVES, callee)) is not None:
         return handler(b, arguments, named, node)
     name, operands = getattr(callee, "__name__", ""), [*arguments, *named.values()]
-    if str(getattr(callee, "__module__", "")).lstrip("_").startswith("asyncio") and not _is_exception(callee):
+    if str(getattr(callee, "__module__", "")).lstrip("_").startswith("asyncio") and not is_exception_class(
+        callee
+    ):
         instead = _ASYNCIO_ADVICE.get(
             name, "Of asyncio, a process can use gather, Lock, sleep, timeout and wait_for."
         )
@@ -199,8 +203,10 @@ def _call_known(
         return b.refuse("service", f"a process creates the service `{name}`", instead)
     if isinstance(callee, type):
         is_object = is_user_class(callee) and (has_coroutines(callee) or any(map(is_static, operands)))
-        if is_object or _is_exception(callee):
+        if is_object or is_exception_class(callee):
             return instantiate(b, callee, arguments, named)
+        if is_user_class(callee) and (constant := constant_object(callee, arguments, named)):
+            return constant
     if isinstance(callee, FunctionType) and _is_inlined(b, callee, operands):
         return inline(b, callee, arguments, named)
     if name == "__init__" and not isinstance(
@@ -210,10 +216,6 @@ def _call_known(
             b.settle(operand)
         return NONE
     return _fold_builtin(callee, arguments)
-
-
-def _is_exception(value: object) -> bool:
-    return isinstance(value, type) and issubclass(value, BaseException)
 
 
 def _fold_builtin(callee: Any, arguments: Sequence[Binding]) -> Binding | None:
@@ -376,7 +378,7 @@ def _gather(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Ca
 
 def _suppress(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call) -> Binding:
     classes = tuple(argument.value for argument in arguments if isinstance(argument, Known))
-    if len(classes) != len(arguments) or not all(map(_is_exception, classes)):
+    if len(classes) != len(arguments) or not all(map(is_exception_class, classes)):
         return b.refuse("exception", "these are not fixed exception classes", "Name the classes.")
 
     def wrap(body: Callable[[Binding], None]) -> None:

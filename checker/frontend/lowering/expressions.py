@@ -24,11 +24,13 @@ from checker.frontend.lowering.bindings import (
     Method,
     Scope,
     Value,
+    is_exception_class,
 )
 from checker.frontend.lowering.builder import Builder, Operands
 from checker.frontend.lowering.graph import Jump, Label
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import attribute, holds_services, is_service, item, lower_name, slot_of
+from checker.lang.processes import snapshot
 
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
 
@@ -186,9 +188,11 @@ def _leaves(node: ast.AST) -> Iterator[tuple[ast.expr, str]]:
 def lower_leaves(b: Builder, node: ast.expr) -> list[Binding]:
     """Lower the operands of an expression."""
     operands = Operands(b)
+    # An f-string formats each value at once, before a later call can change it.
+    copier = b.globals.code(snapshot) if isinstance(node, ast.JoinedStr) else ""
     for position, (leaf, consume) in enumerate(_leaves(node)):
         is_conditional = isinstance(node, ast.Compare) and position > 1
-        operands.add(pure(b, leaf) if is_conditional else b.expression(leaf), consume)
+        operands.add(pure(b, leaf) if is_conditional else b.expression(leaf), consume or copier)
     return operands.finish()
 
 
@@ -225,6 +229,14 @@ def _is_literal(binding: Binding) -> bool:
 
 def _sequence(b: Builder, node: ast.Tuple | ast.List) -> Binding:
     operands = lower_leaves(b, node)
+    classes = [one.value for one in operands if isinstance(one, Known) and is_exception_class(one.value)]
+    is_plain_tuple = isinstance(node, ast.Tuple) and not any(
+        isinstance(one, ast.Starred) for one in node.elts
+    )
+    if (
+        is_plain_tuple and classes and len(classes) == len(operands)
+    ):  # for `except`, and for a constant object
+        return Known(tuple(classes), "classes")
     if not any(map(is_static, operands)):
         return rebuild(b, node, operands)
     items: list[Binding] = []

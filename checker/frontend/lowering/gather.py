@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Sequence
+from types import FunctionType
 
 from checker.frontend.lowering import support
 from checker.frontend.lowering.bindings import Binding, Coroutine, Family, Instance, Invalid, Path, Value
@@ -32,6 +33,7 @@ from checker.frontend.lowering.graph import (
 from checker.frontend.lowering.loops import Unordered, iteration_over, run_loop
 from checker.frontend.lowering.lowered import Join
 from checker.frontend.lowering.waits import abandon_calls, wait
+from checker.frontend.owners import is_user_function
 from checker.lang.processes import snapshot
 
 
@@ -40,6 +42,20 @@ def lower_gather(b: Builder, tasks: Sequence[Binding], returns_exceptions: bool,
     if b.service is not None:
         return b.refuse("service", "a method of a service uses `gather`", "Let a process make the calls.")
     return _Gathering(b, returns_exceptions, node).lower(tasks) if tasks else Value("[]")
+
+
+def _may_mutate(b: Builder, operation: Operation) -> bool:
+    """True if an operation makes a call that may change its receiver or an argument."""
+
+    def may_mutate(callee: ast.expr) -> bool:
+        if not isinstance(callee, ast.Name):
+            return getattr(callee, "attr", "") not in ("copy", "every", "get", "items", "keys", "values")
+        function = b.globals.namespace.get(callee.id)
+        is_own = isinstance(function, FunctionType) and is_user_function(function)
+        return is_own or callee.id == "next" or callee.id in b.variables
+
+    nodes = ast.walk(ast.parse(operation.code))
+    return any(may_mutate(node.func) for node in nodes if isinstance(node, ast.Call))
 
 
 def _could_affect(operation: Operation, family: Family) -> bool:
@@ -88,26 +104,26 @@ class _Gathering:
     def _start_family(self, family: Family, *, is_alone: bool) -> None:
         b, (clause, *others) = self.b, family.node.generators
         earlier = b.operations[family.position : self.position]
+        first = len(b.operations)
         with b.setting_attributes(scope=family.scope):
             iteration = iteration_over(b, clause.iter, [])
+        own = b.operations[first:]
         if isinstance(iteration, Unordered):
             self.is_ordered, self.over = False, iteration.path
         if any(isinstance(part, ast.Await) for part in ast.walk(family.node)):
             instead = "Await the values first, and then build the list of coroutines."
             b.refuse("gather", "the arguments of this `gather` await", instead, family.node)
-        if any(_could_affect(operation, family) for operation in earlier):
-            what = "other code runs between this list of coroutines and its `gather`"
-            b.refuse("gather", what, "Build the list directly before the `gather`.", family.node)
         if others or not (self.is_ordered or is_alone):
             instead = "Use one `for` clause, and if it ranges over a set, no other arguments."
             b.refuse("gather", "the tasks of this `gather` cannot be numbered", instead, family.node)
 
         def start(key: Value | None) -> None:
-            skip = Label()
+            skip, before = Label(), len(b.operations)
             for test in clause.ifs:
                 b.unless(b.expression(test), skip)
             position = len(b.operations)
             task = b.expression(family.node.elt)
+            own.extend(b.operations[before:])
             # Each task has its own instance of what this creates, as in `Job(item).run()`.
             for entry in (op for op in b.operations[position:] if isinstance(op, Enter)):
                 entry.namespace.thread = len(b.threads)
@@ -117,6 +133,12 @@ class _Gathering:
         with b.setting_attributes(scope=inner_scope(b, family.scope, target_names(family.node))):
             b.enter(b.scope)
             run_loop(b, iteration, clause.target, start, [])
+        # Python evaluates the comprehension before the `earlier` operations, so neither may affect the other.
+        affects = any(op.code for op in earlier) and any(_may_mutate(b, op) for op in own)
+        if affects or any(_could_affect(op, family) or _may_mutate(b, op) for op in earlier):
+            what = "other code runs between this list of coroutines and its `gather`"
+            instead = "Compute the other arguments first, and build the list directly before the `gather`."
+            b.refuse("gather", what, instead, family.node)
 
     def _start(self, task: Binding, key: Value | None) -> None:
         """Start one task under a key, or else under the next number."""

@@ -32,7 +32,7 @@ from checker.frontend.lowering.bindings import (
 from checker.frontend.lowering.builder import Builder, Region, Way
 from checker.frontend.lowering.expressions import branch
 from checker.frontend.lowering.graph import Label
-from checker.frontend.lowering.objects import attribute
+from checker.frontend.lowering.objects import attribute, is_frozen_class, is_immutable
 from checker.frontend.owners import is_user_class, is_user_function
 from checker.frontend.references import free_paths, lookup
 from checker.lang import introspection, source
@@ -300,6 +300,33 @@ def _wrap_in_generator(b: Builder, scope: Scope, body: Callable[[Binding], None]
 
 
 # -- objects --
+
+
+def constant_object(cls: Any, arguments: Sequence[Binding], named: Named) -> Known | None:
+    """Build a frozen dataclass from constants now, so that no frame stores it; None if the call is anything else.
+
+    The constructor must run none of the user's code, and the object must compare by value.
+    """
+    if type(cls) is not type or not dataclasses.is_dataclass(cls) or not is_frozen_class(cls):
+        return None
+    constructor, operands = cls.__init__, [*arguments, *named.values()]
+    factories = {field.default_factory for field in dataclasses.fields(cls)} - {dataclasses.MISSING}
+    if (
+        not isinstance(constructor, FunctionType)
+        or source.code_node(constructor.__code__) is not None
+        or hasattr(cls, "__post_init__")
+        or cls.__new__ is not object.__new__
+        or cls.__eq__ is object.__eq__
+        or not all(factory in (tuple, frozenset) or constant_object(factory, [], {}) for factory in factories)
+        or not all(isinstance(operand, Known) for operand in operands)
+    ):
+        return None
+    values = [operand.value for operand in operands if isinstance(operand, Known)]
+    try:
+        built = cls(*values[: len(arguments)], **dict(zip(named, values[len(arguments) :], strict=True)))
+    except TypeError:  # the step reports it, if it is ever taken
+        return None
+    return Known(built, cls.__name__.lower()) if is_immutable(built) else None
 
 
 def instantiate(b: Builder, cls: type[Any], arguments: Sequence[Binding], named: Named) -> Binding:

@@ -82,6 +82,22 @@ def is_mutable(hint: Any) -> bool:
     return issubclass(cls, Service) or is_user_class(cls)
 
 
+def is_immutable(value: Any) -> bool:
+    """True for a literal, a class or an enum member, and for a tuple or frozen dataclass of such values."""
+    if type(value) in (tuple, frozenset):
+        return all(map(is_immutable, value))
+    if dataclasses.is_dataclass(cls := type(value)) and is_frozen_class(cls):
+        return all(is_immutable(getattr(value, field.name, MISSING)) for field in dataclasses.fields(cls))
+    return type(value) in (bool, int, float, str, bytes) or isinstance(value, Enum | type | None)
+
+
+def _is_constant_field(owner: object, name: str) -> bool:
+    """True for a field of a frozen dataclass whose value is immutable."""
+    cls = type(owner)
+    is_field = dataclasses.is_dataclass(cls) and any(field.name == name for field in dataclasses.fields(cls))
+    return is_field and is_frozen_class(cls) and is_immutable(getattr(owner, name, MISSING))
+
+
 def mangle(b: Builder, name: str) -> str:
     """Return the name that Python uses for `__name` inside a class."""
     classes = b.scope.function.__code__.co_qualname.split(".<locals>")[0].split(".")[:-1]
@@ -127,6 +143,8 @@ def attribute(b: Builder, owner: Binding, name: str) -> Binding:
             )
         case Known(ModuleType() | type() as namespace):
             return _static_attribute(b, namespace, name)
+        case Known(value) if _is_constant_field(value, name):
+            return Known(getattr(value, name), name)
         case Value(hint=hint) if (cls := class_of(hint)) is not None:
             return _member(b, cls.__mro__, name, owner) or _field(b, owner, cls, name)
         case Value() | Known():

@@ -18,6 +18,7 @@ from checker.frontend.lowering.bindings import (
     Known,
     Manager,
     Value,
+    is_exception_class,
 )
 from checker.frontend.lowering.builder import Builder, Region, Way
 from checker.frontend.lowering.expressions import await_binding, branch, discard, make_closure
@@ -145,6 +146,8 @@ def _raise(b: Builder, node: ast.Raise) -> None:
     if node.cause is not None:
         discard(b, node.cause)
     if isinstance(error, Instance):
+        if node.exc and error.raised_at:  # one object may be raised in several places
+            error.raised_at.add(b.at)
         return b.leave(error)
     if not isinstance(error, Invalid):
         kept = b.spill(b.value(error))
@@ -218,10 +221,15 @@ def _classes(b: Builder, node: ast.expr | None) -> tuple[type[Any], ...]:
     binding = b.expression(node)
     value = binding.value if isinstance(binding, Known) else None
     classes = value if isinstance(value, tuple) else (value,)
-    if all(isinstance(cls, type) and issubclass(cls, BaseException) for cls in classes):
+    if all(map(is_exception_class, classes)):
         return classes
     if binding != INVALID:
-        b.refuse("exception", "these are not fixed exception classes", "Name the classes.", node)
+        b.refuse(
+            "exception",
+            "these are not fixed exception classes",
+            "Name the classes, or keep them in a global or in a frozen dataclass of constants.",
+            node,
+        )
     return ()
 
 
