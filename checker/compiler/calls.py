@@ -252,10 +252,9 @@ def _call_value_method(
         if is_named_tuple(option.type) and name == "_replace":
             check_arguments(ctx, node, 0, 0, *dict(getattr(option.type, "fields", ())))
             return evolve_record(ctx, option, function.value, node, scope)
-        if is_string(option.type) and name in strings.METHODS:
+        if is_string(option.type):
             check_arguments(ctx, node, 0, 9)
-            operands = [option, *(ctx.expr(argument, scope) for argument in node.args)]
-            return strings.tabulate(ctx, operands, lambda text, *rest: getattr(text, name)(*rest), node)
+            return strings.compile_string_method(ctx, option, node, function, scope)
         return compile_method(ctx, option, node, function, scope, expected)
 
     receivers = tuple(
@@ -263,7 +262,7 @@ def _call_value_method(
         for type_ in types
         if find_method(type_, name)
         or _record_method(type_, name)
-        or is_string(type_)
+        or (is_string(type_) and hasattr(str, name))
         or (is_named_tuple(type_) and name == "_replace")
     )
     if not receivers or not hasattr(owner.type, "options"):

@@ -132,7 +132,9 @@ def unknown_method(name: str, type_: FiniteType, candidates: list[str], at: Loca
         "subset/call",
         f"`{type_}` has no method `{name}` in the supported Python subset",
         "The compiler supports a fixed list of methods on built-in values.",
-        f"Known methods: {nearest(name, candidates)}",
+        f"Known methods: {nearest(name, candidates)}"
+        if candidates
+        else "Write a function that takes the value.",
         at,
     )
 

@@ -158,7 +158,7 @@ def _compile_call(ctx: Context, target: Callee, node: ast.expr, scope: Scope) ->
     if any(SEALED in scope.heap.partners(sources_of(ctx, given, scope)) for given in syntax):
         raise subset_error(
             "subset/mutable",
-            f"`{target.source.title}` gets a frozenset that was just stored as a set",
+            f"{target.source.label} gets a frozenset that was just stored as a set",
             "It becomes a set only when the step ends, but the function is compiled for a set.",
             "Store set(...) instead of the frozenset.",
             ctx.at(node),
@@ -260,7 +260,7 @@ def declared_type(unit: Unit, source: Source, name: str) -> FiniteType | None:
     if name not in hints:
         return None
     what = "the result" if name == "return" else f"parameter `{name}`"
-    place = Place(f"{what} of `{source.title}`", lambda: _annotation_location(source, name))
+    place = Place(f"{what} of {source.label}", lambda: _annotation_location(source, name))
     if is_larger_record(hints[name], source.given.get(hints[name])):
         return None  # may still be the base record, as when an override calls the inherited `boot`
     resolved = unit.types.of_hint(hints[name], source.given, place)
@@ -278,7 +278,7 @@ def _annotation_location(source: Source, name: str) -> Any:
 def _argument_error(ctx: Context, target: Callee, what: str, node: ast.expr) -> Exception:
     return subset_error(
         "subset/arguments",
-        f"`{target.source.title}` {what}",
+        f"{target.source.label} {what}",
         "A call must pass exactly one argument for each parameter.",
         f"It is defined as def {target.source.function.__name__}{signature(target.source.function)}.",
         ctx.at(node),
@@ -381,7 +381,7 @@ def compile_function_body(ctx: Context, scope: Scope, at: Location | None) -> Ex
 def _changed_argument_error(source: Source, at: Location) -> SpecError:
     return subset_error(
         "subset/mutable",
-        f"this changes an argument of `{source.title}`",
+        f"this changes an argument of {source.label}",
         "Only an action or an @initial method may change the state, and no function may change a parameter of an action.",
         "Change a copy: copy.deepcopy(...).",
         at,
@@ -413,7 +413,7 @@ def _compile_body(ctx: Context, scope: Scope, at: Location | None) -> Expr:
         except (RecursionError, TooLong):
             raise subset_error(
                 "subset/too-long",
-                f"`{ctx.source.title}` is too long or too deeply nested",
+                f"{ctx.source.label} is too long or too deeply nested",
                 "The compiler has a limit on the statements of a function, including the helpers that it inlines.",
                 "Split it into several functions.",
                 at,
@@ -421,7 +421,7 @@ def _compile_body(ctx: Context, scope: Scope, at: Location | None) -> Expr:
         except (QuorateError, InternalError, ChangesCaller):
             raise
         except Exception as error:  # a compiler bug must not prevent the fallback to CPython
-            raise not_understood_error(f"`{ctx.source.title}`", at) from error
+            raise not_understood_error(ctx.source.label, at) from error
     Errors(ctx.errors).raise_all()
     return result if ctx.result is None else ctx.coerce(result, scope, ctx.result, at)
 

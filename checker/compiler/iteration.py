@@ -57,6 +57,7 @@ from checker.lang.types import (
     SeqType,
     SetType,
     TupleType,
+    UnionType,
 )
 from checker.lang.values import Bag, Map
 
@@ -85,6 +86,17 @@ def compile_domain(
         assert isinstance(node, ast.Call)
         assert isinstance(node.func, ast.Attribute)
         owner = ctx.downcast(ctx.expr(node.func.value, scope), scope)
+        if isinstance(owner.type, UnionType) and any(
+            isinstance(option, MapType | BagType) or flavour(option) == DICT for option in owner.type.options
+        ):
+            raise subset_error(
+                "subset/type",
+                f"`{node.func.attr}()` is called on a value that may have several types",
+                "The compiler gives all values of a dict one type, so it cannot tell them apart by key.",
+                "For a dict that is a row, declare a dataclass with a field for each key. Otherwise, test the "
+                "value first with `isinstance` or `is not None`.",
+                ctx.at(node),
+            )
         if flavour(owner.type) == DICT:
             view = _dict_domain(ctx, owner, node.func.attr, name)
         else:

@@ -113,13 +113,11 @@ def compile_enumerate(ctx: Context, node: ast.Call, scope: Scope, expected: Fini
     assert isinstance(sequence.type, SeqType)
     start_node = node.args[1] if len(node.args) > 1 else keywords.get("start")
     start = ctx.integer(start_node, scope) if start_node is not None else build.number(0)
-    if not isinstance(start, Literal):
-        raise subset_error("subset/arguments", "`start` is not an integer literal", "The start index must be known at compile time.",
-                      "Write a number, or add an offset to the index.", ctx.at(node))  # fmt: skip
-    pair = TupleType((INT, sequence.type.item))
-    return Enumerate(
-        sequence, start.value, type=SeqType(pair, None, ITERATOR + disorder(sequence.type)), at=ctx.at(node)
-    )
+    type_ = SeqType(TupleType((INT, sequence.type.item)), None, ITERATOR + disorder(sequence.type))
+    if isinstance(start, Literal):
+        return Enumerate(sequence, start.value, type=type_, at=ctx.at(node))
+    text = "[(start + i, x) for i, x in enumerate(xs)]"
+    return attrs.evolve(ctx.template(text, node, xs=sequence, start=start), type=type_)
 
 
 def compile_zip(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:

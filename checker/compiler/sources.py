@@ -18,6 +18,7 @@ from checker.compiler.errors import subset_error, unknown_name
 from checker.compiler.lambdas import lambda_definition
 from checker.compiler.type_table import TypeArguments
 from checker.frontend.definitions import definition, matches_file
+from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.references import MISSING as MISSING
 from checker.frontend.references import lookup, static_value
 from checker.lang import source
@@ -42,6 +43,13 @@ class Source:
         """The function's name, qualified by its class."""
         name = self.function.__name__
         return f"{self.owner.__name__}.{name}" if self.owner is not None else name
+
+    @property
+    def label(self) -> str:
+        """How a message refers to the function. The name of a generated method would mean nothing to the user."""
+        lowering = lowering_of(self.owner)
+        is_generated = lowering is not None and not hasattr(lowering.original, self.function.__name__)
+        return "this step of a process" if is_generated else f"`{self.title}`"
 
     def at(self, node: Any) -> Location:
         """Return the source location of a syntax node in this function's file."""

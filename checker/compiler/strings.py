@@ -14,7 +14,7 @@ from typing import Any
 
 from checker.compiler import build
 from checker.compiler.context import Context
-from checker.compiler.errors import subset_error
+from checker.compiler.errors import subset_error, unknown_method
 from checker.compiler.ir.nodes import BOOL, Equal, Expr, Literal, Stuck
 from checker.compiler.ir.typing import is_string, join_all, options
 from checker.compiler.scope import Scope
@@ -29,8 +29,8 @@ COMMON_INTEGERS = range(16)
 
 METHODS = frozenset(
     {"capitalize", "count", "endswith", "find", "format", "index", "isalnum", "isalpha", "isdigit", "islower",
-     "isupper", "lower", "lstrip", "partition", "removeprefix", "removesuffix", "replace", "rpartition", "rstrip",
-     "startswith", "strip", "title", "upper", "zfill"}
+     "isupper", "join", "lower", "lstrip", "partition", "removeprefix", "removesuffix", "replace", "rpartition",
+     "rstrip", "startswith", "strip", "title", "upper", "zfill"}
 )  # fmt: skip
 """The methods of `str` that can be compiled."""
 
@@ -98,6 +98,29 @@ def _result(ctx: Context, function: Callable[..., Any], values: tuple[Any, ...],
     except (LookupError, TypeError, ValueError, AttributeError):
         return ctx.stuck("the operation raises an exception", node)
     return ctx.literal(result, node)
+
+
+def compile_string_method(
+    ctx: Context, text: Expr, node: ast.Call, function: ast.Attribute, scope: Scope
+) -> Expr:
+    """Compile a call of a method of `str`."""
+    name, arguments = function.attr, node.args
+    if name not in METHODS:
+        raise unknown_method(name, text.type, sorted(METHODS), ctx.at(function))
+    if name == "join":
+        match arguments:
+            case [ast.Tuple(elts=parts) | ast.List(elts=parts)] if ast.Starred not in map(type, parts):
+                operands = [text, *(ctx.expr(part, scope) for part in parts)]
+                return tabulate(ctx, operands, lambda separator, *rest: separator.join(rest), node)
+        raise subset_error(
+            "subset/call",
+            "the parts of this `join` are not listed in the call",
+            "The compiler computes every possible string in advance, so it must know the number of parts.",
+            'List them, as in ":".join([a, b]), or use a tuple of the parts instead of a string.',
+            ctx.at(node),
+        )
+    operands = [text, *(ctx.expr(argument, scope) for argument in arguments)]
+    return tabulate(ctx, operands, lambda first, *rest: getattr(first, name)(*rest), node)
 
 
 def has_strings(value: Expr) -> bool:

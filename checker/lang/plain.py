@@ -49,6 +49,8 @@ class _TextMeta(EnumMeta):
 class Text(Enum, metaclass=_TextMeta):
     """The base of the Enums that represent strings. A member's value is its string, and its name is the repr."""
 
+    __quorate_title__ = "str"
+
 
 def text_class(strings: Iterable[str]) -> type[Text]:
     """Return the one Enum for this set of strings. Its members are in alphabetical order."""
@@ -63,6 +65,8 @@ def _text_class(strings: tuple[str, ...]) -> type[Text]:
 
 class Absent(Enum):
     """The value of a frozen dict for a key that it lacks."""
+
+    __quorate_title__ = "no entry"
 
     ABSENT = 0
 

@@ -14,7 +14,19 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Mapping
 from enum import Enum, Flag
 from functools import partial
-from typing import Annotated, Any, Literal, Never, Protocol, TypeVar, Union, cast, get_args, get_origin
+from typing import (
+    Annotated,
+    Any,
+    Literal,
+    Never,
+    Protocol,
+    TypeVar,
+    Union,
+    cast,
+    get_args,
+    get_origin,
+    is_typeddict,
+)
 
 import attrs
 from attrs import evolve, frozen
@@ -520,6 +532,8 @@ class Resolver:
         advice = _INSTEAD_OF_TYPE.get(get_origin(hint) or hint)
         if isinstance(hint, _BOUNDS):
             advice = f"Write Annotated[int, {hint}]: the type first, then its bounds."
+        elif is_typeddict(get_origin(hint) or hint):
+            advice = f'`{name}` is a TypedDict. Make it a dataclass, and write row.key for row["key"].'
         elif isinstance(hint, TypeVar):
             advice = f"Pass a type argument for `{name}` where the class is used: Box[bool], not Box alone."
         elif (
@@ -527,7 +541,7 @@ class Resolver:
             and getattr(hint, "__module__", "") in ("collections.abc", "typing")
             and get_args(hint)
         ):
-            advice = 'Name the class itself, such as list, set or dict. See docs/writing-a-spec.md, "Types".'
+            advice = f"Name the class itself, such as list, set or dict. {_SEE_TYPES}"
         elif advice is None and isinstance(hint, type) and hint is not Any:
             advice = "Store its data in a dataclass, or write an Enum or a Sort."
         return SpecError(
@@ -536,10 +550,12 @@ class Resolver:
             "not support",
             why="Values are bool, int, str, None, Enum, Sort, tuples, lists, sets, dicts, Map, Bag, and your own "
             "classes with such fields.",
-            instead=advice or 'See docs/writing-a-spec.md, "Types".',
+            instead=advice or _SEE_TYPES,
             at=use.place.where(),
         )
 
+
+_SEE_TYPES = 'See docs/writing-a-spec.md, "Values and types".'
 
 _INSTEAD_OF_TYPE: dict[Any, str] = {
     float: "Write int, and count in an integer unit of your choice, such as ticks.",

@@ -128,7 +128,7 @@ class EnumType:
         return iter(self.cls)
 
     def __str__(self) -> str:
-        return self.cls.__name__
+        return str(getattr(self.cls, "__quorate_title__", self.cls.__name__))
 
 
 @frozen

@@ -99,6 +99,8 @@ COLLECTIONS = {
     "tuple[Entry, ...]   ": "tuple(e for e in s.log if e.term > 1)",
     "tuple[int, ...]": "tuple(range(s.n)) + tuple(range(s.n, s.m)) + tuple(range(s.m, -1, -2))",
     "tuple[int, ...] ": "tuple(i * e.term for i, e in enumerate(s.log, 1))",
+    "tuple[tuple[int, Entry], ...] ": "tuple(enumerate(s.log, start=s.n - 1))",
+    "bool | None": '":".join(["a", "b" if s.flag else "c"]) == "-".join(("a:b",))',
     "tuple[int, ...]  ": "tuple(a.term + b.term for a, b in zip(s.log, s.log[1:]))",
     "tuple[int, ...]   ": "tuple(a.term + b for a, b in zip(s.log, range(2), strict=True))",
     "tuple[int, ...]    ": "tuple(e.term for e in reversed(s.log))",

@@ -9,7 +9,7 @@ from attrs import evolve
 
 from checker.compiler.compile_model import compile_model
 from checker.frontend.declarations import declare
-from checker.lang.errors import SpecError
+from checker.lang.errors import Problem, SpecError
 from tests.native.emit.test_graphs import differences
 from tests.native.emit.test_programs import FLAGS
 from tests.processes.comparisons import load, state_graph
@@ -121,3 +121,35 @@ def test_steps_that_share_an_object_or_replace_a_service_are_refused(tmp_path: P
         except SpecError as refusal:
             refused[body] = refusal.problem.code
     assert refused == dict.fromkeys([*SHARING, *REPLACING], "subset/aliasing")
+
+
+ROW = """
+class State(Shared):
+    n: int = 0
+
+@frozen
+class Rows(Model[State]):
+    @process
+    async def reader(self, s):
+        row = {"id": "a", "refunds": {"r": s.n}}
+        await step()
+        s.n = sum(row["refunds"].values())
+"""
+
+
+def row_problem(folder: Path) -> Problem:
+    declaration = state_graph(load(ROW, folder).Rows(), limit=STATES).declaration  # widens the guessed types
+    with pytest.raises(SpecError) as caught:
+        compile_model(declaration)
+    return caught.value.problem
+
+
+def test_a_dict_with_values_of_several_types_is_refused_in_the_users_terms(tmp_path: Path) -> None:
+    problem = row_problem(tmp_path)
+    assert problem.code == "subset/type"
+    assert "dataclass" in problem.instead
+
+
+def test_a_refusal_does_not_name_a_generated_method(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("checker.compiler.blocks.MAX_STATEMENTS", 0)
+    assert row_problem(tmp_path).what == "this step of a process is too long or too deeply nested"

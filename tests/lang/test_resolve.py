@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import Callable
 from enum import Enum, Flag, IntEnum
 from pathlib import Path
-from typing import Annotated, Any, Generic, Literal, Never, Optional, TypeVar, Union
+from typing import Annotated, Any, Generic, Literal, Never, Optional, TypedDict, TypeVar, Union
 
 import attrs
 import pytest
@@ -31,6 +31,7 @@ from checker.lang import (
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import Place
 from checker.lang.model import resolver
+from checker.lang.plain import Absent, text_class
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -50,6 +51,10 @@ from checker.lang.types import (
 
 T = TypeVar("T")
 U = TypeVar("U")
+
+
+class Row(TypedDict):
+    title: str
 
 
 class Node(Sort, label="n"):
@@ -281,10 +286,12 @@ def test_a_bound_remembers_how_it_was_written() -> None:
         (Literal[True], "type/literal-gaps", "[True]"),
         (deque[Node], "type/unsupported", "list[Item]"),
         (bytes, "type/unsupported", "str"),
+        (Row, "type/unsupported", "`Row` is a TypedDict"),
+        (type[Exception], "type/unsupported", '"Values and types"'),
         (float, "type/unsupported", "integer"),
         (set[Plain], "type/mutable-record", "frozen=True"),
         (Any, "type/unsupported", "docs/writing-a-spec.md"),
-        (Callable[[], bool], "type/unsupported", "docs/writing-a-spec.md"),
+        (Callable[[], bool], "type/unsupported", "A function cannot be stored"),
         (Rights, "type/unsupported", "Enum"),
         (frozenset, "type/no-arguments", "frozenset[Node]"),
         (Map, "type/no-arguments", "Map[Node, int]"),
@@ -297,7 +304,7 @@ def test_a_bound_remembers_how_it_was_written() -> None:
         (Annotated[tuple[Node, ...], MaxLen("room - 5")], "bound/negative", "0 or more"),
         (Annotated[frozenset[Node], Capacity(-1)], "bound/negative", "0 or more"),
         (tuple[Node, ...] | None, "type/unbounded-sequence", "MaxLen"),
-        (bool | Annotated[int, Between(0, 1)], "type/ambiguous-union", "record"),
+        (bool | Annotated[int, Between(0, 1)], "type/ambiguous-union", "NamedTuple"),
         (Level | Annotated[int, Between(0, 1)], "type/ambiguous-union", "record"),
         (frozenset[Node] | frozenset[bool], "type/ambiguous-union", "record"),
         (tuple[Node] | tuple[bool], "type/ambiguous-union", "record"),
@@ -313,6 +320,11 @@ def test_an_annotation_without_a_finite_meaning(hint: Any, code: str, words: str
     assert words in problem.instead
     assert problem.at == HERE
     assert "the field" in problem.what
+
+
+def test_messages_do_not_name_the_enums_behind_strings_and_missing_keys() -> None:
+    assert str(EnumType(text_class("ab"))) == "str"
+    assert str(EnumType(Absent)) == "no entry"
 
 
 def place_of(pattern: str) -> tuple[int, str]:
