@@ -9,6 +9,7 @@ from attrs import evolve, frozen
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import FAIRNESS, STEPS, Declaration, Property, Refinement, Temporal
+from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.errors import CallError, suggestion
 
 
@@ -53,6 +54,10 @@ def select(
             f"`{DEADLOCK}` is selected, but deadlock checking is turned off",
             instead="Remove one of the two (on the command line, --no-deadlock or the --property).",
         )
+    lowering = lowering_of(declaration.model)
+    if DEADLOCK in names and lowering and lowering.failure_invariant:
+        # A state with a failed process is final, so the deadlock check alone would accept it.
+        names = [*names, lowering.failure_invariant]
     return Selection(
         tuple(prop for prop in states.values() if prop.name in names or prop in added),
         tuple(prop for prop in temporal.values() if prop.name in names),

@@ -195,6 +195,7 @@ class _Assembly:
             header = f"{name}(self, s: {self.module.state}) -> bool"
             self.module.method(header, lines(f"{doc!r}\nreturn {test}", at), at, self.code(mark))
 
+        self.failure_invariant: str | None = None
         ended = self.module.name("all_ended")
         test = " and ".join(writer.for_all(writer.setting.call_own("has_ended")) for writer in self.writers)
         add(final, ended, "Every process has ended, and no call is in flight.", test, self.at)
@@ -203,7 +204,12 @@ class _Assembly:
         ]
         if fine:
             doc = "No process ends with an uncaught exception or a false assertion."
-            add(always, self.module.name("no_process_fails"), doc, " and ".join(fine), self.at)
+            self.failure_invariant = name = self.module.name("no_process_fails")
+            add(always, name, doc, " and ".join(fine), self.at)
+            # The invariant reports a failure, so it is not a deadlock too.
+            add(
+                final, self.module.name("has_failed"), "A process has failed.", f"not self.{name}(s)", self.at
+            )
         at_end = {name: function for name, (function, role) in self.marked.items() if role.kind == "at_end"}
         for name, function in at_end.items():
             test = f"not self.{ended}(s) or super().{name}(s)"
@@ -304,6 +310,7 @@ class _Assembly:
             inlined=frozenset(code for writer in self.writers for code in writer.builder.inlined),
             notes=tuple(dict.fromkeys(note for writer in self.writers for note in writer.builder.notes)),
             constants=self.globals.constants,
+            failure_invariant=self.failure_invariant,
         )
 
 
