@@ -444,7 +444,8 @@ def _convert_text(value: Expr, source: EnumType, target: EnumType) -> Expr | Non
 
 
 def _convert_parts(value: Expr, target: RecordType | TupleType) -> Expr | None:
-    source, types, test = value.type, direct_parts(target), TRUE
+    source, types = value.type, direct_parts(target)
+    test: Expr = TRUE
     if isinstance(source, RecordType):
         parts: list[Expr] = [Field(value, name, type=type_) for name, type_ in source.fields]
     elif isinstance(source, TupleType):

@@ -79,7 +79,7 @@ def build_constant(
         return MakeSet(members, type=type_, at=at) if members else Literal(frozenset(), type=type_, at=at)
     if not attrs.has(cls) and not is_plain_class(cls):
         return Literal(value, type=unit.types.of_value(value, at), at=at)  # raises
-    frozen_class = cls if attrs.has(cls) else record_class(cls)
+    frozen_class = record_class(cls)
     declared = dict(unit.records[frozen_class].fields) if frozen_class in unit.records else {}
     return unit.make_record(
         frozen_class, [convert(getattr(value, name), declared.get(name)) for name in field_names(cls)], at

@@ -160,7 +160,7 @@ class Context:
         empty = (NOTHING, NoneType()) if self.unit.guessed else (NOTHING,)
         if not any(part in self.compiled and self.compiled[part].type in empty for part in parts[1:]):
             return False
-        is_here = error.problem.at in (self.at(part) for part in parts if hasattr(part, "lineno"))
+        is_here = any(error.problem.at == self.at(part) for part in parts if hasattr(part, "lineno"))
         return is_here and error.problem.code in ("subset/type", "subset/operator", "subset/unknown-field")
 
     def stuck(self, reason: str, node: Any) -> Expr:

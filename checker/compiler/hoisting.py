@@ -118,9 +118,9 @@ def _operands(node: ast.AST) -> list[ast.expr]:
             return [part.value for part in parts if isinstance(part, ast.FormattedValue)]
         case ast.Lambda():
             return []
-    parts = list(ast.iter_child_nodes(node))
-    is_comprehension = any(isinstance(part, ast.comprehension) for part in parts)
-    return [] if is_comprehension else [part for part in parts if isinstance(part, ast.expr)]
+    children = list(ast.iter_child_nodes(node))
+    is_comprehension = any(isinstance(child, ast.comprehension) for child in children)
+    return [] if is_comprehension else [child for child in children if isinstance(child, ast.expr)]
 
 
 def _replace(node: Any, replacements: dict[ast.expr, ast.expr]) -> Any:

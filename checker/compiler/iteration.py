@@ -212,9 +212,9 @@ def _dict_domain(ctx: Context, owner: Expr, view: str, name: str) -> Domain | No
         if pair.type != NOTHING:
             key, value = build.tuple_item(pair, 0), build.tuple_item(pair, 1)
     item = {"keys": key, "values": value, "items": build.make_tuple([key, value])}.get(view)
-    return item and Domain(
-        tuple(qualifiers), item, not isinstance(type_, MapType) and disorder(type_) != UNORDERED
-    )
+    if item is None:
+        return None
+    return Domain(tuple(qualifiers), item, not isinstance(type_, MapType) and disorder(type_) != UNORDERED)
 
 
 def items_domain(ctx: Context, owner: Expr, name: str) -> Domain | None:

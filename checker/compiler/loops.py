@@ -155,8 +155,8 @@ def _over_places(edit: Edit, node: ast.For, iteration: Domain) -> _Loop | None:
     ctx = edit.ctx
     owner, form = node.iter, "item"
     if isinstance(owner, ast.Call) and not owner.keywords:
-        if isinstance(owner.func, ast.Attribute) and not owner.args:
-            owner, form = owner.func.value, owner.func.attr
+        if isinstance(method := owner.func, ast.Attribute) and not owner.args:
+            owner, form = method.value, method.attr
         elif ctx.source.static(owner.func, edit.scope.names) is enumerate and len(owner.args) == 1:
             owner, form = owner.args[0], "enumerate"
     if owner not in ctx.compiled or not changeable_classes(ctx.compiled[owner].type):

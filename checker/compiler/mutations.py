@@ -82,7 +82,11 @@ class Mutation:
     def hold_items(self, node: ast.expr) -> str:
         """Evaluate an iterable to a new collection of this class, and hold it."""
         star = ast.copy_location(ast.Starred(node, ast.Load()), node)
-        display = {list: ast.List([star], ast.Load()), set: ast.Set([star]), dict: ast.Dict([None], [node])}
+        display: dict[type, ast.expr] = {
+            list: ast.List([star], ast.Load()),
+            set: ast.Set([star]),
+            dict: ast.Dict([None], [node]),
+        }
         assert self.kind is not None
         name = self.edit.hold(ast.copy_location(display[self.kind], node))
         value = self.ctx.compiled.get(node)
@@ -315,7 +319,8 @@ def _sort(m: Mutation, node: ast.Call) -> None:
 
 def _clear(m: Mutation, node: ast.Call) -> None:
     m.rearrange()
-    m.rewrite({list: "[]", set: "set()", dict: "{}"}[m.kind or list])
+    empty: dict[type, str] = {list: "[]", set: "set()", dict: "{}"}
+    m.rewrite(empty[m.kind or list])
 
 
 # -- sets -----------------------------------------------------------------------------------------

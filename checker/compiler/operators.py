@@ -201,10 +201,8 @@ def concatenate(ctx: Context, parts: list[Expr], node: Any) -> Expr:
         result_type = evolve(type_, text=MUTABLE)
     if changeable_classes(type_.item):
         result_type = evolve(result_type, item=type_.item)
-    result_type = with_flavour(
-        result_type, flavour(result_type), strongest_mark(*(p.type for p in sequences))
-    )
-    return Concat(tuple(build.coerce(part, result_type) for part in sequences), type=result_type, at=at)
+    marked = with_flavour(result_type, flavour(result_type), strongest_mark(*(p.type for p in sequences)))
+    return Concat(tuple(build.coerce(part, marked) for part in sequences), type=marked, at=at)
 
 
 _MAX_UNROLLED = 16

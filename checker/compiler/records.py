@@ -65,7 +65,7 @@ def compile_constructor(
 
     Type arguments come from the expected type, from the call (`Packet[N, M](...)`), or from the field values.
     """
-    frozen_class = cls if attrs.has(cls) else record_class(cls)
+    frozen_class = record_class(cls)
     ctx.unit.types.check_record(frozen_class)
     if is_hand_written(cls, "__init__") or is_hand_written(cls, "__post_init__"):
         return _run_constructor(ctx, cls, node, scope)
@@ -78,7 +78,7 @@ def compile_constructor(
     values = []
     for name in field_names(cls):
         if type_ is not None:
-            field = dict(type_.fields)[name]
+            field: FiniteType | None = dict(type_.fields)[name]
         else:
             field = ctx.unit.field_type(cls, name) if attrs.has(cls) else None
         argument = arguments.get(name)
@@ -307,7 +307,8 @@ def compile_replace(ctx: Context, node: ast.Call, scope: Scope, expected: Finite
 
 def evolve_record(ctx: Context, record: Expr, record_node: ast.expr, node: ast.Call, scope: Scope) -> Expr:
     """Build a copy of a record in which the keywords of a call replace some fields."""
-    keywords, parts = CallArguments.of(ctx, node).keywords, []
+    keywords = CallArguments.of(ctx, node).keywords
+    parts: list[tuple[tuple[Step, ...], ast.expr | None]] = []
 
     def update(option: Expr) -> Expr:
         type_ = option.type

@@ -68,10 +68,9 @@ class Source:
 
     def static(self, node: ast.expr, locals: Any) -> Any:
         """Resolve a name or dotted name at compile time. Return MISSING for a local or any other expression."""
-        if isinstance(node, ast.Constant) and callable(
-            node.value
-        ):  # only the compiler writes such a constant
-            return node.value
+        value: object = node.value if isinstance(node, ast.Constant) else None
+        if callable(value):  # only the compiler writes such a constant
+            return value
         return static_value(node, lambda name: MISSING if name in locals else self.lookup(name))
 
     def evaluated(self, node: ast.expr) -> Any:

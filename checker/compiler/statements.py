@@ -145,7 +145,9 @@ def _unpacking(edit: Edit, target: ast.Tuple | ast.List, name: str) -> list[ast.
     ctx, count = edit.ctx, len(target.elts)
     stars = [isinstance(part, ast.Starred) for part in target.elts]
     placeholders = [ctx.name("_", target, ast.Store()) for _ in stars]
-    flat = [ast.Starred(part) if is_star else part for part, is_star in zip(placeholders, stars, strict=True)]
+    flat: list[ast.expr] = [
+        ast.Starred(part) if is_star else part for part, is_star in zip(placeholders, stars, strict=True)
+    ]
     checked = destructure(
         ctx, ast.copy_location(ast.Tuple(flat), target), edit.let("parts", edit.value(name)), edit.scope
     )
@@ -176,7 +178,7 @@ def _bind_all(ctx: Context, pairs: list[tuple[str, Expr]], scope: Scope, flow: F
     return ctx.bind(name, value, scope, lambda scope: _bind_all(ctx, others, scope, flow))
 
 
-_IN_PLACE = {
+_IN_PLACE: dict[tuple[type, type[ast.operator]], str] = {
     (list, ast.Add): "x.extend(y)",
     (list, ast.Mult): "x[:] = x * y",
     (set, ast.BitOr): "x | y\nx.update(y)",

@@ -195,7 +195,7 @@ class TypeTable:
         if cls in self._checked:
             return
         written = python_class(cls)
-        names = _SPECIAL_METHODS if written is cls else _PLAIN_SPECIAL_METHODS
+        names: tuple[str, ...] = _SPECIAL_METHODS if written is cls else _PLAIN_SPECIAL_METHODS
         names += ("__iter__", "__getitem__", "__len__", "__contains__") * issubclass(written, tuple)
         special = next((name for name in names if is_hand_written(written, name)), None)
         if special is not None:

@@ -59,8 +59,9 @@ class Observed:
 
     def to_json(self) -> list[Any]:
         """Return the summary as JSON data."""
-        known = (map(_name_of, self.classes), self.integers, self.strings, self.sizes)
-        return [*map(sorted, known), [[name, part.to_json()] for name, part in self._parts.items()]]
+        classes = sorted(map(_name_of, self.classes))
+        parts = [[name, part.to_json()] for name, part in self._parts.items()]
+        return [classes, sorted(self.integers), sorted(self.strings), sorted(self.sizes), parts]
 
     def merge(self, saved: list[Any]) -> None:
         """Add the result of `to_json`."""

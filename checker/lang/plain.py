@@ -78,9 +78,13 @@ class _RecordMeta(type):
     """Lets `pickle` recreate a generated record class, whose name belongs to the user's class."""
 
 
+def record_class(cls: type) -> type[Any]:
+    """Return the class of the frozen records for an attrs class, dataclass, NamedTuple, plain class or exception."""
+    return cls if attrs.has(cls) else _make_record_class(cls)
+
+
 @cache
-def record_class(cls: type[Any]) -> type[Any]:
-    """Return the frozen record class for a dataclass, NamedTuple, `Shared` class, plain class or exception."""
+def _make_record_class(cls: type[Any]) -> type[Any]:
     namespace: dict[str, Any] = {
         "__module__": cls.__module__,
         "__qualname__": cls.__qualname__,

@@ -468,7 +468,7 @@ class Resolver:
                 self._errors.append(error)
                 fields.append((name, NOTHING))
         self._open.pop()
-        record_type = RecordType(cls if attrs.has(cls) else record_class(cls), tuple(fields))
+        record_type = RecordType(record_class(cls), tuple(fields))
         if len(self._errors) == known_errors:
             self._records[key] = record_type
         return record_type

@@ -13,7 +13,6 @@ import linecache
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
-from itertools import accumulate
 from types import CodeType, FunctionType, TracebackType
 from typing import Any
 
@@ -32,9 +31,8 @@ _origins: dict[str, Sequence[Location | None]] = {}
 def register_generated(file: str, text: str, origins: Sequence[Location | None]) -> None:
     """Make generated source readable under the name `file`. `origins[i]` is the user's location for line i + 1."""
     linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
-    nearest = accumulate(origins, lambda above, at: at or above)
-    first = next(filter(None, origins), None)
-    _origins[file] = [at or first for at in nearest]
+    nearest = next(filter(None, origins), None)
+    _origins[file] = [nearest := at or nearest for at in origins]
 
 
 def is_generated(file: str) -> bool:
