@@ -3,8 +3,8 @@
     python tests/benchmarks/run.py [--runs 3] [--quick] [--section NAME] [--without NAME] [--engine python]
                                    [--output FILE] [--page docs/performance.md]
 
-The sections are `searches`, `large`, `proofs`, `any-size`, `liveness`, `processes`, `changes`, `histories`,
-`stores`, `catch-up` and `reference`.  By default all are measured.
+The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `liveness`, `processes`, `changes`,
+`histories`, `stores`, `catch-up` and `reference`.  By default all are measured.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
 If a program counts other states than the model has, the command ends with exit code 1.  Programs are
@@ -24,6 +24,7 @@ from typing import Any
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script, by path
 
 from tests.benchmarks import (
+    against_tlc,
     any_size,
     cases,
     catch_up,
@@ -45,6 +46,7 @@ from tests.benchmarks.peers.quorate import Engine, Quorate
 
 SECTIONS = (
     "searches",
+    "tlc",
     "large",
     "proofs",
     "any-size",
@@ -231,6 +233,8 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
             yield from compared(runs, cache, quick=quick, without=given.without)
             yield from ["", f"Models of the library on the {given.engine} engine:", ""]
             yield from modelled(given.engine, runs, cache, quick=quick)
+        case "tlc":
+            yield from against_tlc.section(runs=runs, quick=quick)
         case "large":
             yield from large.section(cache, runs=runs, quick=quick)
         case "changes":
