@@ -1,4 +1,4 @@
-"""Cache of compiled models, keyed by the C source, the compiler and the processor.
+"""Cache of compiled models, keyed by the C source without its comments, the compiler and the processor.
 
 The cache lives in QUORATE_CACHE, or else in `quorate` under the user's cache directory. Entries that have not
 been used for a long time are evicted. If the folder is not writable, a temporary one is used until the
@@ -34,6 +34,8 @@ UNUSED_DAYS = 30
 
 BUILDING_DAYS = 1
 """Number of days after which the folder left by a killed build is removed."""
+
+_LITERAL_OR_COMMENT = re.compile(r"""("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*')|/\*.*?\*/|//[^\n]*""", re.DOTALL)
 
 
 @frozen
@@ -141,7 +143,12 @@ def hash_source(text: str) -> str:
 
 
 def _key(text: str, compiler: Compiler, include: Path) -> str:
-    return _digest((text, compiler.identity, *compiler.flags), include)
+    return _digest((_strip_comments(text), compiler.identity, *compiler.flags), include)
+
+
+def _strip_comments(text: str) -> str:
+    """Remove the comments from C source. Only they contain the spec's docstrings and line numbers."""
+    return _LITERAL_OR_COMMENT.sub(lambda match: match[1] or " ", text)
 
 
 def _digest(texts: Sequence[str], include: Path) -> str:

@@ -118,3 +118,21 @@ def test_a_compiler_that_does_not_work_is_told(folder: Path, command: str) -> No
     broken = Compiler((command,), f"/bin/{command}")
     with pytest.raises(CallError, match="failed to compile the generated code"):
         cache.library(TEXT, "model", broken)
+
+
+def test_comments_are_not_part_of_the_key(folder: Path, compiler: Compiler) -> None:
+    first = cache.library(f"/* spec.py:1 */\n{TEXT}", "model", compiler)
+    assert cache.library(f"/* spec.py:20:\n * It's \"new. */\n{TEXT}", "model", compiler) == first
+
+
+@pytest.mark.parametrize(
+    "template",
+    [
+        'char *s = "/* N */";',
+        'char *s = "\\" // N";',
+        "/* a */ int n = N; /* b */",
+        "// /*\nint n = N; // */",
+    ],
+)
+def test_code_that_resembles_a_comment_is_part_of_the_key(template: str, compiler: Compiler) -> None:
+    assert len({cache._key(template.replace("N", digit), compiler, cache.RUNTIME) for digit in "12"}) == 2
