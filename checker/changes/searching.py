@@ -9,9 +9,8 @@ from typing import Any
 from attrs import define, field, frozen
 
 from checker.api import check
-from checker.checking.engines import TRIAL_STATES
+from checker.checking.engines import TRIAL_STATES, skipping_trial
 from checker.explore.budget import ProgressSink
-from checker.explore.options import processors
 from checker.frontend.declarations import Declaration
 from checker.lang.model import Model
 from checker.native.flags import quick_builds
@@ -72,12 +71,11 @@ class Searching:
         `alike` if this search will be as slow as the last one.
         """
         large = self.most > TRIAL_STATES or (alike and self.engine == "native")
-        workers = self.request.workers or (processors() if large else None)
-        with quick_builds(self.most < LARGE):
+        with skipping_trial(large), quick_builds(self.most < LARGE):
             result = check(
                 model,
                 timeout_s=self.left(),
-                workers=None if options.get("engine") == "python" else workers,
+                workers=None if options.get("engine") == "python" else self.request.workers,
                 progress=self.request.progress,
                 stopped=self.request.stopped,
                 **options,

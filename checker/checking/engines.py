@@ -8,7 +8,8 @@ uses unsupported Python, the reference engine runs instead and the result says w
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from contextvars import ContextVar
 
 from attrs import evolve
@@ -35,6 +36,21 @@ TRIAL_STEPS = 50_000
 on_obstacles: ContextVar[Callable[[SpecError], None] | None] = ContextVar("on_obstacles", default=None)
 """Is told what keeps a spec from the native engine, before the slower search starts."""
 
+_skip_trial: ContextVar[bool] = ContextVar("skip_trial", default=False)
+
+
+@contextmanager
+def skipping_trial(skip: bool = True) -> Iterator[None]:
+    """Make `auto` start natively inside the `with` block, for searches that are known to be large.
+
+    Unlike `engine="native"`, this still falls back to the reference engine if the spec cannot be compiled.
+    """
+    token = _skip_trial.set(skip)
+    try:
+        yield
+    finally:
+        _skip_trial.reset(token)
+
 
 def explore(task: Task) -> Explored:
     """Run a search on the engine that the options select. If a budget runs out, return the partial outcome.
@@ -50,7 +66,7 @@ def explore(task: Task) -> Explored:
             return search_by_python(task)
         if options.engine == "native" or options.compact_bits or options.ray or options.disk:
             return _search_natively(task)
-        if not options.workers:
+        if not _skip_trial.get():
             so_far, more = _trial(task, so_far)
             if not more:
                 return so_far

@@ -21,10 +21,11 @@ from typing import Any, cast
 import attrs
 from attrs import define, evolve
 
+from checker.checking.engines import skipping_trial
 from checker.checking.one_check import run_check
 from checker.diagnostics import NoteCode
 from checker.explore.budget import Budget, ProgressSink
-from checker.explore.options import CheckOptions, processors
+from checker.explore.options import CheckOptions
 from checker.frontend.bounding import written_constants
 from checker.frontend.declarations import Declaration, declare, written_types
 from checker.frontend.relaxed import relaxed_constants
@@ -209,7 +210,8 @@ class _LargerBoundsSearch:
             self.options.budget, max_states=max_states, whole_levels=True, timeout_s=self._seconds()
         )
         try:
-            result = run_check(model, self._options(names, budget, larger))
+            with skipping_trial(self.first.engine == "native"):
+                result = run_check(model, self._options(names, budget, larger))
         except (SpecError, CallError) as error:
             self.tried.append(WithLarger(larger, "refused", said=error.problem.what))
             return None
@@ -229,19 +231,8 @@ class _LargerBoundsSearch:
             budget=budget,
             search="bfs",
             progress=self._progress_sink(larger),
-            workers=self._workers(),
             cut_loops=False,  # only the warnings of the first check are reported
         )
-
-    def _workers(self) -> int | None:
-        """Return the number of threads for the next search.
-
-        After a native search the number is always explicit, which makes the next search skip the trial in
-        CPython.
-        """
-        if self.options.workers or self.first.engine != "native":
-            return self.options.workers
-        return processors()
 
     def _progress_sink(self, larger: Larger) -> ProgressSink | None:
         """Return a progress callback that also shows the constants being tried."""

@@ -7,6 +7,7 @@ from typing import Annotated, Any
 import pytest
 
 from checker import check, simulate
+from checker.checking.engines import skipping_trial
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.printer import format_program
 from checker.frontend.declarations import declare
@@ -207,6 +208,7 @@ def test_generated_code_numbers_lemmas_after_every_always() -> None:
 def test_a_lemma_that_cannot_be_compiled_harms_no_search_that_leaves_it_out() -> None:
     """Only what is asked for is compiled."""
     assert check(Unread(), engine="native").engine == "native"
-    asked = check(Unread(), properties=["printed_is_short"], workers=1)
+    with skipping_trial():
+        asked = check(Unread(), properties=["printed_is_short"])
     assert (asked.engine, asked.holds) == ("python", True)
     assert any("the native engine cannot run this" in note for note in asked.notes)

@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 from checker.api import check, prove, simulate
+from checker.checking.engines import skipping_trial
 from checker.cli.check import command
 from checker.explore.storage import DiskOptions, RayOptions
 from checker.lang.errors import CallError
@@ -86,3 +87,15 @@ def test_a_seed_gives_the_same_trace_wherever_the_states_are(
     assert search(engine="native", seed=3, workers=2) == expected
     assert search(seed=3, disk=DiskOptions(tmp_path / "states", parts=4)) == expected
     assert search(seed=3, ray="local") == expected
+
+
+def test_workers_do_not_choose_the_engine() -> None:
+    assert check(TwoPhaseCommit(rms=2), workers=2).engine == "python"
+
+
+@pytest.mark.slow
+def test_a_search_that_is_known_to_be_large_starts_natively() -> None:
+    with skipping_trial():
+        result = check(TwoPhaseCommit(), workers=2)
+    assert (result.engine, result.workers) == ("native", 2)
+    assert check(TwoPhaseCommit(rms=2)).engine == "python"
