@@ -97,7 +97,7 @@ def _compiled_in_time(task: Task, reduction: Reduction | None) -> NativeModel:
     letters = None if task.liveness is None else task.liveness.letters
     try:
         with task.meter.ending_within(1.0):  # stopping a compilation loses no results
-            return compiled(task.declaration, sorts, letters)
+            return compiled(task.declaration, sorts, letters, task.meter.report_compiling)
     except OutOfBudget as spent:
         spent.not_native = NOT_READY
         raise

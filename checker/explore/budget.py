@@ -41,7 +41,7 @@ class Progress:
 
     `level_done` is the fraction of the current level that has been expanded, and `detail` is extra text for
     the progress line. For a resumed search, `generated_before` is the value that `generated` had when
-    `seconds` started counting.
+    `seconds` started counting. While `compiling` is true, the search has not started and the counts are 0.
     """
 
     states: int
@@ -54,6 +54,7 @@ class Progress:
     level_done: float | None = None
     detail: str = ""
     generated_before: int = 0
+    compiling: bool = False
 
 
 INTERRUPTED = Diagnostic(StopReason.INTERRUPTED, "interrupted")
@@ -229,6 +230,11 @@ class Meter:
             reason = self.look(*self._last)
             if reason is not None and time.monotonic() >= self._patient_until:
                 raise OutOfBudget(reason)
+
+    def report_compiling(self) -> None:
+        """Report that the search is waiting for the C compiler."""
+        if self._sink is not None:
+            self._sink(Progress(0, 0, 0, 0, self.seconds, self._process.memory_info().rss, compiling=True))
 
     def look(self, states: int, generated: int, depth: int, queue: int) -> Diagnostic | None:
         """Report progress and check the budget. Return the stop reason, or None to continue."""

@@ -15,8 +15,8 @@ import shutil
 import sys
 import tempfile
 import time
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from attrs import frozen
@@ -81,7 +81,7 @@ def library(text: str, name: str, compiler: Compiler, include: Path | None = Non
             _touch(cached)
             return cached
     path = _writable_folder() / file
-    with _build_lock(path):
+    with _build_lock(path, compiler.poll):
         if not _is_complete(path):
             _build(text, name, compiler, include, path)
             _evict(path.parent)
@@ -89,27 +89,27 @@ def library(text: str, name: str, compiler: Compiler, include: Path | None = Non
 
 
 @contextmanager
-def _build_lock(path: Path) -> Iterator[None]:
+def _build_lock(path: Path, poll: Callable[[], None]) -> Iterator[None]:
     """Wait while another process builds the same library. Without file locks, both processes build it."""
     lock = path.with_suffix(".lock")
-    file = None
-    with suppress(OSError, ImportError):
-        import fcntl  # which Windows lacks
+    with ExitStack() as stack:
+        with suppress(OSError, ImportError):
+            import fcntl  # which Windows lacks
 
-        file = lock.open("w")
-        while not _is_complete(path):
-            try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                time.sleep(WAIT_S)  # poll, because a time limit cannot interrupt a blocking flock
-            else:
-                break
-    try:
-        yield
-    finally:
-        if file is not None:
-            lock.unlink(missing_ok=True)
-            file.close()
+            file = stack.enter_context(lock.open("w"))
+            while not _is_complete(path):
+                try:
+                    fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                except BlockingIOError:
+                    poll()
+                    time.sleep(WAIT_S)  # a time limit cannot interrupt a blocking flock
+                else:
+                    break
+        try:
+            yield
+        finally:
+            with suppress(OSError):
+                lock.unlink()
 
 
 def _build(text: str, name: str, compiler: Compiler, include: Path, path: Path) -> None:

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
@@ -45,15 +45,18 @@ class NativeModel:
 
 
 def compiled(
-    declaration: Declaration, sorts: Sequence[SortType] = (), letters: Letters | None = None
+    declaration: Declaration,
+    sorts: Sequence[SortType] = (),
+    letters: Letters | None = None,
+    poll: Callable[[], None] = lambda: None,
 ) -> NativeModel:
     """Compile and load a model, using the cache if possible.
 
-    The code supports symmetry over `sorts`, and with `letters` it can build the state graph. Raises SpecError
-    `subset/...` or `native/...` if the spec cannot be compiled, and CallError `native/...` if there is no C
-    compiler.
+    The code supports symmetry over `sorts`, and with `letters` it can build the state graph. `poll` is
+    called while the C compiler runs. Raises SpecError `subset/...` or `native/...` if the spec cannot be
+    compiled, and CallError `native/...` if there is no C compiler.
     """
-    compiler = require_compiler()
+    compiler = evolve(require_compiler(), poll=poll)
     key = _mutant_key(declaration, sorts) if letters is None and declaration.first is None else None
     if key is not None and key in _last_mutant:
         return _select_mutant(_last_mutant[key], declaration)

@@ -13,12 +13,12 @@ import signal
 import subprocess
 import sys
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
-from attrs import frozen
+from attrs import field, frozen
 
 from checker.installation.requirements import install_command
 from checker.lang.errors import CallError
@@ -39,10 +39,14 @@ _taken: dict[tuple[str, ...], tuple[str, ...]] = {}
 
 @frozen
 class Compiler:
-    """A C compiler: its command line and the path of its executable."""
+    """A C compiler: its command line and the path of its executable.
+
+    `poll` is called regularly during a build. It may raise an exception to cancel the build.
+    """
 
     command: tuple[str, ...]
     binary: str
+    poll: Callable[[], None] = field(default=lambda: None, eq=False)
 
     @property
     def identity(self) -> str:
@@ -72,9 +76,8 @@ class Compiler:
         def compiled() -> subprocess.CompletedProcess[str]:
             arguments = (*_taken.get(self.command, flags.ALL), *self._own_flags)
             arguments = (*arguments, *flags.quick_flags(), *flags.cflags())
-            return _run(
-                [*self.command, *arguments, f"-I{include}", str(source), "-o", str(library)], library.parent
-            )
+            command = [*self.command, *arguments, f"-I{include}", str(source), "-o", str(library)]
+            return _run(command, library.parent, self.poll)
 
         process = compiled()
         if _has_failed(process, library) and self.command not in _taken:
@@ -99,7 +102,7 @@ class Compiler:
             source, library = Path(scratch, "small.c"), Path(scratch, "small.so")
             source.write_text(text, encoding="utf-8")
             command = [*self.command, *arguments, *self._own_flags, str(source), "-o", str(library)]
-            return not _has_failed(_run(command, Path(scratch)), library)
+            return not _has_failed(_run(command, Path(scratch), self.poll), library)
 
 
 def _has_failed(process: subprocess.CompletedProcess[str], library: Path) -> bool:
@@ -113,7 +116,7 @@ def _first_errors(output: str) -> str:
     return "; ".join((errors or lines)[:MAX_ERROR_LINES])
 
 
-def _run(command: Sequence[str], folder: Path) -> subprocess.CompletedProcess[str]:
+def _run(command: Sequence[str], folder: Path, poll: Callable[[], None]) -> subprocess.CompletedProcess[str]:
     """Run a compiler with its temporary files in `folder`, and wait for it interruptibly."""
     environment = {
         **os.environ,
@@ -134,6 +137,7 @@ def _run(command: Sequence[str], folder: Path) -> subprocess.CompletedProcess[st
         return subprocess.CompletedProcess(command, 127, "", f"{command[0]}: {error.strerror}")
     try:
         while True:
+            poll()
             with suppress(subprocess.TimeoutExpired):
                 _, stderr = process.communicate(timeout=WAIT_S)
                 return subprocess.CompletedProcess(command, process.returncode, "", stderr)

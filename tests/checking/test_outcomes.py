@@ -238,7 +238,12 @@ def test_a_violation_counts_even_where_a_budget_ran_out() -> None:
 def test_progress_is_reported_while_searching() -> None:
     """The sink sees growing numbers, memory among them."""
     seen: list[Any] = []
-    check(ENDLESS, stopped=lambda: len(seen) >= 2, progress=seen.append)
+
+    def record(progress: Any) -> None:
+        if not progress.compiling:
+            seen.append(progress)
+
+    check(ENDLESS, stopped=lambda: len(seen) >= 2, progress=record)
     assert seen[0].states < seen[-1].states
     assert seen[-1].memory_bytes > 0
 

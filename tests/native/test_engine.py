@@ -227,7 +227,7 @@ def test_progress_is_reported_while_it_runs() -> None:
     check(
         Endless(),
         engine="native",
-        progress=lambda now: told.append(now.generated),
+        progress=lambda now: None if now.compiling else told.append(now.generated),
         stopped=lambda: len(told) > 3,
     )
     assert told == sorted(told)
