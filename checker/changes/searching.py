@@ -13,11 +13,7 @@ from checker.checking.engines import TRIAL_STATES, skipping_trial
 from checker.explore.budget import ProgressSink
 from checker.frontend.declarations import Declaration
 from checker.lang.model import Model
-from checker.native.flags import quick_builds
 from checker.result.result import Result
-
-LARGE = 1_000_000
-"""The state count above which a fully optimised build is worth its longer compile time."""
 
 
 @frozen
@@ -71,7 +67,7 @@ class Searching:
         `alike` if this search will be as slow as the last one.
         """
         large = self.most > TRIAL_STATES or (alike and self.engine == "native")
-        with skipping_trial(large), quick_builds(self.most < LARGE):
+        with skipping_trial(large):
             result = check(
                 model,
                 timeout_s=self.left(),

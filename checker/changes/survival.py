@@ -24,7 +24,6 @@ from checker.explore.options import Engine
 from checker.frontend.declarations import declare
 from checker.lang.errors import InternalError, QuorateError, SpecError
 from checker.lang.model import Model
-from checker.native.flags import quick_builds
 from checker.result.mutation import Fate, MutantResult
 from checker.result.result import Result
 
@@ -33,12 +32,6 @@ SPARE_STATES = 1_000
 
 SMALL_STATES = 2_000
 """Up to this many states, an uncompiled mutant runs on the Python engine, because compiling would take longer."""
-
-LARGE_STATES = 200_000
-"""The state count at which a mutant becomes worth a slower, optimised compilation."""
-
-LARGE_SCHEMA_STATES = 30_000
-"""The state count at which a library shared by many mutants is worth a slower, optimised compilation."""
 
 Constants = Mapping[str, Any]
 
@@ -94,8 +87,7 @@ def check_reference(
     stopped: Callable[[], bool] | None = None,
 ) -> tuple[ReferenceRun, Result]:
     """Check the unmutated model with the given constants, as a reference for its mutants."""
-    with quick_builds():
-        result = _check(cls(**constants), properties, budget, None, stopped)
+    result = _check(cls(**constants), properties, budget, None, stopped)
     assert result.states is not None
     distinct, states = result.states.distinct, result.states.represented or result.states.distinct
     failing, is_native = frozenset(_failing(result)), result.engine == "native"
@@ -155,9 +147,7 @@ def _check_applied(
                 model, limits = among[0](**size.constants, **{RUNNING_MUTANT: among[1]}), budget.on("native")
             elif size.distinct <= SMALL_STATES:
                 limits = budget.on("python")
-            is_small = size.distinct < (LARGE_STATES if among is None else LARGE_SCHEMA_STATES)
-            with quick_builds(is_small):
-                result = _check(model, properties, limits, size.distinct, stopped)
+            result = _check(model, properties, limits, size.distinct, stopped)
         except SpecError as error:
             return tried(mutant, "noticed", (f"error {error.problem.code}",), note=error.problem.what)
         except InternalError as error:

@@ -2,27 +2,31 @@
 
     Task ──► compiled ──► NativeSearch ──► lassos in the graph of the states ──► Explored
 
-The lasso search reads the states that the first search stored, so both run inside one `with`.
+The lasso search reads the states that the first search stored, so both run inside one `with`. A search in memory
+starts on a quick build, and restarts if it lasts until the optimised one is ready (`optimised_build.py`).
 """
 
 from __future__ import annotations
 
-from contextlib import AbstractContextManager
+from collections.abc import Iterator
+from contextlib import AbstractContextManager, contextmanager
 
 from attrs import evolve
 
 from checker.checking.task import Explored, Task, symmetry_of
 from checker.diagnostics import Diagnostic, NoteCode, StopReason
+from checker.explore.exploration import Exploration
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks
 from checker.explore.symmetry.reduction import Reduction
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import SpecError
 from checker.lang.model import identify
-from checker.native.compiled_model import NativeModel, NativeSymmetry, compiled
+from checker.native.compiled_model import NativeModel, NativeSymmetry, compiled, with_optimised_library
 from checker.native.engine import CannotStart, NativeSearch
 from checker.native.finished_search import FinishedSearch
 from checker.native.graph import native_graph
+from checker.native.optimised_build import BackgroundBuild, Superseded, build_optimised, is_worth_waiting_for
 from checker.temporal.check import check_liveness
 from checker.temporal.graph import Source, StateGraph
 
@@ -63,13 +67,12 @@ def search_by_native_code(task: Task) -> Explored:
             task = evolve(task, options=evolve(task.options, disk=fresh))
             notes = (*notes, Diagnostic(NoteCode.SEARCH_RESTARTED, RESTARTED.format(folder=fresh.folder)))
     try:
-        with _search(task, model, system, checks, reduction) as search:
-            exploration = search.run()
+        with _run_search(task, model, system, checks, reduction) as (search, exploration):
             if exploration.abandoned and adapter and adapter.guesses:
                 search.replay_escapes()
                 adapter.saturate()
             if task.liveness is not None and (exploration.complete or exploration.stopped):
-                symmetry = None if reduction is None else NativeSymmetry(model, reduction)
+                symmetry = None if reduction is None else NativeSymmetry(search.model, reduction)
                 fresh_system = ReferenceSystem(task.declaration, poll=task.meter.poll)
                 graph_source = Source(fresh_system, task.liveness.letters, (), symmetry, task.meter.poll)
                 graph: AbstractContextManager[StateGraph]
@@ -95,12 +98,40 @@ def _compiled_in_time(task: Task, reduction: Reduction | None) -> NativeModel:
     """Compile the model. If time runs out first, the stop reason says that the native engine never ran."""
     sorts = reduction.group.sorts if reduction else ()
     letters = None if task.liveness is None else task.liveness.letters
+    options, poll = task.options, task.meter.report_compiling
+    quick = not (options.disk or options.ray or options.compact_bits)  # these are meant for large models
     try:
         with task.meter.ending_within(1.0):  # stopping a compilation loses no results
-            return compiled(task.declaration, sorts, letters, task.meter.report_compiling)
+            model = compiled(task.declaration, sorts, letters, poll, quick)
+            if model.is_quick and is_worth_waiting_for(model.source):
+                path = build_optimised(model.source, poll)
+                return model if path is None else with_optimised_library(model, path, task.declaration)
+            return model
     except OutOfBudget as spent:
         spent.not_native = NOT_READY
         raise
+
+
+@contextmanager
+def _run_search(
+    task: Task, model: NativeModel, system: ReferenceSystem, checks: Checks, reduction: Reduction | None
+) -> Iterator[tuple[NativeSearch, Exploration]]:
+    """Run a search and yield it with its outcome. Its states stay readable inside the `with` block."""
+    abandoned_s = 0.0
+    if model.is_quick:
+        try:
+            with _search(task, model, system, checks, reduction) as search:
+                with BackgroundBuild(model.source, task.meter) as build:
+                    search.on_poll = build.poll
+                    exploration = search.run()
+                yield search, exploration
+                return
+        except Superseded as superseded:
+            model = with_optimised_library(model, superseded.path, task.declaration)
+            abandoned_s = superseded.seconds
+    with _search(task, model, system, checks, reduction) as search:
+        exploration = search.run()
+        yield search, evolve(exploration, seconds=exploration.seconds + abandoned_s)
 
 
 def _search(

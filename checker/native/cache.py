@@ -73,19 +73,33 @@ def library(text: str, name: str, compiler: Compiler, include: Path | None = Non
     `include` is the include folder, by default the runtime.
     """
     include = include or RUNTIME
-    name = re.sub(r"[^A-Za-z0-9_]", "_", name)  # some file systems reject other characters
-    file = f"{name}-{_key(text, compiler, include)}.so"
+    if path := find_library(text, name, compiler, include):
+        return path
+    path = _writable_folder() / _file_name(text, name, compiler, include)
+    with _build_lock(path, compiler.poll):
+        if not _is_complete(path):
+            _build(text, _sanitise(name), compiler, include, path)
+            _evict(path.parent)
+    return path
+
+
+def find_library(text: str, name: str, compiler: Compiler, include: Path | None = None) -> Path | None:
+    """Return the path of the shared library for a C source, or None if it is not in the cache."""
+    file = _file_name(text, name, compiler, include or RUNTIME)
     with suppress(OSError):
         cached = folder() / file
         if _is_complete(cached):
             _touch(cached)
             return cached
-    path = _writable_folder() / file
-    with _build_lock(path, compiler.poll):
-        if not _is_complete(path):
-            _build(text, name, compiler, include, path)
-            _evict(path.parent)
-    return path
+    return None
+
+
+def _file_name(text: str, name: str, compiler: Compiler, include: Path) -> str:
+    return f"{_sanitise(name)}-{_key(text, compiler, include)}.so"
+
+
+def _sanitise(name: str) -> str:
+    return re.sub(r"[^A-Za-z0-9_]", "_", name)  # some file systems reject other characters
 
 
 @contextmanager

@@ -30,7 +30,8 @@ class NativeModel:
     """A compiled and loaded model.
 
     `bounds` maps the text of each bound to its number in C. A property's number is its index in `always`,
-    `steps` or `sometimes`. `guesses` is saved with a search on disk.
+    `steps` or `sometimes`. `guesses` is saved with a search on disk. `is_quick` is true if the library is
+    not fully optimised.
     """
 
     library: Library
@@ -42,6 +43,7 @@ class NativeModel:
     source: cache.Source
     constants: dict[str, str]
     guesses: Sequence[Any] = ()
+    is_quick: bool = False
 
 
 def compiled(
@@ -49,15 +51,18 @@ def compiled(
     sorts: Sequence[SortType] = (),
     letters: Letters | None = None,
     poll: Callable[[], None] = lambda: None,
+    quick: bool = False,
 ) -> NativeModel:
     """Compile and load a model, using the cache if possible.
 
     The code supports symmetry over `sorts`, and with `letters` it can build the state graph. `poll` is
     called while the C compiler runs. Raises SpecError `subset/...` or `native/...` if the spec cannot be
     compiled, and CallError `native/...` if there is no C compiler.
+
+    With `quick`, a model whose optimised library is not in the cache gets a quick build.
     """
-    compiler = evolve(require_compiler(), poll=poll)
-    key = _mutant_key(declaration, sorts) if letters is None and declaration.first is None else None
+    compiler = evolve(require_compiler(), quick=quick and not flags.has_fixed_level(), poll=poll)
+    key = _mutant_key(declaration, sorts, compiler) if letters is None and declaration.first is None else None
     if key is not None and key in _last_mutant:
         return _select_mutant(_last_mutant[key], declaration)
     program = with_refinements(compile_model(declaration, letters), declaration, letters)
@@ -74,7 +79,7 @@ its code.
 """
 
 
-def _mutant_key(declaration: Declaration, sorts: Sequence[SortType]) -> Any:
+def _mutant_key(declaration: Declaration, sorts: Sequence[SortType], compiler: Compiler) -> Any:
     """Return a key shared by models that differ only in `running_mutant`, or None if the code cannot be shared."""
     constants = tuple(
         (item.name, item.value) for item in declaration.constants if item.name != RUNNING_MUTANT
@@ -84,7 +89,7 @@ def _mutant_key(declaration: Declaration, sorts: Sequence[SortType]) -> Any:
     actions = tuple(item.name for item in declaration.actions)
     predicates = (*declaration.properties, *declaration.lemmas, *declaration.final, *declaration.boundary)
     predicate_names = tuple(item.name for item in predicates)
-    return type(declaration.model), constants, actions, predicate_names, tuple(sorts), flags.quick_flags()
+    return type(declaration.model), constants, actions, predicate_names, tuple(sorts), compiler.flags
 
 
 def _select_mutant(model: NativeModel, declaration: Declaration) -> NativeModel:
@@ -104,20 +109,43 @@ def native_model(
     searches start from that state instead of the initial states.
     """
     code = generate_code(program, sorts)
-    path = cache.library(code.text, program.name, compiler)
+    optimised = cache.find_library(code.text, program.name, evolve(compiler, quick=False))
+    path = optimised or cache.library(code.text, program.name, compiler)
+    is_quick = compiler.quick and optimised is None
 
     bounds = {text: number for number, text in enumerate(code.packed.bounds, start=1)}
-    loaded = Library(path) if first is None else _load_with_start(first, path, code.codec)
+    loaded = _load(path, first, code.codec)
     for name, _, value in program.constants:
         if name == RUNNING_MUTANT:
             loaded.set_variable(name, value)
     source = cache.Source(code.text, program.name, cache.hash_source(code.text))
     constants = {name: repr(value) for name, _, value in program.constants}
-    return NativeModel(loaded, code.codec, bounds, code.always, code.steps, code.sometimes, source, constants)
+    return NativeModel(
+        loaded,
+        code.codec,
+        bounds,
+        code.always,
+        code.steps,
+        code.sometimes,
+        source,
+        constants,
+        is_quick=is_quick,
+    )
 
 
-def _load_with_start(first: State, path: Path, codec: Codec) -> Library:
-    """Load a private copy of a library whose searches start from `first`. Other searches may use the original."""
+def with_optimised_library(model: NativeModel, path: Path, declaration: Declaration) -> NativeModel:
+    """Return a model with its quick library replaced by the optimised one at `path`."""
+    optimised = evolve(model, library=_load(path, declaration.first, model.codec), is_quick=False)
+    for key, shared in _last_mutant.items():
+        if shared is model:
+            _last_mutant[key] = optimised
+    return _select_mutant(optimised, declaration)
+
+
+def _load(path: Path, first: State | None, codec: Codec) -> Library:
+    """Load a library. With `first`, load a private copy whose searches start from that state."""
+    if first is None:
+        return Library(path)
     words = codec.encode(first)
     if words is None:
         raise InternalError(f"{first!r} cannot be packed into the native state layout")

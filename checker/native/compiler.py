@@ -41,11 +41,13 @@ _taken: dict[tuple[str, ...], tuple[str, ...]] = {}
 class Compiler:
     """A C compiler: its command line and the path of its executable.
 
-    `poll` is called regularly during a build. It may raise an exception to cancel the build.
+    `quick` favours compile time over search speed. `poll` is called regularly during a build. It may
+    raise an exception to cancel the build.
     """
 
     command: tuple[str, ...]
     binary: str
+    quick: bool = False
     poll: Callable[[], None] = field(default=lambda: None, eq=False)
 
     @property
@@ -56,16 +58,20 @@ class Compiler:
 
     @property
     def flags(self) -> tuple[str, ...]:
-        """The flags for an optimised shared library, followed by the user's CFLAGS.
+        """The flags for a shared library, followed by the user's CFLAGS.
 
         Flags that the compiler rejects are included, so that the cache key is the same before and after
         probing.
         """
-        return (*flags.ALL, *self._own_flags, *flags.quick_flags(), *flags.cflags())
+        return (*flags.ALL, *self._own_flags, *self._level_flags, *flags.cflags())
 
     @property
     def _own_flags(self) -> tuple[str, ...]:
         return _ZIG_FLAGS if "ziglang" in self.command else ()
+
+    @property
+    def _level_flags(self) -> tuple[str, ...]:
+        return flags.QUICK if self.quick else ()
 
     def run(self, source: Path, library: Path, include: Path) -> None:
         """Compile one file to a shared library. Raises CallError with the compiler's errors on failure.
@@ -75,7 +81,7 @@ class Compiler:
 
         def compiled() -> subprocess.CompletedProcess[str]:
             arguments = (*_taken.get(self.command, flags.ALL), *self._own_flags)
-            arguments = (*arguments, *flags.quick_flags(), *flags.cflags())
+            arguments = (*arguments, *self._level_flags, *flags.cflags())
             command = [*self.command, *arguments, f"-I{include}", str(source), "-o", str(library)]
             return _run(command, library.parent, self.poll)
 

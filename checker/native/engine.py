@@ -8,6 +8,7 @@ until the search is closed.
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from random import Random
 from types import TracebackType
@@ -53,7 +54,8 @@ class NativeSearch:
 
     `system` is the reference system, used to rerun single actions and to rebuild traces. `symmetry` checks
     that the model is symmetric and explains any asymmetry; generated code computes the orbits. `running`
-    holds the stored states until the `with` block ends.
+    holds the stored states until the `with` block ends. `on_poll` is called regularly while the search is within
+    its budgets, and may raise an exception to abandon it.
     """
 
     model: NativeModel
@@ -62,6 +64,7 @@ class NativeSearch:
     meter: Meter
     options: CheckOptions
     symmetry: Symmetry | None = None
+    on_poll: Callable[[], None] = field(default=lambda: None, kw_only=True)
     host: Host = field(init=False)
     running: SearchHandle = field(init=False)
 
@@ -200,6 +203,8 @@ class NativeSearch:
         reason = self.meter.look(progress.states, progress.generated, progress.depth, progress.queue)
         if reason is not None:
             self.running.call("stop")
+        else:
+            self.on_poll()
         return reason
 
     def _exploration(self, outcome: Outcome, stopped: Diagnostic | None, seconds: float) -> Exploration:

@@ -8,9 +8,7 @@ from __future__ import annotations
 
 import os
 import shlex
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
-from contextvars import ContextVar
+from collections.abc import Callable, Sequence
 
 from checker.lang.errors import CallError
 
@@ -23,12 +21,10 @@ TUNING = (("-fpeel-loops",), ("-funswitch-loops",), ("-march=native", "-mcpu=nat
 ALL = (*REQUIRED, *(group[0] for group in TUNING))
 
 QUICK = ("-Og",)
-"""Overrides the optimisation level: compiling takes a third of the time, and the search 50% longer.
+"""Overrides the optimisation level: compiling takes a third of the time, and the search up to 2.5 times as long.
 
-This pays off below a few hundred thousand states.
+-O0 saves another third of the compile time, but almost doubles the search time again.
 """
-
-_quick: ContextVar[bool] = ContextVar("quick", default=False)
 
 PROBE_SOURCE = "int quorate_small(void) { return 0; }\n"
 """A test program that any compiler accepts if its flags are valid."""
@@ -37,19 +33,9 @@ Compiles = Callable[[str, Sequence[str]], bool]
 """Tests whether a C source compiles with the given flags."""
 
 
-@contextmanager
-def quick_builds(wanted: bool = True) -> Iterator[None]:
-    """Favour compile time over search speed inside the `with` block."""
-    before = _quick.set(wanted)
-    try:
-        yield
-    finally:
-        _quick.reset(before)
-
-
-def quick_flags() -> tuple[str, ...]:
-    """Return the extra flags for a quick build, if one was requested."""
-    return QUICK if _quick.get() else ()
+def has_fixed_level() -> bool:
+    """True if CFLAGS sets the optimisation level, so that a quick build would equal an optimised one."""
+    return any(flag.startswith("-O") for flag in cflags())
 
 
 def cflags() -> tuple[str, ...]:

@@ -5,15 +5,19 @@
  * column_mask gives each column's bits. The canonical form has the columns in ascending order, and
  * the orbit's size is the number of distinct orderings of the columns.
  */
-#if defined(__BMI2__)
-#include <immintrin.h>
+
+/* BMI2 is used through compiler builtins, because <immintrin.h> takes half a second to parse. */
+#if defined(__BMI2__) && defined(__x86_64__)
+#define HAS_BMI2 1
+#else
+#define HAS_BMI2 0
 #endif
 
 /* Packs the bits selected by a mask into the low bits (PEXT). */
 static inline uint64_t bits_gather(uint64_t word, uint64_t mask)
 {
-#if defined(__BMI2__)
-    return _pext_u64(word, mask);
+#if HAS_BMI2
+    return __builtin_ia32_pext_di(word, mask);
 #else
     uint64_t bits = 0;
     for (int at = 0; mask; mask &= mask - 1) bits |= (word >> __builtin_ctzll(mask) & 1) << at++;
@@ -24,8 +28,8 @@ static inline uint64_t bits_gather(uint64_t word, uint64_t mask)
 /* Spreads the low bits over the positions selected by a mask (PDEP). */
 static inline uint64_t bits_scatter(uint64_t bits, uint64_t mask)
 {
-#if defined(__BMI2__)
-    return _pdep_u64(bits, mask);
+#if HAS_BMI2
+    return __builtin_ia32_pdep_di(bits, mask);
 #else
     uint64_t word = 0;
     for (; mask; mask &= mask - 1, bits >>= 1) word |= (bits & 1) << __builtin_ctzll(mask);
