@@ -8,16 +8,31 @@ import click
 
 from checker.cli import options
 
+ARGUMENTS = "quorate.check.arguments"
+"""The key of the unparsed arguments in `Context.meta`."""
 
-@click.command(
-    "check", cls=options.GroupedCommand, short_help="Visit every reachable state and check the properties."
-)
+
+class _CheckCommand(options.GroupedCommand):
+    """Keeps its unparsed arguments, which --watch passes on to each check."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Save the arguments, then parse them."""
+        ctx.meta[ARGUMENTS] = tuple(args)
+        return super().parse_args(ctx, args)
+
+
+@click.command("check", cls=_CheckCommand, short_help="Visit every reachable state and check the properties.")
 @click.argument("spec", nargs=-1)
 @click.option(
     "--all",
     "whole_library",
     is_flag=True,
     help="Check every spec of the library and print one line for each.",
+)
+@click.option(
+    "--watch",
+    is_flag=True,
+    help="Check again whenever a file that the spec depends on changes. Ctrl-C quits.",
 )
 @click.option(
     "--jobs",
@@ -140,22 +155,40 @@ def command(ctx: click.Context, /, **given: Any) -> None:
         ctx.exit(check_all.run(given["timeout"], given["engine"], given["workers"], jobs, given["ray"]))
     if jobs is not None:
         raise click.UsageError("--jobs requires --all; for a single spec, use --workers")
-    from checker.cli.check_specs import run
-    from checker.cli.project import requests
-
     specs = given.pop("spec")
     if given["brief"] and given["verbose"]:
         raise click.UsageError("--brief and --verbose cannot be combined")
     if given["ray_workers"] and not given["ray"]:
         raise click.UsageError("--ray-workers requires --ray")
+    for option in ("disk_limit", "keep_disk"):
+        if given[option] and not (given["disk"] or given["resume"]):
+            raise click.UsageError(f"--{option.replace('_', '-')} requires --disk or --resume")
+    if given.pop("watch"):
+        _watch(ctx, given, uses_project=not specs)
+    from checker.cli.check_specs import run
+    from checker.cli.project import requests
+
     if given["disk"] or given["resume"]:
         from checker.cli.disk_options import resolve_disk_options
 
         ctx.exit(run([resolve_disk_options(specs, given)]))
-    for option in ("disk_limit", "keep_disk"):
-        if given[option]:
-            raise click.UsageError(f"--{option.replace('_', '-')} requires --disk or --resume")
     selected = [(spec, given) for spec in specs] or requests(ctx, given)
     if not selected:
         raise click.MissingParameter(ctx=ctx, param=ctx.command.params[0])
     ctx.exit(run(selected))
+
+
+def _watch(ctx: click.Context, given: dict[str, Any], *, uses_project: bool) -> None:
+    """Check after every change, then exit. In a process that runs one of those checks, return at once."""
+    from checker.library.dependencies import observers
+
+    if observers:
+        return
+    for option in ("disk", "resume", "ray"):
+        if given[option]:
+            raise click.UsageError(
+                f"--watch and --{option} cannot be combined: a change would abandon the search without cleaning up"
+            )
+    from checker.cli import recheck
+
+    ctx.exit(recheck.run(ctx.meta[ARGUMENTS], uses_project=uses_project))

@@ -18,7 +18,9 @@ from checker.cli.output import Destination
 from checker.cli.streams import announcing_obstacles, wants_colour, width_of
 from checker.display.escaping import escape
 from checker.lang.errors import CallError, QuorateError
-from checker.library.dependencies import Dependencies, recording
+from checker.library.dependencies import Dependencies, observers, recording
+from checker.library.discovery import file_and_name, find, is_path, on_command_line
+from checker.library.inputs import Aspect
 from checker.library.separation import separate_modules
 
 if TYPE_CHECKING:
@@ -103,15 +105,18 @@ def check_one(
 ) -> tuple[Result, bool]:
     """Return the result of one spec, and whether Ctrl-C was pressed.
 
-    If the result may be cached, everything that the spec reads is recorded in `dependencies`. `before` is
-    called once the spec is loaded.
+    If the result may be cached, or under --watch, everything that the spec reads is recorded in `dependencies`.
+    `before` is called once the spec is loaded.
     """
     from checker.cli.project import locate_constant_errors
 
     # Reads by other processes and earlier runs are not recorded, and --without checks a model that differs
     # from its source.
     uncached = any(options.get(name) for name in ("no_cache", "disk", "ray", "without"))
-    with locate_constant_errors(options["constants"]), nullcontext() if uncached else recording(dependencies):
+    if observers and is_path(spec):  # a missing file is never opened, so the recording would not list it
+        dependencies.add(Aspect.CONTENT, file_and_name(spec)[0])
+    recorder = recording(dependencies) if observers or not uncached else nullcontext()
+    with locate_constant_errors(options["constants"]), recorder:
         return _load_and_check(spec, options, None if uncached else dependencies, before)
 
 
@@ -123,7 +128,6 @@ def _load_and_check(
     from checker.explore.storage import RayOptions
     from checker.lang.model import identify
     from checker.library.constants import instantiate, unassigned_constants
-    from checker.library.discovery import find
 
     constants, without = options["constants"], options["without"]
     if without is not None and options["trace_file"] is not None:
@@ -216,8 +220,6 @@ def _had_time(timeout: float | None, seconds: float) -> bool:
 
 
 def _no_trace() -> Exception:
-    from checker.library.discovery import on_command_line
-
     return CallError(
         "call/contradiction",
         "--save-trace and --without cannot be combined",

@@ -89,8 +89,8 @@ def requests(ctx: click.Context, given: Mapping[str, Any]) -> list[tuple[str, Ma
 
     Options on the command line override those in the file. Raises CallError for an error in the table.
     """
-    file = next((found for folder in _folders() if (found := folder / FILE).is_file()), None)
-    return [] if file is None else _Project(file, ctx, given).requests()
+    file = candidate_files()[-1]
+    return _Project(file, ctx, given).requests() if file.is_file() else []
 
 
 def entries(file: Path, command: click.Command) -> list[tuple[str, Mapping[str, Any]]]:
@@ -100,9 +100,14 @@ def entries(file: Path, command: click.Command) -> list[tuple[str, Mapping[str, 
     return _Project(file, click.Context(command), {}).requests()
 
 
-def _folders() -> list[Path]:
-    here = Path.cwd()
-    return [here, *here.parents]
+def candidate_files() -> list[Path]:
+    """Return the paths at which pyproject.toml is searched for, from the current folder up to the first that exists."""
+    here, files = Path.cwd(), []
+    for folder in (here, *here.parents):
+        files.append(folder / FILE)
+        if files[-1].is_file():
+            break
+    return files
 
 
 @frozen

@@ -77,6 +77,8 @@ class VerdictCache:
             self._file().touch()
         except Exception:
             return None  # treat any bad entry as a cache miss
+        for source, fingerprint in inputs.items():  # the result also depends on what its search read
+            self.dependencies.add_fingerprint(source, fingerprint)
         message = f"nothing has changed since this result of {when} UTC. --no-cache checks again."
         cached: Result = evolve(result, from_cache=message)
         return cached

@@ -1,4 +1,4 @@
-"""Records what a spec depends on while it loads and runs. The verdict cache and `quorate diff REVISION` both use the answer.
+"""Records what a spec depends on while it loads and runs. The verdict cache, `check --watch` and `diff REVISION` use the answer.
 
 Three sources feed a recording: audit events (files, listings, executed code), a finder (where modules were searched for), and
 intercepted calls (`os.stat`, `os.environ`, imports of loaded modules).
@@ -11,7 +11,7 @@ from __future__ import annotations
 import os
 import re
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache, partial
 from importlib.abc import MetaPathFinder
@@ -65,6 +65,9 @@ HARMLESS_EVENTS = (
 )  # fmt: skip
 """Prefixes of audit events that can be ignored. They read nothing, or their reads raise separate events."""
 
+observers: list[Callable[[Input, str], None]] = []
+"""Callbacks that receive each input and its fingerprint as soon as it is recorded."""
+
 
 @define(eq=False)
 class Dependencies:
@@ -105,7 +108,13 @@ class Dependencies:
         if source not in self.inputs:
             if aspect is Aspect.CONTENT:
                 self._stamps[name] = _stamp(name)
-            self.inputs[source] = source.fingerprint()
+            self.add_fingerprint(source, source.fingerprint())
+
+    def add_fingerprint(self, source: Input, fingerprint: str) -> None:
+        """Record an input whose fingerprint is known. An earlier fingerprint of the same input is kept."""
+        fingerprint = self.inputs.setdefault(source, fingerprint)
+        for observer in observers:
+            observer(source, fingerprint)
 
     def add_path(self, aspect: Aspect, path: object) -> None:
         """Record the argument of a function that takes a path or a file descriptor."""

@@ -1,0 +1,151 @@
+"""`quorate check --watch`, run as a real process. Each test waits for lines of its output, never for time to pass."""
+
+from __future__ import annotations
+
+import signal
+import subprocess
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import psutil
+import pytest
+
+SPEC = """
+from quorate import Model, action, always, frozen, initial
+
+import limits
+
+
+@frozen
+class State:
+    on: bool
+
+
+@frozen
+class Switch(Model[State]):
+    @initial
+    def start(self):
+        return State(False)
+
+    @action
+    def flip(self, s):
+        return State(not s.on)
+
+    @always
+    def within_limit(self, s):
+        return int(s.on) <= limits.LIMIT
+"""
+
+HANGS = """
+import subprocess, sys, threading
+helper = subprocess.Popen([sys.executable, "-c", "import signal; signal.pause()"], start_new_session=True)
+print("hanging", flush=True)
+threading.Event().wait()
+"""
+
+WAITING = "waiting for changes"
+HANG_S = 120
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    monkeypatch.setenv("QUORATE_CACHE", str(tmp_path / "cache"))
+    monkeypatch.delenv("QUORATE_NO_CACHE", raising=False)
+    monkeypatch.chdir(tmp_path)
+    Path("spec.py").write_text(SPEC)
+    Path("limits.py").write_text("LIMIT = 1\n")
+
+
+@contextmanager
+def watching(*arguments: str) -> Iterator[subprocess.Popen[str]]:
+    # A test run in the background inherits an ignored SIGINT.
+    start = "import quorate, signal; signal.signal(signal.SIGINT, signal.default_int_handler); quorate.main()"
+    command = [sys.executable, "-P", "-c", start, "check", "--watch", *arguments]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+        deadline = threading.Timer(HANG_S, process.terminate)
+        deadline.start()
+        try:
+            yield process
+        finally:
+            deadline.cancel()
+            process.terminate()
+
+
+def read_until(process: subprocess.Popen[str], marker: str) -> str:
+    assert process.stdout is not None
+    output = ""
+    for line in process.stdout:
+        output += line
+        if marker in line:
+            return output
+    raise AssertionError(f"the output ended before `{marker}`:\n{output}")
+
+
+def save(name: str, text: str) -> None:
+    """Save by renaming, as many editors do."""
+    Path("saving.tmp").write_text(text)
+    Path("saving.tmp").replace(name)
+
+
+@pytest.mark.slow
+def test_every_change_is_checked_even_after_an_error():
+    save("pyproject.toml", "[tool.quorate\n")
+    Path("spec.py").unlink()
+    with watching() as process:
+        assert "project/unreadable" in read_until(process, WAITING)
+        save("pyproject.toml", '[tool.quorate]\nspecs = ["spec.py"]\n')
+        assert "spec/no-file" in read_until(process, WAITING)
+        save("limits.py", "LIMIT = (\n")
+        save("spec.py", SPEC)
+        assert "spec/syntax" in read_until(process, WAITING)
+        save("limits.py", "LIMIT = 1\n")
+        assert "PASS" in read_until(process, WAITING)
+        save("limits.py", "LIMIT = 0\n")
+        output = read_until(process, WAITING)
+        assert "limits.py changed" in output
+        assert "FAIL" in output
+        process.send_signal(signal.SIGINT)
+        assert process.wait() == 1
+
+
+@pytest.mark.slow
+def test_a_change_restarts_a_running_check_and_no_process_is_left():
+    Path("limits.py").unlink()
+    with watching("spec.py", "--no-cache") as process:
+        assert "spec/does-not-import" in read_until(process, WAITING)
+        descendants = []
+        for comment in ("# first", "# second"):
+            save("limits.py", HANGS + comment)
+            assert WAITING not in read_until(process, "hanging")
+            descendants += psutil.Process(process.pid).children(recursive=True)
+        process.terminate()
+        # Every descendant holds the pipe open, so the output ends only when all of them have exited.
+        process.communicate(timeout=HANG_S)
+        assert (len(descendants), process.returncode) == (4, 3)
+
+
+@pytest.mark.slow
+def test_a_cached_result_is_watched_for_what_its_search_read():
+    late = SPEC.replace("import limits\n", "").replace(
+        "        return int", "        import limits\n\n        return int"
+    )
+    save("spec.py", late)
+    with watching("spec.py") as process:
+        assert "PASS" in read_until(process, WAITING)
+    with watching("spec.py") as process:
+        assert "from the cache" in read_until(process, WAITING)
+        save("limits.py", "LIMIT = 0\n")
+        assert "FAIL" in read_until(process, WAITING)
+
+
+@pytest.mark.parametrize(
+    "options",
+    [("--all",), ("spec.py", "--disk", "states"), ("--resume", "states"), ("spec.py", "--ray", "local")],
+)
+def test_options_that_cannot_be_watched_are_refused(quorate, options):
+    result = quorate("check", "--watch", *options)
+    assert result.exit_code == 2
+    assert "--watch" in result.stderr
