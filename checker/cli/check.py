@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import time
 from typing import Any
 
 import click
 
-from checker.cli import options
+from checker.cli import options, streams
 
 ARGUMENTS = "quorate.check.arguments"
 """The key of the unparsed arguments in `Context.meta`."""
@@ -147,6 +148,8 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     --all checks every spec of the library and compares each verdict with the expected one.  A broken variant is
     expected to fail.
     """
+    # Python's start-up precedes any clock that we can read. It is CPU-bound, so its CPU time is a good estimate.
+    began = time.monotonic() - (time.process_time() if streams.process else 0)
     jobs = given.pop("jobs")
     if given.pop("whole_library"):
         from checker.cli import check_all
@@ -171,11 +174,11 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     if given["disk"] or given["resume"]:
         from checker.cli.disk_options import resolve_disk_options
 
-        ctx.exit(run([resolve_disk_options(specs, given)]))
+        ctx.exit(run([resolve_disk_options(specs, given)], began))
     selected = [(spec, given) for spec in specs] or requests(ctx, given)
     if not selected:
         raise click.MissingParameter(ctx=ctx, param=ctx.command.params[0])
-    ctx.exit(run(selected))
+    ctx.exit(run(selected, began))
 
 
 def _watch(ctx: click.Context, given: dict[str, Any], *, uses_project: bool) -> None:

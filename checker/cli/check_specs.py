@@ -47,8 +47,8 @@ OUTPUT_OPTIONS = (
 """The options that affect only the output and the exit code, never the result."""
 
 
-def run(requests: Sequence[Request]) -> int:
-    """Check the specs, write the reports and return the exit code."""
+def run(requests: Sequence[Request], began: float) -> int:
+    """Check the specs, write the reports and return the exit code. `began` is when the command started."""
     _, options = requests[0]
     if len(requests) > 1 and options["trace_file"] is not None:
         raise click.UsageError("--save-trace requires a single SPEC")
@@ -56,26 +56,31 @@ def run(requests: Sequence[Request]) -> int:
     if len(requests) == 1 and not options["reports"]:
         with separate_modules() as dependencies:
             result, _ = check_one(*requests[0], dependencies, before=destination.prepare)
-            return destination.write(result)
+            return destination.write(result, began)
     destination.prepare()
-    return _check_all(requests, destination)
+    return _check_all(requests, destination, began)
 
 
 def _destination(options: Mapping[str, Any]) -> Destination:
     return Destination(**{name: options[name] for name in OUTPUT_OPTIONS})
 
 
-def _check_all(requests: Sequence[Request], destination: Destination) -> int:
+def _check_all(requests: Sequence[Request], destination: Destination, began: float) -> int:
     outcomes: list[Outcome] = []
     pressed = False
     for spec, options in requests:
         with separate_modules() as dependencies:
-            outcome, pressed = (_not_begun(spec), True) if pressed else _outcome(spec, options, dependencies)
+            outcome, pressed = (
+                (_not_begun(spec), True) if pressed else _outcome(spec, options, dependencies, began)
+            )
             outcomes.append(destination.add(outcome))
+        began = time.monotonic()
     return destination.finish(outcomes)
 
 
-def _outcome(spec: str, options: Mapping[str, Any], dependencies: Dependencies) -> tuple[Outcome, bool]:
+def _outcome(
+    spec: str, options: Mapping[str, Any], dependencies: Dependencies, began: float
+) -> tuple[Outcome, bool]:
     """Check one of several specs and print any error. Return the outcome, and whether Ctrl-C was pressed."""
     from checker.report.checks import NotChecked
     from checker.report.errors import render_error
@@ -88,7 +93,7 @@ def _outcome(spec: str, options: Mapping[str, Any], dependencies: Dependencies) 
         click.echo(f"{escape(spec)}\n{text}", err=True, nl=False, color=colour)
         unfinished = error.problem.code == "run/unfinished"
         return NotChecked(spec, error, 3 if unfinished else 2), False
-    return _destination(options).with_exit_code(result), pressed
+    return _destination(options).with_exit_code(result, began), pressed
 
 
 def _not_begun(spec: str) -> Outcome:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -52,9 +53,9 @@ class Destination:
             if file is not None:
                 check_writable(option, file)
 
-    def write(self, result: Result) -> int:
+    def write(self, result: Result, began: float | None = None) -> int:
         """Write the whole report of one result, and return the exit code."""
-        return self.finish([self.add(self.with_exit_code(result))])
+        return self.finish([self.add(self.with_exit_code(result, began))])
 
     def add(self, outcome: Outcome) -> Outcome:
         """Print the result of one spec immediately, so that a run over several specs reports incrementally."""
@@ -93,12 +94,16 @@ class Destination:
 
         return CheckReport(tuple(outcomes), self.witnesses, self.brief, self.verbose)
 
-    def with_exit_code(self, result: Result) -> Checked:
-        """Pair a result with its exit code under --strict and --strict-bounds."""
+    def with_exit_code(self, result: Result, began: float | None = None) -> Checked:
+        """Pair a result with its exit code under --strict and --strict-bounds.
+
+        `began` is the value of `time.monotonic` when the wait for this result began.
+        """
         from checker.report.checks import Checked
         from checker.result.strictness import exit_code
 
-        return Checked(result, exit_code(result, strict=self.strict, strict_bounds=self.strict_bounds))
+        code = exit_code(result, strict=self.strict, strict_bounds=self.strict_bounds)
+        return Checked(result, code, None if began is None else time.monotonic() - began)
 
     def write_counterexample(self, result: Result) -> None:
         """Write the first counterexample to the file of --save-trace, if that option was given."""

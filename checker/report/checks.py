@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.display.escaping import escape
 from checker.display.show import show
@@ -40,6 +40,8 @@ class Checked:
 
     result: Result
     exit_code: int
+    elapsed_s: float | None = None
+    """The time that the user waited for the result, if known. Text reports show it instead of the search time."""
 
     @property
     def spec(self) -> str:
@@ -108,11 +110,12 @@ class CheckReport(Report):
         """Return the text report of one spec, without the verdict line."""
         if isinstance(outcome, NotChecked):
             return f"{outcome.spec}\n" + "".join(f"not checked: {p.what}\n" for p in outcome.error.problems)
+        result = outcome.result
+        if outcome.elapsed_s is not None:
+            result = evolve(result, seconds=outcome.elapsed_s)
         if self.brief:
-            return text.render_brief(outcome.result, width=width, colour=colour, witnesses=self.witnesses)
-        return text.render(
-            outcome.result, width=width, colour=colour, witnesses=self.witnesses, verbose=self.verbose
-        )
+            return text.render_brief(result, width=width, colour=colour, witnesses=self.witnesses)
+        return text.render(result, width=width, colour=colour, witnesses=self.witnesses, verbose=self.verbose)
 
     @property
     def runs(self) -> Sequence[Run]:
