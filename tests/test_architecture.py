@@ -28,7 +28,7 @@ ALLOWED = {
     "checker.compiler": {"checker.lang", "attrs"},
     "checker.compiler.ir": {"checker.lang", "attrs"},
     "checker.result": {"checker.explore.reference.system", "checker.explore.exploration", "checker.explore.system", "checker.lang", "attrs"},
-    "checker.temporal": {"checker.compiler", "checker.explore", "checker.result", "checker.lang", "attrs", "networkx"},
+    "checker.temporal": {"checker.compiler", "checker.explore", "checker.result", "checker.lang", "attrs"},
     "checker.native": {"checker.compiler", "checker.explore", "checker.result", "checker.temporal", "checker.lang",
                        "checker.installation", "attrs", "psutil", "ray"},
     "checker.history": {"checker.explore.budget", "checker.files", "checker.lang", "attrs", "networkx", "psutil"},

@@ -2,6 +2,8 @@
 
 No spec sees the modules that another imported from its own folder, and an error in one spec does not stop the
 others from being checked.
+
+What every check needs is imported at the top, since imports are slower while a spec's dependencies are recorded.
 """
 
 from __future__ import annotations
@@ -14,18 +16,23 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from checker import api
 from checker.cli.output import Destination
+from checker.cli.project import locate_constant_errors
 from checker.cli.streams import announcing_obstacles, wants_colour, width_of
+from checker.cli.verdict_cache import VerdictCache
+from checker.cli.watch import Watch, watching
 from checker.display.escaping import escape
+from checker.explore.storage import RayOptions
 from checker.lang.errors import CallError, QuorateError
+from checker.lang.model import identify
+from checker.library.constants import instantiate, unassigned_constants
 from checker.library.dependencies import Dependencies, observers, recording
 from checker.library.discovery import file_and_name, find, is_path, on_command_line
 from checker.library.inputs import Aspect
 from checker.library.separation import separate_modules
 
 if TYPE_CHECKING:
-    from checker.cli.verdict_cache import VerdictCache
-    from checker.cli.watch import Watch
     from checker.explore.budget import Progress
     from checker.report.checks import Outcome
     from checker.result.result import Result
@@ -113,8 +120,6 @@ def check_one(
     If the result may be cached, or under --watch, everything that the spec reads is recorded in `dependencies`.
     `before` is called once the spec is loaded.
     """
-    from checker.cli.project import locate_constant_errors
-
     # Reads by other processes and earlier runs are not recorded, and --without checks a model that differs
     # from its source.
     uncached = any(options.get(name) for name in ("no_cache", "disk", "ray", "without"))
@@ -128,12 +133,6 @@ def check_one(
 def _load_and_check(
     spec: str, options: Mapping[str, Any], dependencies: Dependencies | None, before: Callable[[], None]
 ) -> tuple[Result, bool]:
-    from checker.api import check
-    from checker.cli.watch import watching
-    from checker.explore.storage import RayOptions
-    from checker.lang.model import identify
-    from checker.library.constants import instantiate, unassigned_constants
-
     constants, without = options["constants"], options["without"]
     if without is not None and options["trace_file"] is not None:
         raise _no_trace()
@@ -150,7 +149,7 @@ def _load_and_check(
         return cached, False
     began = time.monotonic()
     with watching() as watch, announcing_obstacles():
-        result = check(
+        result = api.check(
             model,
             properties=list(options["properties"]) or None,
             lemmas=options["lemmas"],
@@ -210,8 +209,6 @@ def _search_past_violation(
 
 
 def _cache(spec: str, model: Any, options: Mapping[str, Any], dependencies: Dependencies) -> VerdictCache:
-    from checker.cli.verdict_cache import VerdictCache
-
     relevant = {name: value for name, value in options.items() if name not in (*OUTPUT_OPTIONS, "no_cache")}
     return VerdictCache(spec, model, relevant, dependencies)
 

@@ -20,10 +20,10 @@ import sys
 import time
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
-from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import attr
 from attrs import evolve
 
 from checker.diagnostics import StopReason, stop_reason_of
@@ -39,8 +39,7 @@ if TYPE_CHECKING:
 UNUSED_DAYS = 30
 """Number of days after which an unused entry is removed."""
 
-LIBRARIES = ("attrs", "networkx")
-"""The installed packages whose versions can affect a result."""
+SOURCE_SUFFIXES = (".py", ".c", ".h", ".toml")
 
 BY_PATH = re.compile(r"quorate_spec_\d+_")
 """Matches the name prefix of a module loaded by path. Its number differs between processes."""
@@ -154,7 +153,7 @@ def _key(spec: str, options: Mapping[str, Any], dependencies: Dependencies) -> s
             content.update(f"{len(data)}:".encode() + data)
 
     add(spec, os.getcwd(), repr(sys.path), *(f"{name}={options[name]!r}" for name in sorted(options)))
-    add(sys.version, str(sys.flags), platform.machine(), *(version(name) for name in LIBRARIES))
+    add(sys.version, str(sys.flags), platform.machine())
     add(*(os.environ.get(name, "") for name in ("CC", "CFLAGS")))
     for source, fingerprint in sorted(dependencies.inputs.items(), key=repr):
         if source.aspect is not Aspect.MODULE:  # searches depend on what the process has imported before
@@ -169,9 +168,14 @@ def _key(spec: str, options: Mapping[str, Any], dependencies: Dependencies) -> s
 
 
 def _own_code() -> Iterable[Path]:
-    """Return Quorate's source files that can affect a verdict."""
-    files = (path for package in ("checker", "specs") for path in Path(ROOT, package).rglob("*.*"))
-    return sorted(path for path in files if path.suffix in (".py", ".c", ".h", ".toml"))
+    """Yield the source files of Quorate and attrs that can affect a verdict, in a fixed order.
+
+    Reading the source of attrs is faster than looking up its version.
+    """
+    for package in (Path(ROOT, "checker"), Path(ROOT, "specs"), Path(attr.__file__).parent):
+        for folder, subfolders, files in os.walk(package):
+            subfolders[:] = sorted(set(subfolders) - {"__pycache__"})
+            yield from (Path(folder, name) for name in sorted(files) if name.endswith(SOURCE_SUFFIXES))
 
 
 def _sweep(folder: Path) -> None:

@@ -229,7 +229,7 @@ class LibraryFinder(MetaPathFinder):
         user_roots = [
             root
             for root in (*self.folders, *(entry or os.getcwd() for entry in sys.path))
-            if _is_theirs(root)
+            if os.path.isdir(os.path.join(root, *tail)) and _is_theirs(root)
         ]
         roots = [ROOT, *user_roots] if self.library_first else [*user_roots, ROOT]
         folders = (os.path.join(root, *tail) for root in roots)

@@ -3,21 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from attrs import evolve, frozen
 
 from checker.display.escaping import escape
 from checker.display.show import show
 from checker.lang.errors import Location, Problem, QuorateError, counted
-from checker.report import as_json, junit, text
+from checker.report import junit, text
 from checker.report.behaviour import size_of
 from checker.report.caveats import cache_note, list_caveats
 from checker.report.evidence import summarise_evidence
 from checker.report.findings import WIDTH, Finding, Level, Report, build_junit_suite, place
-from checker.report.sequence import Run
 from checker.report.verdict_line import format_verdict_line
 from checker.result.result import Evidence, PropertyResult, Result
+
+if TYPE_CHECKING:
+    from checker.report.sequence import Run
 
 ERROR_EXIT_CODE = 2
 """The exit code for an error in a spec or on the command line."""
@@ -120,6 +122,8 @@ class CheckReport(Report):
     @property
     def runs(self) -> Sequence[Run]:
         """The counterexamples, followed by the witnesses if they were requested."""
+        from checker.report.sequence import Run
+
         violated, reached = [], []
         for one in self.outcomes:
             for prop in one.result.properties if isinstance(one, Checked) else ():
@@ -131,6 +135,8 @@ class CheckReport(Report):
 
     def json(self) -> str:
         """Return a single result as one JSON object, or several as a list with the overall exit code."""
+        from checker.report import as_json
+
         if len(self.outcomes) == 1 and isinstance(self.outcomes[0], Checked):
             return as_json.render(self.outcomes[0].result, self.outcomes[0].exit_code)
         return as_json.dump(
@@ -154,6 +160,8 @@ class CheckReport(Report):
 
 
 def _data(outcome: Outcome) -> dict[str, Any]:
+    from checker.report import as_json
+
     if isinstance(outcome, Checked):
         return as_json.result_data(outcome.result, outcome.exit_code)
     problem = outcome.error.problem

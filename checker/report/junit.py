@@ -29,7 +29,7 @@ from checker.result.result import Evidence, PropertyResult, Result
 STRICT = "no_reservations"
 """The name of the extra test case that fails when --strict or --strict-bounds rejects a pass."""
 
-_NOT_XML = re.compile("[^\t\n\r\x20-\x7e\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_NOT_XML = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\ud800-\udfff\ufffe\uffff]")
 
 
 def render(result: Result, exit_code: int | None = None) -> str:

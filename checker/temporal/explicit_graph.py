@@ -12,13 +12,13 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial, reduce
 from operator import and_, or_
-from typing import Any
 
 from attrs import define, field
 
 from checker.explore.system import State
 from checker.temporal.automaton import Automaton, Edge
 from checker.temporal.beyond_bounds import restrict_to_bounds
+from checker.temporal.components import strongly_connected_components
 from checker.temporal.graph import Constraint, Path, Source
 from checker.temporal.normal_form import Bit
 from checker.temporal.steps import steps_from
@@ -161,13 +161,11 @@ class _Product:
 
     def _fair_components(self) -> Iterator[frozenset[Node]]:
         """Yield the components that contain a fair cycle through every acceptance set."""
-        import networkx
-
         pending = [frozenset(self.arcs)]
         while pending:
             nodes = pending.pop()
-            inner: Any = networkx.DiGraph((arc[0], arc[3]) for arc in self._within(nodes))
-            for members in networkx.strongly_connected_components(inner):
+            inner = ((arc[0], arc[3]) for arc in self._within(nodes))
+            for members in strongly_connected_components(inner):
                 component = frozenset(members)
                 arcs = list(self._within(component))
                 if not arcs or not self._accepting(arcs):

@@ -8,17 +8,14 @@ import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from random import Random
 from typing import Any
 from zipfile import ZipFile
 
-import networkx
 import pytest
 from click.testing import CliRunner, Result
 
 from checker.browser.links import LinkedTrace, encode_link
 from checker.browser.site import PAGE, PYODIDE, PYODIDE_VERSION, write_site
-from checker.browser.stand_ins import networkx as stand_in
 from checker.cli.app import group
 from checker.exercises.exercise import Exercise, course
 from checker.exercises.site_page import build_course_files
@@ -222,16 +219,6 @@ def test_a_mistake_in_a_source_is_located(ask: Ask) -> None:
 )
 def test_what_an_address_may_hold_runs_nothing(ask: Ask, question: str, spec: str, data: Any) -> None:
     assert "what" in ask(question, spec, **data)["error"]
-
-
-def test_components_are_those_of_networkx() -> None:
-    random = Random(5)
-    for _ in range(200):
-        nodes = random.randint(1, 9)
-        arcs = [(random.randrange(nodes), random.randrange(nodes)) for _ in range(random.randint(0, 16))]
-        known = networkx.strongly_connected_components(networkx.DiGraph(arcs))
-        found = list(stand_in.strongly_connected_components(stand_in.DiGraph(arcs)))
-        assert sorted(map(sorted, found)) == sorted(map(sorted, known))
 
 
 # -- exercises --

@@ -1,7 +1,6 @@
-"""Replaces `networkx` in a browser, with the strongly connected components that liveness checking needs.
+"""Finds the strongly connected components of a graph, with an iterative version of Tarjan's algorithm.
 
-Importing the real package there takes longer than most searches. This is an iterative version of Tarjan's
-algorithm.
+`networkx` has the same function, but importing it takes longer than checking a small model.
 """
 
 from __future__ import annotations
@@ -12,18 +11,12 @@ from typing import TypeVar
 N = TypeVar("N", bound=Hashable)
 
 
-class DiGraph(dict[N, dict[N, None]]):
-    """A directed graph built from its edges, stored as the successors of each node."""
-
-    def __init__(self, arcs: Iterable[tuple[N, N]] = ()) -> None:
-        super().__init__()
-        for start, end in arcs:
-            self.setdefault(start, {})[end] = None
-            self.setdefault(end, {})
-
-
-def strongly_connected_components(graph: DiGraph[N]) -> Iterator[set[N]]:
-    """Yield the maximal sets of mutually reachable nodes."""
+def strongly_connected_components(arcs: Iterable[tuple[N, N]]) -> Iterator[set[N]]:
+    """Yield the maximal sets of mutually reachable nodes in the graph with these arcs."""
+    graph: dict[N, list[N]] = {}
+    for start, end in arcs:
+        graph.setdefault(start, []).append(end)
+        graph.setdefault(end, [])
     index: dict[N, int] = {}
     lowlink: dict[N, int] = {}
     done: set[N] = set()
