@@ -127,7 +127,7 @@ def test_a_change_restarts_a_running_check_and_no_process_is_left():
         assert (len(descendants), process.returncode) == (4, 3)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_cached_result_is_watched_for_what_its_search_read():
     late = SPEC.replace("import limits\n", "").replace(
         "        return int", "        import limits\n\n        return int"
