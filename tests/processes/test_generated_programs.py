@@ -17,6 +17,9 @@ from tests.processes.programs import generate
 MERGED_STATES = 150
 """A larger program is not compared, because without merging it has many times more states."""
 
+REFUSED = {51: "a timeout could cancel this `gather`", 134: "has only its class", 146: "has only its class"}
+"""The seeds whose programs hit a limit that docs/processes.md states, with a part of the error."""
+
 
 def seeds(quick, slow, full):
     return [
@@ -26,13 +29,20 @@ def seeds(quick, slow, full):
     ]
 
 
-@pytest.mark.parametrize("seed", seeds([2, 4], [3, 46], range(150)))
+@pytest.mark.parametrize("seed", seeds([2, 4], [3, 46], sorted(set(range(150)) - REFUSED.keys())))
 def test_the_model_has_exactly_the_moves_of_the_coroutines(seed, tmp_path):
     try:
         compare_everywhere(state_graph(load(generate(seed), tmp_path).Program(), limit=100))
     except SpecError as error:  # the `wait_for` of Python 3.11 can lose a cancellation
         if sys.version_info >= (3, 12) or "`wait_for` is already finishing" not in error.problem.what:
             raise
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", REFUSED)
+def test_a_program_beyond_a_documented_limit_is_refused(seed, tmp_path):
+    with pytest.raises(SpecError, match=REFUSED[seed]):
+        state_graph(load(generate(seed), tmp_path).Program(), limit=100)
 
 
 def observations(graph):

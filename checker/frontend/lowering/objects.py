@@ -204,11 +204,13 @@ def _instance_attribute(b: Builder, instance: Instance, name: str) -> Binding:
         return member
     if name in instance.slots:
         return b.read(instance.slot(name))
-    return b.refuse(
-        "name",
-        f"this `{instance.cls.__name__}` object has no attribute `{name}`",
-        f"Assign it in __init__; {nearest(name, [*instance.slots, *vars(instance.cls)])}",
-    )
+    instead = f"Assign it in __init__; {nearest(name, [*instance.slots, *vars(instance.cls)])}"
+    if issubclass(instance.cls, BaseException):
+        instead = (
+            "An exception that is kept and raised later has only its class. "
+            f"Read `{name}` where it is first caught, or re-raise it there. Otherwise, assign it in __init__."
+        )
+    return b.refuse("name", f"this `{instance.cls.__name__}` object has no attribute `{name}`", instead)
 
 
 def _field(b: Builder, owner: Value, cls: type[Any], name: str) -> Binding:
