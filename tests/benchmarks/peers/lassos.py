@@ -18,7 +18,7 @@ from attrs import define, field, frozen
 from tests.benchmarks.expected import Counts
 from tests.benchmarks.measure import Unavailable, WrongResult, built, measured, told
 from tests.benchmarks.peers.ceiling import c_compiler
-from tests.benchmarks.peers.quorate import ROOT
+from tests.benchmarks.peers.quorate import ROOT, search_environment
 from tests.benchmarks.peers.spin import CUT_OFF, ELAPSED, SOUND, STORED
 
 BENCHMARKS = ROOT / "tests" / "benchmarks"
@@ -93,7 +93,7 @@ class Checked:
     def run(self) -> LivenessRun:
         script = BENCHMARKS / "stopwatch.py"
         command = [sys.executable, script, self.spec, self.constants, str(self.workers), *self.properties]
-        done = measured(command, cwd=ROOT, env={"QUORATE_CACHE": str(self.cache), "QUORATE_NO_CACHE": "1"})
+        done = measured(command, cwd=ROOT, env=search_environment(self.cache))
         words = told(done)
         counts, edges = Counts(int(words["distinct"]), int(words["generated"])), int(words["edges"])
         wanted_edges = edges if self.edges is None else self.edges

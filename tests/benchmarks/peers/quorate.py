@@ -28,6 +28,11 @@ ANSWERED = (0, 3)
 """Exit codes of a search that found no violation; 3 where a bound or a budget was reached."""
 
 
+def search_environment(cache: Path) -> dict[str, str]:
+    """Return the variables for timing a search: no cached verdict, and an optimised build from the start."""
+    return {"QUORATE_CACHE": str(cache), "QUORATE_NO_CACHE": "1", "CFLAGS": "-O2"}
+
+
 @define
 class Quorate:
     """`quorate check` of one model: the search alone, with the properties that other programs can check as well."""
@@ -73,7 +78,7 @@ class Quorate:
         options += [] if self.symmetry else ["--no-symmetry"]
         options += ["--workers", str(self.workers)] if self.engine == "native" else []
         command = [sys.executable, "-m", "checker", "check", self.spec, *options, *more]
-        return measured(command, cwd=ROOT, env={"QUORATE_CACHE": str(self.cache), "QUORATE_NO_CACHE": "1"})
+        return measured(command, cwd=ROOT, env=search_environment(self.cache))
 
     def run(self) -> Run:
         done = self.command()
