@@ -218,6 +218,8 @@ def describe(progress: Progress) -> str:
         max(0, progress.generated - progress.generated_before) / progress.seconds if progress.seconds else 0
     )
     about = f"{progress.about}:   " if progress.about else ""
+    if progress.compiling:
+        return f"{about}compiling   {progress.seconds:.0f} s"
     level = "" if progress.level_done is None else f" ({progress.level_done:.0%})"
     detail = f"   {progress.detail}" if progress.detail else ""
     return (

@@ -98,10 +98,11 @@ class Counting(Model[S]):
 
 
 @pytest.mark.slow
-def test_every_obstacle_is_announced_and_repeated_in_a_brief_report(quorate, tmp_path):
+def test_every_obstacle_is_announced_and_repeated_in_a_brief_report(quorate, tmp_path, monkeypatch):
+    monkeypatch.setattr("checker.checking.engines.TRIAL_STATES", 1)
     file = tmp_path / "obstacles.py"
     file.write_text(OBSTACLES)
-    result = quorate("check", f"{file}:Rounding", "--brief", "--workers", "1", "--no-cache")
+    result = quorate("check", f"{file}:Rounding", "--brief", "--no-cache")
     assert result.exit_code == 0
     assert (result.stderr.count("obstacle[subset/"), result.stderr.count("2 obstacles")) == (2, 1)
     assert all(f"obstacles.py:{line}:" in "".join(result.stdout.split()) for line in (13, 17))

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from checker.cli import watch
-from checker.cli.watch import watching, watching_proof
+from checker.cli.watch import describe, watching, watching_proof
 from checker.explore.budget import Progress
 
 ROOT = Path(__file__).parents[2]
@@ -174,3 +174,7 @@ def test_a_log_gets_lines_at_doubling_intervals(monkeypatch, capsys):
             seen.sink(Progress(second, 0, 0, 0, second, 0))
     states = [int(line.split()[0]) for line in capsys.readouterr().err.splitlines()]
     assert states == [10, 20, 40, 65, 90]
+
+
+def test_progress_says_compiling_and_shows_no_counts() -> None:
+    assert describe(Progress(0, 0, 0, 0, 2.0, 0, compiling=True)) == "compiling   2 s"
