@@ -7,7 +7,6 @@ replay of the real coroutines all see the same change. The mutated source keeps 
 from __future__ import annotations
 
 import ast
-import gc
 import inspect
 import itertools
 from collections.abc import Iterable, Iterator, Sequence
@@ -70,8 +69,7 @@ def patchable(
 
     Whatever `checks` may call is left out, because a mutant must not change what is checked.
     """
-    lowering = lowering_for(cls)
-    inlined = _functions_with(lowering.inlined) if lowering else []
+    inlined = _inlined(cls)
     owners = [owner for one in _state_classes(cls) if _is_plain(one) for owner in user_classes(one)]
     methods = [function for owner in owners for function in methods_in(owner).values()]
     called = _reached([*steps, *inlined], methods).intersection(methods)
@@ -85,9 +83,9 @@ def patchable(
     return sorted(functions.values(), key=lambda one: (one.__code__.co_filename, one.__code__.co_firstlineno))
 
 
-def _functions_with(codes: Iterable[CodeType]) -> list[FunctionType]:
-    """Return the functions that run these code objects. The wrappers that one decorator makes share theirs."""
-    return [holder for holder in gc.get_referrers(*codes) if isinstance(holder, FunctionType)]
+def _inlined(cls: type[Any]) -> frozenset[FunctionType]:
+    lowering = lowering_for(cls)
+    return lowering.inlined if lowering else frozenset()
 
 
 def _reached(roots: Iterable[FunctionType], methods: Sequence[FunctionType]) -> set[FunctionType]:
@@ -135,7 +133,8 @@ def patched(cls: type[Any], function: FunctionType, place: Position, instead: st
     code, text = compiled
     origins = [Location(original.co_filename, line + 1) for line in range(text.count("\n") + 1)]
     source.register_generated(code.co_filename, text, origins)
-    functions = _functions_with([original])
+    # The wrappers that one decorator makes share their code.
+    functions = {function, *(other for other in _inlined(cls) if other.__code__ is original)}
     try:
         for one in functions:
             one.__code__ = code

@@ -69,7 +69,8 @@ def process_roles(declaration: Declaration) -> dict[str, Role]:
 def assertions(declaration: Declaration) -> Counter[str]:
     """Return the conditions that the processes assert."""
     lowering = lowering_for(written_class(declaration))
-    nodes = filter(None, map(source.code_node, lowering.inlined if lowering else ()))
+    codes = {function.__code__ for function in lowering.inlined} if lowering else ()
+    nodes = filter(None, map(source.code_node, codes))
     return Counter(
         ast.dump(inner.test) for node in nodes for inner in ast.walk(node) if isinstance(inner, ast.Assert)
     )

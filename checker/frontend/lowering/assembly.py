@@ -307,7 +307,7 @@ class _Assembly:
             awaits={description.frame: description for description in awaits.values()},
             fields=tuple(self.module.fields),
             pinned=pinned,
-            inlined=frozenset(code for writer in self.writers for code in writer.builder.inlined),
+            inlined=frozenset().union(*(writer.builder.inlined for writer in self.writers)),
             notes=tuple(dict.fromkeys(note for writer in self.writers for note in writer.builder.notes)),
             constants=self.globals.constants,
             failure_invariant=self.failure_invariant,

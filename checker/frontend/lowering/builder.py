@@ -13,7 +13,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import contextmanager
 from inspect import iscoroutinefunction
-from types import CodeType
+from types import FunctionType
 from typing import Annotated, Any, get_origin
 
 from attrs import define, evolve, field, frozen
@@ -175,7 +175,7 @@ class Builder(ABC):
         self.shared: dict[str, Slot] = {}
         self.replies: dict[str, list[str]] = {}
         self.replaced: set[Path] = set()
-        self.inlined: set[CodeType] = set()
+        self.inlined: set[FunctionType] = set()
         self.stack: list[Scope] = []
         self.regions: list[Region] = []
         self.handling: list[Way] = []

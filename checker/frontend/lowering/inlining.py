@@ -47,7 +47,7 @@ MAX_NESTING = 3
 Named = Mapping[str, Binding]
 
 
-def definition_of(b: Builder, function: Any) -> Definition | None:
+def definition_of(b: Builder, function: FunctionType) -> Definition | None:
     """Return the source of a function. Records an error if it is missing, or differs from what Python runs."""
     code = function.__code__
     is_rewritten = "@pytest_ar" in function.__globals__  # pytest recompiles the assertions of a test module
@@ -58,7 +58,7 @@ def definition_of(b: Builder, function: Any) -> Definition | None:
             f"the source of `{function.__name__}` cannot be read",
             "Define it with `def` in a file or a notebook cell, and run again if the file has changed.",
         )
-    b.inlined.add(code)
+    b.inlined.add(function)
     return node
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import StrEnum
-from types import CodeType
+from types import FunctionType
 from typing import Any, Literal
 
 from attrs import frozen
@@ -139,7 +139,7 @@ class Lowering:
     awaits: Mapping[type[Any], Await]
     fields: tuple[str, ...]
     pinned: Mapping[Path, Location]
-    inlined: frozenset[CodeType]
+    inlined: frozenset[FunctionType]
     notes: tuple[Problem, ...]
     constants: Mapping[str, Any]
     failure_invariant: str | None
