@@ -128,7 +128,7 @@ class Lowering:
 
     `steps` is keyed by action name and `awaits` by frame class. `fields` are the fields added to the state.
     The objects at the `pinned` paths must never be replaced, because processes hold on to them. `inlined` is
-    the code of the user's functions that the generated source contains, and `constants` are the user's global
+    the set of the user's functions that the generated source contains, and `constants` are the user's global
     values that it reads, by name. `failure_invariant` names the invariant that no process fails, if one can.
     """
 
