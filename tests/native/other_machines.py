@@ -58,7 +58,7 @@ def c_of(model: Any, monkeypatch: pytest.MonkeyPatch) -> str:
         raise _Made(text)
 
     with monkeypatch.context() as patch:
-        patch.setattr(cache, "library", give)
+        patch.setattr(cache, "find_library", give)  # `library` is not called for a cached model
         with pytest.raises(_Made) as made:
             check(model, engine="native")
     return str(made.value.args[0])
