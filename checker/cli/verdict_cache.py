@@ -11,6 +11,7 @@ is trusted, like the compiled models next to it.
 from __future__ import annotations
 
 import hashlib
+import inspect
 import io
 import os
 import pickle
@@ -23,7 +24,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-import attr
 from attrs import evolve
 
 from checker.diagnostics import StopReason, stop_reason_of
@@ -172,7 +172,7 @@ def _own_code() -> Iterable[Path]:
 
     Reading the source of attrs is faster than looking up its version.
     """
-    for package in (Path(ROOT, "checker"), Path(ROOT, "specs"), Path(attr.__file__).parent):
+    for package in (Path(ROOT, "checker"), Path(ROOT, "specs"), Path(inspect.getfile(evolve)).parent):
         for folder, subfolders, files in os.walk(package):
             subfolders[:] = sorted(set(subfolders) - {"__pycache__"})
             yield from (Path(folder, name) for name in sorted(files) if name.endswith(SOURCE_SUFFIXES))
