@@ -66,6 +66,7 @@ class Slow(Model[Count]):
         if s.n == self.slow_at:
             if self.pressed:
                 signal.raise_signal(signal.SIGINT)
+                signal.raise_signal(signal.SIGUSR2)
             if self.late:
                 signal.raise_signal(signal.SIGUSR1)
         return s.n == 5
@@ -75,11 +76,13 @@ class Slow(Model[Count]):
 WITH_CLOCK = """
 import runpy, signal, time, types
 from checker.explore import budget
-late = types.SimpleNamespace(monotonic=lambda: time.monotonic() + 7200, process_time=time.process_time)
-signal.signal(signal.SIGUSR1, lambda *_: setattr(budget, "time", late))
+def advance(seconds):
+    budget.time = types.SimpleNamespace(monotonic=lambda: time.monotonic() + seconds, process_time=time.process_time)
+signal.signal(signal.SIGUSR1, lambda *_: advance(7200))
+signal.signal(signal.SIGUSR2, lambda *_: advance(budget.Meter.CHECK_EVERY_S))
 runpy.run_module("checker", run_name="__main__")
 """
-"""Runs the command; SIGUSR1 sets the budget's clock two hours ahead."""
+"""Runs the command; SIGUSR1 sets the budget's clock two hours ahead, and SIGUSR2 makes its next check due."""
 
 
 def quorate(tmp_path: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
