@@ -36,6 +36,10 @@ POLL_S = 0.1
 IDLE_RATIO = 20
 """A scan is followed by a pause of this many times its CPU time, so that large inputs do not keep a processor busy."""
 
+REWRITTEN = (
+    "{name} changed during two checks in a row, so the spec may be writing it; change it again to check again"
+)
+
 
 class _Check:
     """A check in a child process, and the inputs that it has logged."""
@@ -45,14 +49,26 @@ class _Check:
         self.log = log
         self.inputs = inputs
         self.partial_line = b""
+        self.unstable: set[Input] = set()
+        """The inputs, except Python files, that changed while the check ran. The spec itself may have written them."""
 
-    def find_changes(self) -> dict[Input, str]:
-        """Return the current fingerprint of each input that has changed since the check first read it."""
+    def find_changes(self, ignored: set[Input]) -> list[Input]:
+        """Return the inputs that have changed since the check first read them, and update the process's status.
+
+        A change to an input in `ignored` counts only if it happened after the check.
+        """
+        was_running = self.process.returncode is None
+        self.process.poll()  # before the scan, so that the scan sees the last write of a finished check
         *lines, self.partial_line = (self.partial_line + self.log.read()).split(b"\n")
         for aspect, subject, fingerprint in map(json.loads, lines):
             self.inputs.setdefault(Input(Aspect(aspect), subject), fingerprint)
         current = {source: source.fingerprint() for source in self.inputs}
-        return {source: new for source, new in current.items() if new != self.inputs[source]}
+        changes = [source for source, new in current.items() if new != self.inputs[source]]
+        self.inputs = current
+        if not was_running:
+            return changes
+        self.unstable.update(source for source in changes if not source.subject.endswith(".py"))
+        return [source for source in changes if source not in ignored]
 
 
 def run(arguments: Sequence[str], *, uses_project: bool) -> int:
@@ -62,29 +78,37 @@ def run(arguments: Sequence[str], *, uses_project: bool) -> int:
     """
     loaded()  # --timeout limits each check, not the wait between them
     exit_code = EXIT_UNKNOWN
+    unstable: set[Input] = set()
     with suppress(KeyboardInterrupt), _interrupted_by(signal.SIGTERM, signal.SIGHUP):
         while True:
             with _start_check(arguments, uses_project) as check:
-                for changes in _scan(check):
+                finished = False
+                for changes in _scan(check, unstable):
                     if changes:
                         break
-                    if check.process.returncode is None and (status := check.process.poll()) is not None:
+                    if not finished and (status := check.process.returncode) is not None:
+                        finished = True
                         exit_code = status if status >= 0 else EXIT_UNKNOWN
                         if exit_code == EXIT_BROKEN_PIPE:
                             return exit_code
+                        for name in sorted(set(map(_format_name, unstable & check.unstable))):
+                            click.echo(REWRITTEN.format(name=name), err=True)
                         click.echo("waiting for changes; press Ctrl-C to quit", err=True)
-                exit_code = EXIT_UNKNOWN
-            name = escape(os.path.relpath(next(iter(changes)).subject))
-            click.echo(f"\n{name} changed; checking again\n", err=True)
+                exit_code, unstable = EXIT_UNKNOWN, check.unstable
+            click.echo(f"\n{_format_name(changes[0])} changed; checking again\n", err=True)
             time.sleep(POLL_S)  # an editor may save in several steps
     return exit_code
 
 
-def _scan(check: _Check) -> Iterator[dict[Input, str]]:
+def _format_name(source: Input) -> str:
+    return escape(os.path.relpath(source.subject))
+
+
+def _scan(check: _Check, ignored: set[Input]) -> Iterator[list[Input]]:
     """Yield the changed inputs of a check at intervals, forever."""
     while True:
         began = time.process_time()
-        yield check.find_changes()
+        yield check.find_changes(ignored)
         time.sleep(max(POLL_S, IDLE_RATIO * (time.process_time() - began)))
 
 

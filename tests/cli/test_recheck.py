@@ -127,6 +127,20 @@ def test_a_change_restarts_a_running_check_and_no_process_is_left():
         assert (len(descendants), process.returncode) == (4, 3)
 
 
+@pytest.mark.slow
+def test_a_spec_that_rewrites_its_input_is_not_checked_forever():
+    save("runs.txt", "")
+    rewrite = 'import pathlib\nruns = pathlib.Path("runs.txt")\ntext = runs.read_text()\nruns.write_text(text + "x")\n'
+    save("limits.py", rewrite + 'LIMIT = 0 if "edited" in text else 1\n')
+    with watching("spec.py") as process:
+        output = read_until(process, WAITING)
+        assert "PASS" in output
+        assert "the spec may be writing it" in output
+        assert Path("runs.txt").read_text() == "xx"
+        save("runs.txt", "edited")
+        assert "FAIL" in read_until(process, WAITING)
+
+
 @pytest.mark.full
 def test_a_cached_result_is_watched_for_what_its_search_read():
     late = SPEC.replace("import limits\n", "").replace(
