@@ -12,6 +12,7 @@ from checker.compiler.ir.nodes import Field, Local
 from checker.compiler.ir.program import Choice, Predicate, Program, PropertyKind, Transition
 from checker.lang.types import SetType
 from checker.native.emit import iteration, loops, subsets, temporal_atoms
+from checker.native.emit.affected_invariants import emit_affected_invariants
 from checker.native.emit.body import Body
 from checker.native.emit.call_cache import cache_invariant_calls
 from checker.native.emit.handlers import HANDLERS
@@ -152,6 +153,7 @@ def emit_interface(unit: Unit) -> str:
         _emit_transition(unit, action, "found", temporal_atoms.build_mark_hook(unit, number))
         for number, action in enumerate(program.actions)
     ]
+    emit_affected_invariants(unit, program.properties_of_kind("always"))
     return "\n".join(
         [
             _format_initial(initial),

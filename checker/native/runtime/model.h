@@ -80,12 +80,14 @@ typedef unsigned __int128 Count;
 
 /* Functions that the model defines. state_pack returns 0, or the number of the first bound that the
  * state exceeds. model_successors starts at action `first` and falls through to all later ones.
+ * model_affected returns a mask that includes every invariant whose value differs between two states.
  * model_canonical writes the canonical form and returns the orbit's size, or COUNTLESS. */
 static void state_unpack(const uint64_t *words, State *s);
 static int state_pack(const State *s, uint64_t *words);
 static void model_initial(Worker *w);
 static void model_successors(Worker *w, const State *s, int first);
 static bool model_always(int property, const State *s) MAYBE_UNUSED;
+static uint64_t model_affected(const State *before, const State *after) MAYBE_UNUSED;
 static bool model_step(int property, const State *before, const State *after) MAYBE_UNUSED;
 static bool model_sometimes(int property, const State *s) MAYBE_UNUSED;
 #if HAS_BOUNDARY
@@ -327,6 +329,7 @@ static inline void found(Worker *w, const State *t)
         left_type(w, t, bound);
         return;
     }
+    if (w->state && words_equal(e->words, w->words)) return;      /* a self-loop: already stored */
     if (successor_admitted(w, t, e->words)) entry_dispatch(w, e);
 }
 

@@ -205,10 +205,12 @@ static inline void check_overflow(Worker *w, Kind kind, uint64_t open, const Sta
     }
 }
 
-/* A successor that exceeds the bounds of its types is checked and counted, but not stored. */
+/* A successor that exceeds the bounds of its types is checked and counted, but not stored. Its
+ * predecessor has been checked, so an invariant that the step does not affect needs no evaluation. */
 static __attribute__((noinline)) void left_type(Worker *w, const State *t, int bound)
 {
-    if (ALWAYS) check_overflow(w, KIND_ALWAYS, w->asked[KIND_ALWAYS], t, NULL);
+    ASSERT(w->state);
+    if (ALWAYS) check_overflow(w, KIND_ALWAYS, w->asked[KIND_ALWAYS] & model_affected(w->state, t), t, NULL);
     if (STEPS) check_overflow(w, KIND_STEP, w->asked[KIND_STEP] & ~(uint64_t)REFINEMENTS, w->state, t);
     w->pending[bound]++;
     w->hits++;

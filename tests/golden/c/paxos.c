@@ -169,6 +169,21 @@ static void phase2b(Worker *worker, const State *s)
     }
 }
 
+/* The invariants that read a part which differs. */
+static uint64_t model_affected(const State *before, const State *after)
+{
+    uint64_t affected = 0x0;
+    if (!equal_Set_OneA_or_OneB_or_TwoA_or_TwoB(&before->msgs, &after->msgs)) {
+        affected |= 0xfef;
+    }
+    if (!equal_Map_Acceptor_Int8(&before->max_vbal, &after->max_vbal)) affected |= 0x38;
+    if (!equal_Map_Acceptor_Int8(&before->max_bal, &after->max_bal)) affected |= 0xc50;
+    if (!equal_Map_Acceptor_Value_or_None(&before->max_val, &after->max_val)) {
+        affected |= 0x20;
+    }
+    return affected;
+}
+
 /* Paxos.chosen (paxos.py:193): The values for which some quorum voted in one ballot. */
 static Set_Value chosen_2(const State *s)
 {

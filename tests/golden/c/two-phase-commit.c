@@ -110,6 +110,17 @@ static void rm_learns_abort(Worker *worker, const State *s)
     }
 }
 
+/* The invariants that read a part which differs. */
+static uint64_t model_affected(const State *before, const State *after)
+{
+    uint64_t affected = 0x0;
+    if (!equal_Map_RM_Phase(&before->phase, &after->phase)) affected |= 0x69;
+    if (before->decision != after->decision) affected |= 0x4e;
+    if (before->sent != after->sent) affected |= 0x76;
+    if (before->heard != after->heard) affected |= 0x10;
+    return affected;
+}
+
 /* always no_disagreement (two_phase_commit.py:140):
  * No resource manager has committed while another has aborted. */
 static bool no_disagreement(const State *s)

@@ -54,6 +54,12 @@ static bool model_always(int property, const State *s)
     return property < 0 && s;
 }
 
+static uint64_t model_affected(const State *before, const State *after)
+{
+    (void)before, (void)after;
+    return UINT64_MAX;
+}
+
 static bool model_step(int property, const State *before, const State *after)
 {
     return property < 0 && before && after;

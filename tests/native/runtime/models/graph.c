@@ -98,6 +98,12 @@ static bool model_always(int property, const State *s)
     return property == 1 || !(marks_of(s) & BAD);
 }
 
+static uint64_t model_affected(const State *before, const State *after)
+{
+    (void)before, (void)after;
+    return UINT64_MAX;
+}
+
 static bool model_step(int property, const State *before, const State *after)
 {
     (void)property;

@@ -108,6 +108,12 @@ static bool model_always(int property, const State *s)
     return !(count_of(s, COMMITTED) && count_of(s, ABORTED));
 }
 
+static uint64_t model_affected(const State *before, const State *after)
+{
+    (void)before, (void)after;
+    return UINT64_MAX;
+}
+
 static bool model_step(int property, const State *before, const State *after)
 {
     return property == 0 && before == after;
