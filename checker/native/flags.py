@@ -15,8 +15,16 @@ from checker.lang.errors import CallError
 REQUIRED = ("-O2", "-std=gnu11", "-shared", "-fPIC", "-pthread", "-w")
 """Required flags. -O3 takes 50% longer to compile and speeds up a search by a few per cent at most."""
 
-TUNING = (("-fpeel-loops",), ("-funswitch-loops",), ("-march=native", "-mcpu=native"))
-"""Optional optimisation flags. A compiler gets the first flag of each group that it accepts."""
+TUNING = (
+    ("-fpeel-loops",),
+    ("-funswitch-loops",),
+    ("-fno-tree-vectorize",),
+    ("-march=native", "-mcpu=native"),
+)
+"""Optional optimisation flags. A compiler gets the first flag of each group that it accepts.
+
+Vector loads of words that were just stored one by one defeat store forwarding, and stall the processor.
+"""
 
 ALL = (*REQUIRED, *(group[0] for group in TUNING))
 

@@ -127,13 +127,18 @@ static inline bool slot_holds(const Search *s, uint64_t slot, const Entry *e)
     return words_equal(arena_at(s, index), e->words);
 }
 
-/* A mask of the slots in a line whose tag matches a hash. */
+static inline unsigned tag_bit(const uint64_t *line, int slot, uint64_t tag)
+{
+    return (unsigned)(LOAD(line[slot]) >> INDEX_BITS == tag) << slot;
+}
+
+/* A mask of the slots in a line whose tag matches a hash. GCC does not unroll a loop of atomic
+ * loads. */
 static inline unsigned line_likely(const uint64_t *line, uint64_t hash)
 {
-    unsigned likely = 0;
     uint64_t tag = hash << INDEX_BITS >> INDEX_BITS;
-    for (int i = 0; i < 8; i++) likely |= (unsigned)(LOAD(line[i]) >> INDEX_BITS == tag) << i;
-    return likely;
+    return tag_bit(line, 0, tag) | tag_bit(line, 1, tag) | tag_bit(line, 2, tag) | tag_bit(line, 3, tag)
+         | tag_bit(line, 4, tag) | tag_bit(line, 5, tag) | tag_bit(line, 6, tag) | tag_bit(line, 7, tag);
 }
 
 /* Prefetches the candidate state. Always returns false, since the comparison comes later. */
