@@ -49,7 +49,7 @@ from checker.lang.types import FiniteType, MapType, SeqType, SetType
 from checker.native.emit import iteration, loops, records, set_operations, subsets
 from checker.native.emit import value as v
 from checker.native.emit.body import Body
-from checker.native.emit.builders import add, append, clear
+from checker.native.emit.builders import add, append, append_node, clear
 from checker.native.emit.value import Value, dereference
 
 LayoutCall = tuple[str, tuple[FiniteType, ...], tuple[str, ...]]
@@ -73,7 +73,7 @@ def _concat(body: Body, node: Concat, dest: Value) -> None:
 
 def _append(body: Body, dest: Value, display: MakeSeq) -> None:
     for item in display.items:
-        append(body, dest, body.emit_value(item))
+        append_node(body, dest, item)
 
 
 def _append_loop_item(body: Body, dest: Value) -> None:

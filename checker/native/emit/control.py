@@ -28,6 +28,7 @@ from checker.lang.types import TupleType
 from checker.native.emit import iteration
 from checker.native.emit import value as v
 from checker.native.emit.body import AssignSink, Body, Handlers, Sink, format_conditional
+from checker.native.emit.call_cache import try_inline_to_share_call
 from checker.native.emit.in_place import try_update_in_place
 from checker.native.emit.sinks import ReturnSink, SuccessorSink, is_none_literal
 from checker.native.emit.unit import EmittedFunction, Unit, format_comment
@@ -159,6 +160,8 @@ def emit_function(unit: Unit, rows: Handlers, name: str) -> EmittedFunction:
 
 def _call(body: Body, node: Call) -> Value:
     """Emit a call. A scalar result is an expression, and an aggregate is written to a new variable."""
+    if (inlined := try_inline_to_share_call(body, node)) is not None:
+        return inlined
     callee = emit_function(body.unit, body.handlers, node.function)
     if not body.types.is_scalar(node.type):
         dest = body.declare(node.type, body.hint or node.function)

@@ -124,11 +124,10 @@ def _comprehension_into(body: Body, node: Comprehension, dest: Value) -> None:
     sequence = isinstance(node.type, SeqType)
 
     def add() -> None:
-        element = body.emit_value(node.element)
         if sequence:
-            builders.append(body, dest, element)
+            builders.append_node(body, dest, node.element)
         else:
-            builders.add(body, dest, element)
+            builders.add(body, dest, body.emit_value(node.element))
 
     iteration.emit_qualifiers(body, node.qualifiers, add, repeats=isinstance(node.type, SetType))
 

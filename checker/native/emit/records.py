@@ -35,7 +35,7 @@ from checker.compiler.ir.nodes import (
     Update,
 )
 from checker.compiler.ir.typing import same_type
-from checker.lang.types import FiniteType, NoneType, RecordType, SetType, TupleType, UnionType
+from checker.lang.types import FiniteType, NoneType, RecordType, SeqType, SetType, TupleType, UnionType
 from checker.native.emit.body import Body
 from checker.native.emit.booleans import match_option
 from checker.native.emit.value import Value, negate
@@ -247,7 +247,9 @@ def _coerce_into(body: Body, node: Coerce, dest: Value) -> None:
         inner = body.begin_option(dest, node.value.type)
         if inner is not None:
             body.emit_into(node.value, inner, stored=True)
-    elif (widened := widen_array_set(body, node)) is not None:
+    elif (widened := widen_array_set(body, node)) is not None or (
+        widened := _widen_sequence(node)
+    ) is not None:
         body.emit_into(widened, dest)
     else:
         value = body.argument(body.emit_value(node.value))
@@ -285,6 +287,23 @@ def _widen_set(node: Coerce) -> Expr | None:
         return evolve(operand, items=tuple(_convert(item, type_.item) for item in operand.items), type=type_)
     if isinstance(operand, Comprehension):
         return evolve(operand, element=_convert(operand.element, type_.item), type=type_)
+    return None
+
+
+def _widen_sequence(node: Coerce) -> Expr | None:
+    """Rewrite a sequence's type conversion so that each item is converted and copied once. None if impossible."""
+    type_, operand = node.type, node.value
+    if not isinstance(type_, SeqType):
+        return None
+    if isinstance(operand, Coerce):
+        source_type = operand.value.type
+        can_fuse = isinstance(source_type, SeqType) and _can_fuse_conversions(source_type.item, type_.item)
+        return _convert(operand.value, type_) if can_fuse else None
+    if isinstance(operand, Concat):
+        parts = (Coerce(part, type=type_) for part in operand.parts)
+        return evolve(operand, parts=tuple(_widen_sequence(part) or part for part in parts), type=type_)
+    if isinstance(operand, MakeSeq):
+        return evolve(operand, items=tuple(_convert(item, type_.item) for item in operand.items), type=type_)
     return None
 
 

@@ -100,6 +100,18 @@ class Writing(Model[Desk]):
         taken = self.stepped(s, node)
         return evolve(taken, last=min(3, taken.last + len(some)))
 
+    def receivers(self, s: Desk, node: Node) -> frozenset[Node]:
+        taken = self.added(s, node)
+        return frozenset(note.sender for note in taken.notes if note.number == s.last)
+
+    def added(self, s: Desk, node: Node) -> Desk:
+        return evolve(s, notes=s.notes.add(Note(node, s.last)))
+
+    @action
+    def shares_with_domain(self, s: Desk, node: Node, some: frozenset[Node] = subset_of(receivers)) -> Desk:
+        """The domain of `some` and the body use one result of `added`."""
+        return evolve(self.added(s, node), last=len(some))
+
 
 @pytest.mark.slow
 def test_successors_are_those_of_cpython(tmp_path: Path) -> None:
@@ -112,4 +124,5 @@ def test_what_only_adds_copies_nothing_and_what_is_the_same_is_kept() -> None:
     """The test above means something: both happen, and only where they may."""
     text = generate_code(optimise(compile_model(declare(Writing())))).text
     assert text.count("put_Bag_Note(worker, &s_2.notes") == 1
-    assert text.count("_known = true;") == 1
+    assert text.count("_known = true;") == 3
+    assert "receivers(" not in text
