@@ -262,7 +262,10 @@ class Watchdog:
                 self._endless = self._endless or never_returns(call, attempt.loop)
                 self._suspicious_s /= 2
                 raise self._overdue(None)
-        is_spec = call is not None and call.f_code not in self._callbacks
+        # A call may also be Quorate's own wait for the C compiler. Tracing that would slow down what follows it.
+        is_spec = (
+            call is not None and call.f_code not in self._callbacks and is_spec_file(call.f_code.co_filename)
+        )
         if is_spec and attempt is None and age >= self._suspicious_s and not is_being_traced():
             self._suspicious_s *= 2
             self._detector = LoopDetector()
