@@ -163,11 +163,12 @@ def _key(spec: str, options: Mapping[str, Any], dependencies: Dependencies) -> s
         if file is not None and owner_of(file) is Owner.INSTALLED:
             add(Input(Aspect.CONTENT, file).fingerprint())
     for path in _own_code():
-        add(str(path), path.read_bytes())
+        with open(path, "rb", buffering=0) as source_file:
+            add(path, source_file.read())
     return content.hexdigest()
 
 
-def _own_code() -> Iterable[Path]:
+def _own_code() -> Iterable[str]:
     """Yield the source files of Quorate and attrs that can affect a verdict, in a fixed order.
 
     Reading the source of attrs is faster than looking up its version.
@@ -175,7 +176,9 @@ def _own_code() -> Iterable[Path]:
     for package in (Path(ROOT, "checker"), Path(ROOT, "specs"), Path(inspect.getfile(evolve)).parent):
         for folder, subfolders, files in os.walk(package):
             subfolders[:] = sorted(set(subfolders) - {"__pycache__"})
-            yield from (Path(folder, name) for name in sorted(files) if name.endswith(SOURCE_SUFFIXES))
+            yield from (
+                os.path.join(folder, name) for name in sorted(files) if name.endswith(SOURCE_SUFFIXES)
+            )
 
 
 def _sweep(folder: Path) -> None:

@@ -60,10 +60,10 @@ VOLATILE_BUILTINS = {"breakpoint", "hash", "id", "input"}
 """Built-in functions whose results differ from one process to the next."""
 
 HARMLESS_EVENTS = (
-    "array.", "builtins.id", "code.__new__", "compile", "cpython.", "function.__new__", "glob.", "marshal.", "object.",
+    "builtins.id", "array.", "code.__new__", "compile", "cpython.", "function.__new__", "glob.", "marshal.", "object.",
     "os.walk", "pathlib.Path.walk", "pickle.", "sys._", "sys.setprofile", "sys.settrace", "sys.unraisablehook", "time.sleep",
 )  # fmt: skip
-"""Prefixes of audit events that can be ignored. They read nothing, or their reads raise separate events."""
+"""Prefixes of audit events that can be ignored. They read nothing, or their reads raise separate events. The most frequent is first."""
 
 observers: list[Callable[[Input, str], None]] = []
 """Callbacks that receive each input and its fingerprint as soon as it is recorded."""

@@ -238,6 +238,11 @@ class LibraryFinder(MetaPathFinder):
     def _inside(self, name: str, path: Sequence[str]) -> ModuleSpec | None:
         """Find a submodule of one of the merged packages."""
         package = name.rpartition(".")[0]
+        library_folder = os.path.join(ROOT, *package.split("."))
+        if self.library_first:  # nothing can hide a module of the library, so `places` need not scan sys.path
+            spec = PathFinder.find_spec(name, [library_folder])
+            if spec is not None and spec.submodule_search_locations is None:
+                return spec
         folders = list(dict.fromkeys((*self.places(package), *path)))
         spec = PathFinder.find_spec(name, folders)
         if spec is None:
@@ -246,7 +251,7 @@ class LibraryFinder(MetaPathFinder):
             if (
                 spec.loader is None or spec.origin is None
             ):  # a namespace package: prefer the library's regular package
-                spec = PathFinder.find_spec(name, [os.path.join(ROOT, *package.split("."))]) or spec
+                spec = PathFinder.find_spec(name, [library_folder]) or spec
             spec.submodule_search_locations = self.places(name) or spec.submodule_search_locations
         elif not self.library_first and spec.origin and not _within(spec.origin, ROOT):
             _refuse_two(name, spec.origin)
