@@ -89,6 +89,7 @@ def local_names(function: ast.FunctionDef) -> frozenset[str]:
     return frozenset(names)
 
 
+@lru_cache(maxsize=4096)
 def captured_names(function: ast.FunctionDef) -> frozenset[str]:
     """Return the names that nested functions and named lambdas mention. They are read wherever these are called."""
     nodes = [node for statement in function.body for node in ast.walk(statement)]

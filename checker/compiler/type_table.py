@@ -56,8 +56,10 @@ class TypeTable:
     def __init__(self, resolver: Resolver):
         self._resolver = resolver
         self._interned: dict[Any, FiniteType] = {}
-        self._interned_ids: set[int] = set()  # ids of the interned types, which the table keeps alive
-        self._empty: dict[int, tuple[FiniteType, bool]] = {}  # holds the type so that its id is not reused
+        # These are keyed by id, and hold each type so that its id is not reused.
+        self._canonical: dict[int, tuple[FiniteType, FiniteType]] = {}
+        self._general: dict[int, tuple[FiniteType, bool]] = {}
+        self._empty: dict[int, tuple[FiniteType, bool]] = {}
         self._mixed: dict[int, tuple[FiniteType, bool]] = {}
         self._checked: set[type[Any]] = set()
 
@@ -78,7 +80,7 @@ class TypeTable:
             return None
         try:
             type_ = self._resolver.resolve(hint, place, bounded=bounded)
-            return self.intern(type_) if bounded or not (is_plain(type_) or is_guessed(type_)) else None
+            return self.intern(type_) if bounded or not self._is_plain_or_guessed(type_) else None
         except SpecError as error:
             problem = error.problem
             if not bounded and problem.code == "type/unbounded-int":
@@ -86,6 +88,11 @@ class TypeTable:
             raise subset_error(
                 "subset/annotation", problem.what, problem.why, problem.instead, problem.at
             ) from error
+
+    def _is_plain_or_guessed(self, type_: FiniteType) -> bool:
+        if id(type_) not in self._general:
+            self._general[id(type_)] = type_, is_plain(type_) or is_guessed(type_)
+        return self._general[id(type_)][1]
 
     def _open_map(self, hint: Any, place: Place) -> FiniteType | None:
         """Resolve a map annotation with unbounded keys, such as `Map[int, bool]`. Return None for a non-map."""
@@ -104,8 +111,11 @@ class TypeTable:
 
     def intern(self, type_: FiniteType) -> FiniteType:
         """Return the canonical object for a type."""
-        if id(type_) in self._interned_ids:
-            return type_
+        if id(type_) not in self._canonical:
+            self._canonical[id(type_)] = type_, self._intern_parts(type_)
+        return self._canonical[id(type_)][1]
+
+    def _intern_parts(self, type_: FiniteType) -> FiniteType:
         match type_:
             case RecordType(cls=cls, fields=fields):
                 self.check_record(cls)
@@ -139,7 +149,7 @@ class TypeTable:
 
     def _intern_by_key(self, key: tuple[Any, ...], candidate: FiniteType) -> FiniteType:
         canonical = self._interned.setdefault(key, candidate)
-        self._interned_ids.add(id(canonical))
+        self._canonical[id(canonical)] = canonical, canonical
         return canonical
 
     # -- queries --

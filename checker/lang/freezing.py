@@ -13,7 +13,7 @@ from typing import Any
 from checker.lang.plain import (
     ABSENT,
     Text,
-    build,
+    builder_of,
     is_guessed,
     is_mutable,
     is_partial,
@@ -171,17 +171,20 @@ def _text(kind: Any) -> tuple[Thaw, Freeze]:
         freezing.exceeds = True
         return value
 
-    return lambda value, _: value.value if isinstance(value, Text) else value, convert
+    return lambda value, _: value._value_ if isinstance(value, Text) else value, convert
 
 
 def _record(kind: RecordType) -> tuple[Thaw, Freeze]:
     cls, mutable = python_class(kind.cls), is_mutable(kind)
     fields = {name: _converter(inner) for name, inner in kind.fields}
+    build = builder_of(cls)
 
     def restore(record: Any, iteration: Iteration) -> Any:
-        return build(
-            cls, {name: part.thaw(getattr(record, name), iteration) for name, part in fields.items()}
-        )
+        values = {}
+        for name, part in fields.items():
+            value = getattr(record, name)
+            values[name] = value if part.thaw is _unchanged else part.thaw(value, iteration)
+        return build(values)
 
     def convert(value: Any, freezing: Freezing) -> Any:
         if type(value) is not cls:
@@ -200,7 +203,7 @@ def _record(kind: RecordType) -> tuple[Thaw, Freeze]:
                 raise
             except AttributeError:
                 raise UnknownField(value, name) from None
-        return build(cls, values) if cls is kind.cls else kind.cls(*values.values())
+        return build(values) if cls is kind.cls else kind.cls(*values.values())
 
     return restore, convert
 

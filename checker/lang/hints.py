@@ -340,24 +340,26 @@ def members(hint: Any) -> tuple[Any, ...]:
 
 def substitute(hint: Any, given: Given) -> Any:
     """Apply the substitution `given` to an annotation, recursively."""
-    if not given or isinstance(hint, list) or get_origin(hint) is Literal:
+    if not given or isinstance(hint, list) or (origin := get_origin(hint)) is Literal:
         return hint
     if hint in given:
         return given[hint]
+    if origin is None:
+        return hint
     parts = get_args(hint)
-    if get_origin(hint) is Annotated:
+    if origin is Annotated:
         inner = substitute(hint.__origin__, given)
         marks = tuple(
             SizeOf(substitute(mark.sort, given)) if isinstance(mark, SizeOf) else mark
             for mark in hint.__metadata__
         )
         return hint if inner is hint.__origin__ and marks == hint.__metadata__ else Annotated[(inner, *marks)]
-    if get_origin(hint) in (Union, UnionType):
+    if origin in (Union, UnionType):
         return _substitute_union(hint, given)
     new = tuple(substitute(part, given) for part in parts)
     if all(replaced is original for replaced, original in zip(new, parts, strict=True)):
         return hint
-    return hint.copy_with(new) if hasattr(hint, "copy_with") else get_origin(hint)[new]
+    return hint.copy_with(new) if hasattr(hint, "copy_with") else origin[new]
 
 
 def _substitute_union(hint: Any, given: Given) -> Any:

@@ -25,7 +25,7 @@ from __future__ import annotations
 import ast
 import copyreg
 import dataclasses
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from enum import Enum
 from enum import EnumType as EnumMeta
 from functools import cache
@@ -194,14 +194,27 @@ def _assigned_attributes(owner: type[Any], method: str) -> Iterable[str]:
 
 def build(cls: type[Any], values: Mapping[str, Any]) -> Any:
     """Create an instance of any record class from its fields, in order. Only an attrs constructor is run."""
+    return builder_of(cls)(values)
+
+
+@memoize
+def builder_of(cls: type[Any]) -> Callable[[Mapping[str, Any]], Any]:
+    """Return `build` specialised to one class."""
     if attrs.has(cls):
-        return cls(**{field.alias or field.name: values[field.name] for field in attrs.fields(cls)})
+        aliases = [(field.alias or field.name, field.name) for field in attrs.fields(cls)]
+        return lambda values: cls(**{alias: values[name] for alias, name in aliases})
     if issubclass(cls, tuple):
-        return tuple.__new__(cls, values.values())
-    instance = cls.__new__(cls) if issubclass(cls, BaseException) else object.__new__(cls)
-    for name, value in values.items():
-        object.__setattr__(instance, name, value)
-    return instance
+        return lambda values: tuple.__new__(cls, values.values())
+    allocate: Callable[[Any], Any] = cls.__new__ if issubclass(cls, BaseException) else object.__new__
+    assign = object.__setattr__
+
+    def construct(values: Mapping[str, Any]) -> Any:
+        instance = allocate(cls)
+        for name, value in values.items():
+            assign(instance, name, value)
+        return instance
+
+    return construct
 
 
 def rebuild(record: Any, cls: type[Any], changes: Mapping[str, Any]) -> Any:

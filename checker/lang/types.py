@@ -211,6 +211,8 @@ class UnionType:
     def fault(self, value: Any) -> Fault | None:
         nearest: Fault | None = None
         for option in self.options:
+            if type(option) is RecordType and type(value) is not option.cls:
+                continue  # saves building a fault that would not be reported
             fault = option.fault(value)
             if fault is None:
                 return None
@@ -352,7 +354,7 @@ class MapType:
     def fault(self, value: Any) -> Fault | None:
         if type(value) is not Map:
             return Fault("", value, str(self))
-        for key, item in value.items():
+        for key, item in value.pairs():
             fault = self.key.fault(key)
             if fault is not None:
                 return fault.under(f"[key {key!r}]")

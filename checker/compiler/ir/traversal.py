@@ -12,10 +12,11 @@ from checker.compiler.ir.nodes import Expr, For, Qualifier, Where, With, _Node
 NODES: tuple[type[Any], ...] = tuple(Expr.__args__)
 """All expression node classes."""
 
+_CLAUSES = (For, Where, With)
 
 _SLOTS: dict[type[Any], tuple[str, ...]] = {
     cls: tuple(a.name for a in attrs.fields(cls) if a.name not in ("type", "at", "option"))
-    for cls in (*NODES, For, Where, With)
+    for cls in (*NODES, *_CLAUSES)
 }
 """The fields of each class that may hold operands."""
 
@@ -23,13 +24,17 @@ _SLOTS: dict[type[Any], tuple[str, ...]] = {
 def operands(node: Expr | Qualifier) -> Iterator[Expr]:
     """Yield a node's direct operands in evaluation order, including those in its comprehension clauses."""
     for name in _SLOTS[type(node)]:
-        yield from _operands_in(getattr(node, name))
+        value = getattr(node, name)
+        if isinstance(value, _Node):
+            yield cast(Expr, value)
+        elif type(value) is not str:
+            yield from _operands_in(value)
 
 
 def _operands_in(value: Any) -> Iterator[Expr]:
     if isinstance(value, _Node):
         yield cast(Expr, value)
-    elif isinstance(value, For | Where | With):
+    elif isinstance(value, _CLAUSES):
         yield from operands(value)
     elif isinstance(value, tuple):
         for item in value:
@@ -38,9 +43,10 @@ def _operands_in(value: Any) -> Iterator[Expr]:
 
 def iter_subexpressions(node: Expr) -> Iterator[Expr]:
     """Yield an expression and all its subexpressions in pre-order."""
-    yield node
-    for operand in operands(node):
-        yield from iter_subexpressions(operand)
+    pending = [node]  # with recursive generators, each node would cost time in proportion to its depth
+    while pending:
+        yield (current := pending.pop())
+        pending += reversed([*operands(current)])
 
 
 def map_operands(node: Expr, change: Callable[[Expr], Expr]) -> Expr:
@@ -61,7 +67,7 @@ def _map_fields(node: Any, change: Callable[[Expr], Expr]) -> Any:
 def _map_field(value: Any, change: Callable[[Expr], Expr]) -> Any:
     if isinstance(value, _Node):
         return change(cast(Expr, value))
-    if isinstance(value, For | Where | With):
+    if isinstance(value, _CLAUSES):
         return _map_fields(value, change)
     if isinstance(value, tuple):
         items = tuple(_map_field(item, change) for item in value)

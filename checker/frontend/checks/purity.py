@@ -16,10 +16,10 @@ from typing import Any
 from attrs import frozen
 
 from checker.frontend.bytecode import Reference, names_in, scan
-from checker.frontend.classes import domains_of, unwrap, user_classes
+from checker.frontend.classes import domains_of, unwrap
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import Marked
-from checker.frontend.owners import is_quorate_module
+from checker.frontend.owners import is_quorate_module, is_user_class
 from checker.frontend.references import lookup, resolve
 from checker.frontend.walker import Namespace, Origin, Walker
 from checker.lang.errors import Errors, Location, SpecError
@@ -108,7 +108,9 @@ class _PurityWalker(Walker):
 
     def find_attribute(self, namespace: Namespace, name: str) -> list[Any]:
         assert isinstance(namespace, type)
-        owners = namespace.__mro__ if namespace is self._model else user_classes(namespace)
+        owners = [owner for owner in namespace.__mro__ if name in vars(owner)]
+        if namespace is not self._model:
+            owners = list(filter(is_user_class, owners))
         methods = [method for owner in owners if (method := unwrap(vars(owner).get(name)))]
         # Only a process can run a coroutine. The state has a field with the name of each process.
         methods = [method for method in methods if not iscoroutinefunction(method)]
