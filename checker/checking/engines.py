@@ -1,7 +1,7 @@
 """Chooses the engine for a search: the reference engine, native code, or one after the other.
 
 With `auto`, CPython starts: it detects every kind of error in a spec, and finishes a model of a few hundred
-states before a compiler would. Larger models restart in native code. If there is no compiler, or the spec
+states, or a few thousand small ones, before a compiler would. Larger models restart in native code. If there is no compiler, or the spec
 uses unsupported Python, the reference engine runs instead and the result says why.
 """
 
@@ -11,6 +11,7 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from functools import lru_cache, partial
 
 from attrs import evolve
 
@@ -20,11 +21,29 @@ from checker.diagnostics import Diagnostic, NoteCode, StopReason, stop_reason_of
 from checker.explore.bounds import holds_out_of_bounds
 from checker.explore.exploration import Move, Violation
 from checker.explore.reference.system import ReferenceSystem
-from checker.explore.system import NO_MEMORY, OutOfBudget
+from checker.explore.search import Search
+from checker.explore.system import NO_MEMORY, OutOfBudget, State
 from checker.lang.errors import CallError, SpecError
+from checker.lang.values import order
 
 TRIAL_STATES = 500
-"""With `auto`, a model with at most this many states is never compiled."""
+"""With `auto`, a model with fewer states is compiled only if it is too slow: see `EARLY_WORK` and `TRIAL_S`."""
+
+MAX_TRIAL_STATES = 4000
+"""With `auto`, a model with this many states is always compiled."""
+
+TRIAL_WORK = 750_000
+"""Between those two sizes, CPython continues while the search's estimated work is at most this.
+
+Work is transitions times the size of a state, so the choice is the same on every machine. This much takes
+about half a second, a third of what the native engine needs to start.
+"""
+
+EARLY_WORK = 3_000_000
+"""A search that is heading for more work, and for twice `TRIAL_STATES`, would exceed `TRIAL_S` and leaves at once."""
+
+TRANSITION_OVERHEAD, PLAIN_SLOWDOWN = 20, 15
+"""The work of a transition apart from its state, and the factor for thawing and freezing plain types."""
 
 TRIAL_S = 1.5
 """Maximum CPU time, in seconds, that `auto` spends in CPython before it switches to native code."""
@@ -89,11 +108,36 @@ def _trial(task: Task, empty: Explored) -> tuple[Explored, bool]:
     if (walks := task.options.walks) is not None:
         small = walks.behaviours * walks.depth <= TRIAL_STEPS
         return (search_by_python(task), False) if small else (empty, True)
-    if (task.meter.budget.max_states or TRIAL_STATES + 1) <= TRIAL_STATES:
+    max_states = min(task.meter.budget.max_states or MAX_TRIAL_STATES, MAX_TRIAL_STATES)
+    if max_states <= TRIAL_STATES:
         return search_by_python(task), False
-    explored = search_by_python(task, task.meter.for_trial(TRIAL_STATES, TRIAL_S))
+    explored = search_by_python(
+        task, task.meter.for_trial(max_states, TRIAL_S), partial(_is_worth_compiling, task)
+    )
     reason = stop_reason_of(explored.exploration.stopped)
     return explored, reason in (StopReason.STATE_LIMIT, StopReason.PHASE_TIME_LIMIT)
+
+
+def _is_worth_compiling(task: Task, search: Search) -> bool:
+    """True if a search in CPython is expected to take longer than starting the native engine."""
+    states, transitions = search.estimate_size()
+    is_early = len(search.states) < TRIAL_STATES
+    if is_early and states <= 2 * TRIAL_STATES:
+        return False
+    adapter = task.declaration.adapter
+    slowdown = PLAIN_SLOWDOWN if adapter is not None and adapter.plain else 1
+    work = slowdown * (TRANSITION_OVERHEAD + _size_of(search.states[TRIAL_STATES // 2]))
+    return transitions * work > (EARLY_WORK if is_early else TRIAL_WORK)
+
+
+@lru_cache(maxsize=1)
+def _size_of(state: State) -> int:
+    """Return the number of atoms in the sort key of a state, a few for each value in it."""
+    items: list[object] = [order(state)]
+    for item in items:
+        if isinstance(item, tuple):
+            items += item
+    return sum(not isinstance(item, tuple) for item in items)
 
 
 def _search_natively(task: Task) -> Explored:

@@ -5,6 +5,8 @@ Task ──► Search, or Simulation ──► lassos in the graph of the states
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from checker.checking.task import Explored, Task, symmetry_of
 from checker.diagnostics import Diagnostic
 from checker.explore.budget import Meter
@@ -19,8 +21,13 @@ from checker.temporal.graph import Source
 from checker.temporal.refinement.stuttering_only import find_stuttering_refinements
 
 
-def search_by_python(task: Task, trial: Meter | None = None) -> Explored:
-    """Search by running the spec's functions in CPython. `trial` replaces the task's budget if given."""
+def search_by_python(
+    task: Task, trial: Meter | None = None, gives_up: Callable[[Search], bool] | None = None
+) -> Explored:
+    """Search by running the spec's functions in CPython.
+
+    `trial` replaces the task's budget if given, and `gives_up` can end the search before that runs out.
+    """
     if task.options.walks is not None:
         return _walk(task)
     meter = trial or task.meter
@@ -28,7 +35,13 @@ def search_by_python(task: Task, trial: Meter | None = None) -> Explored:
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
     search = Search(
-        system, checks, meter, task.options.search, keep_going=task.options.keep_going, symmetry=reduction
+        system,
+        checks,
+        meter,
+        task.options.search,
+        keep_going=task.options.keep_going,
+        symmetry=reduction,
+        gives_up=gives_up,
     )
     exploration = search.run()
     if task.liveness is not None and (exploration.complete or (exploration.stopped and not trial)):

@@ -13,7 +13,7 @@ its result does not depend on the order within a level.
 from __future__ import annotations
 
 from array import array
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 
@@ -50,6 +50,9 @@ DEADLOCK = "deadlock_freedom"
 MAX_ALIASES = 200_000
 """Size limit of the cache of non-canonical states that were already seen. A full cache is cleared."""
 
+STATES_PER_QUEUED = 3
+"""Typical number of states still to be found for each queued one, halfway through a small search."""
+
 
 @frozen
 class Checks:
@@ -62,7 +65,7 @@ class Checks:
 
 
 class Search:
-    """An exhaustive search of one transition system."""
+    """An exhaustive search of one transition system. If `gives_up` returns true, it stops as at a state limit."""
 
     def __init__(
         self,
@@ -73,6 +76,7 @@ class Search:
         *,
         keep_going: bool = False,
         symmetry: Symmetry | None = None,
+        gives_up: Callable[[Search], bool] | None = None,
     ) -> None:
         self.system = system
         self.checks = checks
@@ -80,6 +84,7 @@ class Search:
         self.order = order
         self.keep_going = keep_going
         self.symmetry = symmetry
+        self._gives_up = gives_up
         self.generated = 0
         self.represented = 0
         self.counts = [ActionCount() for _ in system.action_names]
@@ -119,6 +124,11 @@ class Search:
         except MemoryError:
             self._stop = NO_MEMORY
         return self._exploration()
+
+    def estimate_size(self) -> tuple[int, int]:
+        """Estimate the numbers of states and transitions of the whole search. A large search is underestimated."""
+        states = len(self.states) + STATES_PER_QUEUED * (len(self.states) - self._expanded)
+        return states, states * self.generated // max(1, self._expanded)
 
     def _begin(self) -> None:
         """Check and store the initial states."""
@@ -167,6 +177,8 @@ class Search:
         """True if a budget has run out and the search must stop now."""
         if self.meter.due():
             self._stop = self.meter.look(len(self.states), self.generated, self._deepest, queue)
+        if self._stop is None and self._gives_up is not None and self._gives_up(self):
+            self._stop = out_of_states(len(self.states))
         return self._stop is not None or self._is_at_state_limit()
 
     def _is_at_state_limit(self, *, between_levels: bool = False) -> bool:
@@ -183,7 +195,9 @@ class Search:
         state = self.states[index]
         seen, aliases, counts, steps = self._seen, self._aliases, self.counts, self._steps
         has_exit, loops = False, set[int]()
+        transitions = []
         for action, arguments, successor in self.system.successors(state):
+            transitions.append((action, successor))
             self.generated += 1
             counts[action].taken += 1
             try:
@@ -207,7 +221,7 @@ class Search:
         if not has_exit:
             self._check_deadlock(index, loops)
         if self.symmetry is not None:
-            self.symmetry.expanded(state)
+            self.symmetry.expanded(state, transitions)
 
     def _check_deadlock(self, index: int, loops: set[int]) -> None:
         """Handle a state with no step to another state: a deadlock, or a hidden deadlock if it has self-loops."""

@@ -129,8 +129,11 @@ class Symmetry(Protocol):
     def begun(self) -> None:
         """Hook that the search calls after storing all initial states. May raise if they are not symmetric."""
 
-    def expanded(self, state: State) -> None:
-        """Hook that the search calls after expanding a canonical form. May raise if the model is not symmetric."""
+    def expanded(self, state: State, transitions: list[tuple[int, State]] | None = None) -> None:
+        """Hook that the search calls after expanding a canonical form. May raise if the model is not symmetric.
+
+        `transitions` has the action and the successor of each transition from the state, if they are known.
+        """
 
     def lost(self, form: State, state: State) -> Exception:
         """Return the error for an asymmetric model: `state` cannot take a step that its canonical form can."""

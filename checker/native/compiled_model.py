@@ -188,9 +188,9 @@ class NativeSymmetry:
         """Check that the set of initial states is closed under permutation."""
         self.law.begun()
 
-    def expanded(self, state: State) -> None:
+    def expanded(self, state: State, transitions: list[tuple[int, State]] | None = None) -> None:
         """Check symmetry on a state, if the state is sampled."""
-        self.law.expanded(state)
+        self.law.expanded(state, transitions)
 
     def lost(self, form: State, state: State) -> Exception:
         """Return the error for an asymmetric model: `state` cannot take a step that its canonical form can."""

@@ -100,6 +100,7 @@ class Counting(Model[S]):
 @pytest.mark.slow
 def test_every_obstacle_is_announced_and_repeated_in_a_brief_report(quorate, tmp_path, monkeypatch):
     monkeypatch.setattr("checker.checking.engines.TRIAL_STATES", 1)
+    monkeypatch.setattr("checker.checking.engines.TRIAL_WORK", 0)
     file = tmp_path / "obstacles.py"
     file.write_text(OBSTACLES)
     result = quorate("check", f"{file}:Rounding", "--brief", "--no-cache")

@@ -57,11 +57,13 @@ class Reduction:
         """Check that the set of initial states is symmetric. Call this once they are known to be within their types."""
         self._law.check_initial()
 
-    def expanded(self, state: State) -> None:
+    def expanded(self, state: State, transitions: list[tuple[int, State]] | None = None) -> None:
         """Record that a state was expanded, and validate it if it is in the sample."""
         self._expanded += 1
         if self._expanded <= VALIDATE_FIRST or not self._expanded % SAMPLE_INTERVAL:
-            for permutation in self._sample_permutations():
+            if transitions is not None:
+                self._law.remember(state, transitions)
+            for permutation in dict.fromkeys(self._sample_permutations()):
                 self._law.check(state, permutation)
             self.samples += 1
 

@@ -83,6 +83,10 @@ class SymmetryValidator:
             if violation is not None:
                 raise self._error(violation, state, witness)
 
+    def remember(self, state: State, transitions: list[tuple[int, State]]) -> None:
+        """Cache the transitions from a state, which the caller has computed and type-checked."""
+        self._last = state, transitions
+
     def check_initial(self) -> None:
         """Check that the set of initial states is closed under permutation.
 

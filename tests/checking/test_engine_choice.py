@@ -1,0 +1,77 @@
+"""When `auto` leaves CPython. The choice depends on counts, so these tests lift the limit on CPU time."""
+
+from __future__ import annotations
+
+from math import inf
+from typing import Annotated, Any
+
+import pytest
+
+from checker.api import check
+from checker.checking import engines
+from checker.lang import Between, MaxLen, Model, action, always, frozen, initial
+
+
+@frozen
+class Position:
+    n: Annotated[int, Between(0, "last")]
+    ballast: Annotated[tuple[bool, ...], MaxLen("ballast")]
+
+
+@frozen
+class Tree(Model[Position]):
+    last: int
+    children: int = 1
+    ballast: int = 0
+
+    @initial
+    def root(self) -> Position:
+        return Position(0, (False,) * self.ballast)
+
+    @action
+    def descend(self, s: Position, child: Annotated[int, Between(1, "children")]) -> Position:
+        return Position(min(self.last, s.n * self.children + child), s.ballast)
+
+    @always
+    def is_in_range(self, s: Position) -> bool:
+        return s.n <= self.last
+
+
+@pytest.fixture
+def compiled_after(monkeypatch: pytest.MonkeyPatch) -> list[int]:
+    """The number of states of each trial that asked for the native engine, which is not started."""
+    counts: list[int] = []
+    trial = engines._trial
+
+    def record(*arguments: Any) -> Any:
+        explored, more = trial(*arguments)
+        if more:
+            counts.append(explored.exploration.distinct)
+        return explored, False
+
+    monkeypatch.setattr(engines, "_trial", record)
+    monkeypatch.setattr(engines, "TRIAL_S", inf)
+    return counts
+
+
+@pytest.mark.parametrize(
+    ("model", "expected"),
+    [
+        (Tree(1500), []),
+        (Tree(5000), [4000]),
+        (Tree(450, ballast=1000), []),
+        (Tree(1500, ballast=1000), [500]),
+        (Tree(1500, children=8, ballast=1000), [281]),
+    ],
+    ids=["small states", "too many", "few large states", "large states", "large states that multiply"],
+)
+def test_the_estimated_work_chooses_the_engine(
+    model: Tree, expected: list[int], compiled_after: list[int]
+) -> None:
+    check(model, deadlock=False, larger_bounds=False)
+    assert compiled_after == expected
+
+
+def test_a_state_limit_ends_the_trial(compiled_after: list[int]) -> None:
+    check(Tree(1500), max_states=600, deadlock=False, larger_bounds=False)
+    assert compiled_after == [600]
