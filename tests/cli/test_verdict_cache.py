@@ -108,5 +108,5 @@ def test_another_version_of_quorate_asks_again(check, monkeypatch, tmp_path):
     changed = tmp_path / "changed.py"
     changed.write_text("")
     ours = list(verdict_cache._own_code())
-    monkeypatch.setattr(verdict_cache, "_own_code", lambda: [*ours, changed])
+    monkeypatch.setattr(verdict_cache, "_own_code", lambda: [*ours, str(changed)])
     assert check() == (False, 0)
