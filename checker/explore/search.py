@@ -127,7 +127,9 @@ class Search:
 
     def estimate_size(self) -> tuple[int, int]:
         """Estimate the numbers of states and transitions of the whole search. A large search is underestimated."""
-        states = len(self.states) + STATES_PER_QUEUED * (len(self.states) - self._expanded)
+        states = len(self.states)
+        if self._last_level is None:  # after a violation, the search ends with the current level
+            states += STATES_PER_QUEUED * (states - self._expanded)
         return states, states * self.generated // max(1, self._expanded)
 
     def _begin(self) -> None:

@@ -23,6 +23,7 @@ class Tree(Model[Position]):
     last: int
     children: int = 1
     ballast: int = 0
+    forbidden: int = -1
 
     @initial
     def root(self) -> Position:
@@ -33,8 +34,8 @@ class Tree(Model[Position]):
         return Position(min(self.last, s.n * self.children + child), s.ballast)
 
     @always
-    def is_in_range(self, s: Position) -> bool:
-        return s.n <= self.last
+    def is_allowed(self, s: Position) -> bool:
+        return s.n != self.forbidden
 
 
 @pytest.fixture
@@ -62,8 +63,16 @@ def compiled_after(monkeypatch: pytest.MonkeyPatch) -> list[int]:
         (Tree(450, ballast=1000), []),
         (Tree(1500, ballast=1000), [500]),
         (Tree(1500, children=8, ballast=1000), [281]),
+        (Tree(1500, children=7, ballast=1000, forbidden=100), []),
     ],
-    ids=["small states", "too many", "few large states", "large states", "large states that multiply"],
+    ids=[
+        "small states",
+        "too many",
+        "few large states",
+        "large states",
+        "large states that multiply",
+        "violation",
+    ],
 )
 def test_the_estimated_work_chooses_the_engine(
     model: Tree, expected: list[int], compiled_after: list[int]

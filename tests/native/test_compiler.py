@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from checker import check
+from checker.checking.engines import MAX_TRIAL_STATES
 from tests.explore.models import Counter
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="the compiler here is a shell script")
@@ -34,7 +35,7 @@ def test_a_compiler_ends_with_the_run(engine, tmp_path, monkeypatch):
     result = check(Counter(most=100_000), stopped=(tmp_path / "processes").exists, engine=engine)
     assert result.stopped == "interrupted"
     assert result.exit_code == 3
-    assert result.states.distinct == (500 if engine == "auto" else 0)
+    assert result.states.distinct == (MAX_TRIAL_STATES if engine == "auto" else 0)
     assert list(cache.iterdir()) == []
     for process in (tmp_path / "processes").read_text().split():
         assert has_ended(int(process))
