@@ -27,6 +27,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from checker.diagnostics import StopReason, stop_reason_of
+from checker.frontend.declarations import declared_class
 from checker.frontend.owners import Owner, location_of, owner_of
 from checker.lang.model import Model
 from checker.library.dependencies import Dependencies
@@ -44,6 +45,9 @@ SOURCE_SUFFIXES = (".py", ".c", ".h", ".toml")
 BY_PATH = re.compile(r"quorate_spec_\d+_")
 """Matches the name prefix of a module loaded by path. Its number differs between processes."""
 
+LOWERED = "quorate_lowered_"
+"""The name prefix of a module generated from processes. It is numbered too, and exists only after lowering."""
+
 
 class VerdictCache:
     """The cache entry for one check.
@@ -54,7 +58,7 @@ class VerdictCache:
     def __init__(
         self, spec: str, model: Model[Any], options: Mapping[str, Any], dependencies: Dependencies
     ) -> None:
-        self.module = type(model).__module__
+        self.model = model
         self.dependencies = dependencies
         self.key = ""
         if dependencies.certain:
@@ -69,10 +73,12 @@ class VerdictCache:
             digest, content = _split(self._file().read_bytes())
             if hashlib.sha256(content).digest() != digest:
                 return None
-            key, inputs, when, pickled = pickle.loads(content)  # noqa: S301 - the cache is trusted
+            key, inputs, when, lowered, pickled = pickle.loads(content)  # noqa: S301 - the cache is trusted
             if key != self.key or not Dependencies(inputs).is_current():
                 return None
-            result = _Unpickler(io.BytesIO(pickled), self.module).load()  # last, since it may import modules
+            result = _Unpickler(
+                io.BytesIO(pickled), self.model, lowered
+            ).load()  # last, since it may import modules
             self._file().touch()
         except Exception:
             return None  # treat any bad entry as a cache miss
@@ -93,7 +99,8 @@ class VerdictCache:
             return
         when = time.strftime("%Y-%m-%d %H:%M", time.gmtime())
         try:
-            content = pickle.dumps((self.key, self.dependencies.inputs, when, pickle.dumps(result)))
+            lowered = declared_class(self.model).__module__
+            content = pickle.dumps((self.key, self.dependencies.inputs, when, lowered, pickle.dumps(result)))
             file = self._file()
             file.parent.mkdir(parents=True, exist_ok=True)
             new = file.with_suffix(f".{os.getpid()}")
@@ -129,11 +136,15 @@ def _split(entry: bytes) -> tuple[bytes, bytes]:
 
 
 class _Unpickler(pickle.Unpickler):
-    """Unpickles a cached result. A spec loaded by path may have had another module name when it was cached."""
+    """Unpickles a cached result. A spec loaded by path may have had another module name when it was cached.
 
-    def __init__(self, file: io.BytesIO, module: str) -> None:
+    `lowered` is the name that the module generated from its processes had then.
+    """
+
+    def __init__(self, file: io.BytesIO, model: Model[Any], lowered: str) -> None:
         super().__init__(file)
-        self.module = module
+        self.model, self.lowered = model, lowered
+        self.module = type(model).__module__
 
     def find_class(self, module: str, name: str) -> Any:
         """Look up a class, mapping the spec's pickled module name to its current one."""
@@ -141,6 +152,10 @@ class _Unpickler(pickle.Unpickler):
             if BY_PATH.sub("", module) != BY_PATH.sub("", self.module):
                 raise pickle.UnpicklingError(f"{module} is not the module of this spec")
             module = self.module
+        elif module.startswith(LOWERED):
+            if module != self.lowered:
+                raise pickle.UnpicklingError(f"{module} was not generated from this spec")
+            module = declared_class(self.model).__module__
         return super().find_class(module, name)
 
 

@@ -70,6 +70,7 @@ __all__ = [
     "Temporal",
     "constant_types",
     "declare",
+    "declared_class",
     "describe",
     "redeclare",
     "written_types",
@@ -144,6 +145,11 @@ def written_types(model: Model[Any]) -> tuple[FiniteType, ...]:
     generated = lowering.steps if (lowering := lowering_of(declaration.model)) else {}
     steps = [step for step in (*declaration.initial, *declaration.actions) if step.name not in generated]
     return declaration.state, *(parameter.type for step in steps for parameter in step.parameters)
+
+
+def declared_class(model: Model[Any]) -> type[Model[Any]]:
+    """Return the class of a model's declaration without declaring it: the generated subclass, if it has processes."""
+    return type(_lowered(model, Errors()))
 
 
 def _lowered(model: Model[Any], errors: Errors) -> Model[Any]:

@@ -211,7 +211,7 @@ def test_an_entry_in_the_earlier_format_is_ignored(check, tmp_path):
     write("s.py", spec(limit=3))
     assert check() == PASS
     (entry,) = tmp_path.glob("cache/verdicts/*")
-    key, _, when, result = pickle.loads(entry.read_bytes()[32:])
+    key, _, when, _, result = pickle.loads(entry.read_bytes()[32:])
     content = pickle.dumps((key, when, result))
     entry.write_bytes(hashlib.sha256(content).digest() + content)
     assert check() == PASS

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 import os
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -51,6 +53,37 @@ def test_a_violation_comes_back_with_its_counterexample(check, quorate):
     assert "counterexample of 1 step" in done.stdout
     quorate("check", "spec.py", "-c", "most=1", "--trace", "fresh.json", "--no-cache")
     assert Path("trace.json").read_text() == Path("fresh.json").read_text()
+
+
+PROCESSES = """
+from quorate import Model, Shared, always, frozen, process, step
+
+
+class State(Shared):
+    done: bool = False
+
+
+@frozen
+class Finishing(Model[State]):
+    @process()
+    async def worker(self, s: State) -> None:
+        await step()
+        s.done = True
+
+    @always
+    def is_never_done(self, s: State) -> bool:
+        return not s.done
+"""
+
+
+@pytest.mark.slow
+def test_a_trace_of_processes_comes_back_in_a_new_process(check):
+    Path("spec.py").write_text(PROCESSES)
+    command = [sys.executable, "-P", "-m", "checker", "check", "spec.py", "--format", "json"]
+    first, again = (json.loads(subprocess.run(command, capture_output=True).stdout) for _ in range(2))
+    assert first["verdict"] == "violated"
+    assert again["from_cache"]
+    assert first == again | {"from_cache": None}
 
 
 @pytest.mark.slow
