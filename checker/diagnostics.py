@@ -67,6 +67,7 @@ class NoteCode(Enum):
     SEARCH_RESTARTED = "search-restarted"
     CALL_INTERRUPTED = "call-interrupted"
     SEED = "seed"
+    SHORTENED_WALK = "shortened-walk"
     LEMMA_SEARCH_INCOMPLETE = "lemma-search-incomplete"
     K_INDUCTION_FAILED = "k-induction-failed"
     CONDITIONS_INCOMPLETE = "conditions-incomplete"

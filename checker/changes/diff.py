@@ -190,7 +190,7 @@ class _Comparison:
         if found.still_failing and not found.lost and not self._is_unchanged(same):
             found, tried = self._with_larger_bounds(found)
         for larger in tried:
-            if not found.lost and larger.outcome in ("holds", "not finished"):
+            if not found.lost and larger.outcome in ("holds", "not finished", "skipped"):
                 found = self._with_old_definitions_at(larger, found)
         if found.still_failing and self.original.model != self.old_model:
             found = attrs.evolve(found, exposed=self._exposed(found))
@@ -315,7 +315,7 @@ class _Comparison:
         except (CallError, ValueError):
             return diff  # the old version refuses these bounds, so it claims nothing there
         matcher = PropertyMatcher(old, declare(attrs.evolve(self.new_model, **constants)))  # type: ignore[misc]
-        finished, states = larger.outcome == "holds", larger.states or 1
+        finished, states = larger.outcome == "holds", larger.states or MAX_STATES
         budget = max(MAX_STATES, UNREDUCED_FACTOR * states) if finished else states
         verdicts = check_old_properties(names, original, matcher, self.searching, budget)
         failing = {name: one for name, one in verdicts.items() if one.verdict.evidence is Evidence.VIOLATED}

@@ -1,9 +1,13 @@
 """Rechecks a passing model with larger bounds.
 
-A bound that is too small hides bugs, and a search cannot detect that. So each bound is raised by one, then
-all of them together, then by two, and so on, until a fixed multiple of the first search's states is spent.
-The budget counts states and not seconds, so the outcome is the same on every machine. Constants from the
-library's manifest are tried first.
+A bound that is too small hides bugs, and a search cannot detect that. So two kinds of check follow a pass:
+
+1. Exhaustive searches: each bound is raised by one, then all of them together, then all by two, and so on.
+   An instance is skipped if it is unlikely to finish within the budget, because a breadth-first search of a
+   large instance stays shallow.
+2. Unless all of those finish, random walks with every bound two above the largest instance that did.
+
+Budgets count states and steps, not seconds, so the outcome is the same on every machine.
 
 A bound is an integer constant that appears in the model's types and that no function writes into a state. The
 size of a sort is not a bound, and neither is an assumption: one more node or a first crash would be a
@@ -15,14 +19,15 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Iterator
 from contextlib import suppress
-from math import inf
+from math import inf, log, pow, prod
 from typing import Any, cast
 
 import attrs
 from attrs import define, evolve
 
-from checker.checking.engines import skipping_trial
+from checker.checking.engines import TRIAL_STATES, skipping_trial
 from checker.checking.one_check import run_check
+from checker.checking.wide_walks import walk_widely
 from checker.diagnostics import NoteCode
 from checker.explore.budget import Budget, ProgressSink
 from checker.explore.options import CheckOptions
@@ -32,22 +37,27 @@ from checker.frontend.relaxed import relaxed_constants
 from checker.lang.bounds import SizeOf
 from checker.lang.errors import CallError, SpecError
 from checker.lang.hints import field_hints
-from checker.lang.model import Model, constants_of, identify
-from checker.library.manifest import instances
-from checker.result.larger import Outcome, WithLarger
-from checker.result.result import Evidence, PropertyResult, Result
+from checker.lang.model import Model
+from checker.result.larger import Larger, Outcome, WithLarger
+from checker.result.result import Counts, Evidence, PropertyResult, Result
 
 MULTIPLE = 4
-"""The state budget of all searches with larger bounds, as a multiple of the original search's state count."""
+"""The state budget of all exhaustive searches, as a multiple of the original search's state count."""
 
-MIN_STATES = 100_000
-"""Minimum state budget of the searches with larger bounds."""
+MIN_STATES = 200_000
+"""Minimum state budget of the exhaustive searches."""
+
+COMPILATION_STATES = 40_000
+"""The least that an instance costs in the budget if it is large enough to be compiled."""
+
+MAX_GROWTH = 10
+"""The largest factor by which raising one bound is assumed to grow the state space, until it has been measured."""
 
 ROUNDS = 4
-"""Maximum number of rounds. Each round raises the bounds by one."""
+"""Maximum amount by which an exhaustive search raises a bound."""
 
-Larger = tuple[tuple[str, int], ...]
-"""The raised constants, as (name, value) pairs."""
+WALK_MARGIN = 2
+"""How much wider the bounds of the walks are than those of the largest exhaustive search."""
 
 
 def with_larger_bounds(
@@ -110,19 +120,20 @@ def _is_size(cls: type[Model[Any]], name: str) -> bool:
 
 def larger_models(model: Model[Any], free: bool | Collection[str]) -> Iterator[Model[Any]]:
     """Yield a copy of the model for each set of larger constants that is tried first."""
-    for larger in _first_round(model, bounds_among(model, _free(model, free))):
+    for larger in _first_round(bounds_among(model, _free(model, free))):
         raised = _raised(model, larger)
         if raised is not None and _declared(raised) is not None:
             yield raised
 
 
-def _first_round(model: Model[Any], bounds: dict[str, int]) -> list[Larger]:
-    """Return the constants to try first: those from the manifest, each bound raised by one, and all raised together."""
-    if not bounds:
-        return []
+def _first_round(bounds: dict[str, int]) -> list[Larger]:
+    """Return the constants to try first: each bound raised by one, and all raised together."""
     each = [((name, value + 1),) for name, value in bounds.items()]
-    together = tuple((name, value + 1) for name, value in bounds.items())
-    return list(dict.fromkeys([*_manifest_constants(model, bounds), *each, together]))
+    return [*each, _all_raised(bounds, 1)] if len(each) > 1 else each
+
+
+def _all_raised(bounds: dict[str, int], amount: int) -> Larger:
+    return tuple((name, value + amount) for name, value in bounds.items())
 
 
 def _raised(model: Model[Any], larger: Larger) -> Model[Any] | None:
@@ -141,20 +152,6 @@ def _declared(model: Model[Any] | None) -> Declaration | None:
         return None
 
 
-def _manifest_constants(model: Model[Any], bounds: dict[str, int]) -> Iterator[Larger]:
-    """Yield larger bounds for this model, taken from the instances in specs/models.toml.
-
-    Instances of its base classes count too. An instance that changes anything else is skipped.
-    """
-    values = constants_of(model)
-    ids = {identify(cls) for cls in type(model).__mro__ if issubclass(cls, Model)}
-    for instance in instances():
-        if instance.spec in ids and instance.constants.keys() <= values.keys():
-            changed = {name: value for name, value in instance.constants.items() if value != values[name]}
-            if changed and all(name in bounds and value > bounds[name] for name, value in changed.items()):
-                yield tuple(changed.items())
-
-
 # -- the further checks ---------------------------------------------------------------------------
 
 
@@ -167,47 +164,65 @@ class _LargerBoundsSearch:
     options: CheckOptions
     bounds: dict[str, int]
     tried: list[WithLarger] = attrs.Factory(list)
+    sizes: dict[Larger, int] = attrs.Factory(dict)
+    """The number of states of each instance that finished."""
     left: int = 0
     until: float = inf
 
     def result(self) -> Result:
         """Return the first result with a violation, or else the original result with the attempts added."""
-        assert self.first.states is not None
-        self.left = max(MULTIPLE * self.first.states.distinct, MIN_STATES)
+        self.left = max(MULTIPLE * self._counts.distinct, MIN_STATES)
         timeout = self.options.budget.timeout_s
         if timeout is not None:
             self.until = time.monotonic() + max(0.0, timeout - self.first.seconds)
-        for candidates in self._rounds():
-            for index, larger in enumerate(candidates):
-                violation = self._check(larger, self.left // (len(candidates) - index))
-                if violation is not None:
-                    return self._violated(violation, larger)
-                if self._is_exhausted():
-                    return self._passed()
-        return self._passed()
+        for stage in (self._search_exhaustively, self._walk) if self._properties else ():
+            if (violation := stage()) is not None:
+                return violation
+        return evolve(self.first, larger_bounds=tuple(self.tried))
 
-    def _rounds(self) -> Iterator[list[Larger]]:
-        """Yield the constants to try in each round, while the budget is likely to suffice."""
+    @property
+    def _counts(self) -> Counts:
         assert self.first.states is not None
-        before, last = self.left, self.first.states.distinct
-        yield _first_round(self.model, self.bounds)
-        for step in range(2, ROUNDS + 1):
-            seen = before - self.left
-            expected = seen * seen / max(1, last)  # assume the same growth as in the last round
-            if expected > self.left or any(one.outcome != "holds" for one in self.tried):
-                return
-            before, last = self.left, seen
-            each = [((name, value + step),) for name, value in self.bounds.items()]
-            yield list(dict.fromkeys([*each, tuple(pair for one in each for pair in one)]))
+        return self.first.states
 
-    def _check(self, larger: Larger, max_states: int) -> Result | None:
-        """Check with larger constants, up to a number of states. Return the result only if it has a violation."""
+    @property
+    def _properties(self) -> list[PropertyResult]:
+        return [prop for prop in self.first.properties if prop.kind != "sometimes" or not prop.holds]
+
+    def _search_exhaustively(self) -> Result | None:
+        for larger, expected in self._instances():
+            if self._must_stop():
+                break
+            if expected > self.left:
+                self.tried.append(WithLarger(larger, "skipped"))
+            elif (violation := self._check(larger)) is not None:
+                return violation
+        return None
+
+    def _instances(self) -> Iterator[tuple[Larger, float]]:
+        """Yield the instances to search, each with its expected size. Estimates use the sizes measured so far."""
+        base = self._counts.distinct
+        growth = {name: _guess_growth(base, value) for name, value in self.bounds.items()}
+        for larger in _first_round(self.bounds):
+            yield larger, base * prod(growth[name] for name, _ in larger)
+            if len(larger) == 1 and larger in self.sizes:
+                growth[larger[0][0]] = self.sizes[larger] / base
+        before = base
+        for amount in range(2, ROUNDS + 1):
+            last = self.sizes.get(_all_raised(self.bounds, amount - 1))
+            if last is None:
+                return
+            yield _all_raised(self.bounds, amount), last * last / before
+            before = last
+
+    def _check(self, larger: Larger) -> Result | None:
+        """Search an instance with what is left of the budget. Return the result only if it has a violation."""
         model = _raised(self.model, larger)
-        names = [prop.name for prop in self.first.properties if prop.kind != "sometimes" or not prop.holds]
-        if model is None or _declared(model) is None or max_states <= 0 or not names:
+        if model is None or _declared(model) is None:
             return None
+        names = [prop.name for prop in self._properties]
         budget = evolve(
-            self.options.budget, max_states=max_states, whole_levels=True, timeout_s=self._seconds()
+            self.options.budget, max_states=self.left, whole_levels=True, timeout_s=self._seconds()
         )
         try:
             with skipping_trial(self.first.engine == "native"):
@@ -216,13 +231,47 @@ class _LargerBoundsSearch:
             self.tried.append(WithLarger(larger, "refused", said=error.problem.what))
             return None
         assert result.states is not None
-        self.left -= result.states.distinct
-        if any(prop.kind != "sometimes" for prop in result.violated):
-            return result
+        states = result.states.distinct
+        if _is_refuted(result):
+            return self._violated(result, WithLarger(larger, "violated", states))
+        self.left -= max(states, COMPILATION_STATES) if states > TRIAL_STATES else states
+        if not result.stopped:
+            self.sizes[larger] = max(1, states)
         outcome: Outcome = "not finished" if result.stopped else "holds"
-        reached = tuple(prop.name for prop in result.properties if prop.kind == "sometimes" and prop.holds)
-        self.tried.append(WithLarger(larger, outcome, result.states.distinct, result.stopped or "", reached))
+        self.tried.append(WithLarger(larger, outcome, states, result.stopped or "", _reached(result)))
         return None
+
+    def _walk(self) -> Result | None:
+        """Run random walks beyond the exhaustive searches. Return the result only if it has a violation."""
+        names = [prop.name for prop in self._properties if prop.kind != "temporal"]
+        covered = sum(_all_raised(self.bounds, amount) in self.sizes for amount in range(1, ROUNDS + 1))
+        if not names or covered == ROUNDS or self._must_stop():
+            return None
+        larger = self._widest(covered)
+        if larger is None:
+            return None
+        budget = evolve(self.options.budget, max_states=None, timeout_s=self._seconds())
+        try:
+            result, attempt = walk_widely(
+                self.model, larger, self._options(names, budget, larger), self._counts
+            )
+        except (SpecError, CallError) as error:
+            self.tried.append(WithLarger(larger, "refused", said=error.problem.what))
+            return None
+        if attempt.outcome == "violated":
+            return self._violated(result, attempt)
+        self.tried.append(evolve(attempt, reached=_reached(result)))
+        return None
+
+    def _widest(self, covered: int) -> Larger | None:
+        """Return the bounds for the walks: each as far above `covered` as the margin and the model allow."""
+        refused = {attempt.constants for attempt in self.tried if attempt.outcome == "refused"}
+        larger: Larger = ()
+        for name, value in self.bounds.items():
+            amounts = () if ((name, value + 1),) in refused else range(covered + WALK_MARGIN, 0, -1)
+            wider = ((*larger, (name, value + amount)) for amount in amounts)
+            larger = next((one for one in wider if _declared(_raised(self.model, one)) is not None), larger)
+        return larger if larger and larger not in self.sizes and larger not in refused else None
 
     def _options(self, names: list[str], budget: Budget, larger: Larger) -> CheckOptions:
         return evolve(
@@ -246,20 +295,16 @@ class _LargerBoundsSearch:
         """Return the time left for the whole check, or None if there is no timeout."""
         return None if self.until == inf else max(0.001, self.until - time.monotonic())
 
-    def _is_exhausted(self) -> bool:
-        """True if the user interrupted the check, or its budget of states or time is spent."""
+    def _must_stop(self) -> bool:
+        """True if the user interrupted the check, or its time is spent."""
         pressed = self.options.stopped is not None and self.options.stopped()
-        return pressed or self.left <= 0 or time.monotonic() >= self.until
+        return pressed or time.monotonic() >= self.until
 
-    def _passed(self) -> Result:
-        return evolve(self.first, larger_bounds=tuple(self.tried))
-
-    def _violated(self, result: Result, larger: Larger) -> Result:
+    def _violated(self, result: Result, attempt: WithLarger) -> Result:
         """Turn a violation under larger constants into the result of the whole check.
 
         The warnings come from the first check, which covered every property.
         """
-        assert result.states is not None
         notes = [
             note
             for note in result.notes
@@ -269,5 +314,19 @@ class _LargerBoundsSearch:
             result,
             notes=(*notes, *self.first.warnings),
             warnings=self.first.warnings,
-            larger_bounds=(*self.tried, WithLarger(larger, "violated", result.states.distinct)),
+            larger_bounds=(*self.tried, attempt),
         )
+
+
+def _guess_growth(states: int, bound: int) -> float:
+    """Guess the factor by which raising a bound by one grows the state space, as if that were a power of the bound."""
+    exponent = log(max(1, states)) / log(max(2, bound + 1))
+    return min(MAX_GROWTH, pow(1 + 1 / max(1, bound + 1), exponent))
+
+
+def _is_refuted(result: Result) -> bool:
+    return any(prop.kind != "sometimes" for prop in result.violated)
+
+
+def _reached(result: Result) -> tuple[str, ...]:
+    return tuple(prop.name for prop in result.properties if prop.kind == "sometimes" and prop.holds)

@@ -58,7 +58,9 @@ def _walk(task: Task) -> Explored:
     walks, seed = task.options.walks, task.options.seed or 0
     assert walks is not None
     system = ReferenceSystem(task.declaration, poll=task.meter.poll)
-    run = Simulation(system, task.checks(system), task.meter, walks.behaviours, walks.depth, seed)
+    run = Simulation(
+        system, task.checks(system), task.meter, walks.behaviours, walks.depth, seed, swarm=walks.swarm
+    )
     return Explored(run.run(), "python")
 
 

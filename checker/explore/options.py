@@ -34,12 +34,13 @@ class Walks:
     """The size of a simulation: `behaviours` random walks of at most `depth` states each.
 
     If several processes share a seed, this one skips the first `before` walks. Only the native engine can
-    skip walks.
+    skip walks. In a `swarm`, each walk draws its own weights for the actions, and takes no self-loop.
     """
 
     behaviours: int
     depth: int
     before: int = 0
+    swarm: bool = False
 
 
 @frozen

@@ -1,5 +1,7 @@
 """Simulation: random walks from the initial states, choosing uniformly among the enabled transitions.
 
+A swarm chooses by weights that differ from walk to walk; `native/runtime/walks.c` explains why.
+
 Sampling can find violations but cannot show that a property holds. The same seed produces the same walks.
 """
 
@@ -29,6 +31,9 @@ from checker.explore.system import (
 )
 from checker.lang.types import Fault
 
+WEIGHTS = (1, 2, 4, 8, 16, 32, 64)
+"""The weights that a walk of a swarm may give to an action."""
+
 
 class Simulation:
     """Runs random walks over a transition system.
@@ -39,7 +44,15 @@ class Simulation:
     """
 
     def __init__(
-        self, system: System, checks: Checks, meter: Meter, behaviours: int, depth: int, seed: int
+        self,
+        system: System,
+        checks: Checks,
+        meter: Meter,
+        behaviours: int,
+        depth: int,
+        seed: int,
+        *,
+        swarm: bool = False,
     ) -> None:
         self.system = system
         self.checks = checks
@@ -47,6 +60,8 @@ class Simulation:
         self.behaviours = behaviours
         self.depth = depth
         self.random = Random(seed)
+        self.swarm = swarm
+        self._weights: list[int] = []
         self._faults, self._optional = faults_of(system), optional_faults_of(system)
         self.seen: set[State] = set()
         self.generated = 0
@@ -100,6 +115,8 @@ class Simulation:
 
     def _walk(self, start: State) -> None:
         path = [Move(start)]
+        if self.swarm:
+            self._weights = self.random.choices(WEIGHTS, k=len(self.counts))
         self.generated += 1
         try:
             self._check(path)
@@ -127,7 +144,7 @@ class Simulation:
             if self.violation is not None or not self._optional:
                 return False
         self.random.shuffle(transitions)
-        chosen = next((step for step in transitions if id(step) in in_bounds), None)
+        chosen = self._choose(state, [step for step in transitions if id(step) in in_bounds])
         if chosen is None:
             return False
         action, arguments, successor = chosen
@@ -140,6 +157,13 @@ class Simulation:
             self._bounds.beyond_boundary(action, arguments, len(path))
             return False
         return True
+
+    def _choose(self, state: State, shuffled: list[Transition]) -> Transition | None:
+        if not self.swarm:
+            return next(iter(shuffled), None)
+        by_action = {step[0]: step for step in shuffled if step[2] != state}
+        weights = [self._weights[action] for action in by_action]
+        return self.random.choices([*by_action.values()], weights)[0] if weights else None
 
     def _admit(self, path: list[Move], transition: Transition) -> bool:
         """True if a successor is within its type bounds. Otherwise record the exceeded bound and check the

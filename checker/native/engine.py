@@ -165,6 +165,7 @@ class NativeSearch:
             behaviours=_c_limit(walks.behaviours) if walks else 0,
             walk_depth=_c_limit(walks.depth) if walks else 0,
             walks_before=walks.before if walks else 0,
+            swarm=int(walks is not None and walks.swarm),
             always=masks(questions.always),
             step=masks(questions.steps),
             sometimes=masks(questions.sometimes),

@@ -79,7 +79,7 @@ class Options(ctypes.Structure):
 
     _fields_ = _numbers(
         "workers order memory_bytes max_states max_depth compact_bits seed behaviours walk_depth "
-        "always step sometimes deadlock keep_going symmetry table_slots level_states walks_before"
+        "always step sometimes deadlock keep_going symmetry table_slots level_states walks_before swarm"
     )
 
 

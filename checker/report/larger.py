@@ -5,7 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from attrs import asdict
+
 from checker.display.show import show
+from checker.lang.errors import counted
 from checker.report.limits import stop_code
 from checker.result.larger import WithLarger
 from checker.result.result import Result
@@ -15,6 +18,7 @@ _WORDS = {
     "holds": "also holds with",
     "not finished": "not finished (use -c NAME=VALUE for a full check) with",
     "refused": "cannot be checked with",
+    "sampled": "no violation in",
 }
 
 
@@ -40,6 +44,7 @@ def larger_data(tried: Sequence[WithLarger]) -> list[dict[str, Any]]:
             "reason": attempt.said or None,
             "stop_reason": stop_code(attempt.said) if attempt.outcome == "not finished" else None,
             "reached": list(attempt.reached),
+            "sample": asdict(attempt.sample) if attempt.sample else None,
         }
         for attempt in tried
     ]
@@ -51,4 +56,9 @@ def _names(attempt: WithLarger) -> tuple[str, ...]:
 
 def _constants(attempt: WithLarger) -> str:
     constants = " ".join(f"{name}={show(value)}" for name, value in attempt.constants)
+    if attempt.outcome == "sampled" and attempt.sample is not None:
+        sample = attempt.sample
+        abandoned = f", {sample.abandoned:,} abandoned" if sample.abandoned else ""
+        walks = f"{counted(sample.walks, 'random walk')} ({counted(sample.steps, 'step')}{abandoned})"
+        constants = f"{walks} with {constants}"
     return constants + (f", which reaches {', '.join(attempt.reached)}" if attempt.reached else "")

@@ -6,7 +6,20 @@ from typing import Any, Literal
 
 from attrs import frozen
 
-Outcome = Literal["holds", "violated", "not finished", "refused"]
+Outcome = Literal["holds", "violated", "not finished", "refused", "skipped", "sampled"]
+
+Larger = tuple[tuple[str, int], ...]
+"""The raised constants, as (name, value) pairs."""
+
+
+@frozen
+class Sample:
+    """What random walks covered. `abandoned` walks ended early, at a step that generated code could not take."""
+
+    seed: int
+    walks: int
+    steps: int
+    abandoned: int
 
 
 @frozen
@@ -15,6 +28,9 @@ class WithLarger:
 
     `said` is the stop reason, or the error with which the model rejected the constants. `reached` names the
     `sometimes` properties that this check reached and the original check did not.
+
+    An instance is "skipped" if it is unlikely to finish, and "sampled" if random walks found no violation in it.
+    `sample` describes those walks; they do not count `states`.
     """
 
     constants: tuple[tuple[str, Any], ...]
@@ -22,3 +38,4 @@ class WithLarger:
     states: int | None = None
     said: str = ""
     reached: tuple[str, ...] = ()
+    sample: Sample | None = None

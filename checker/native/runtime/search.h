@@ -64,6 +64,7 @@ typedef struct Options {
     uint64_t table_slots;                         /* initial table size, for tests */
     uint64_t level_states;                        /* state limit, checked only between levels */
     uint64_t walks_before;                        /* walks done elsewhere; numbering continues from it */
+    uint64_t swarm;                               /* 0 or 1; see walks.c */
 } Options;
 
 typedef struct Table {

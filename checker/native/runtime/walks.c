@@ -1,5 +1,10 @@
 /* Random walks, in which each step is chosen uniformly among the in-bounds transitions.
  *
+ * A swarm (Groce et al., ISSTA 2012) varies the distribution instead: each walk draws a weight for
+ * each action, and each step chooses an enabled action by weight, then one of its transitions. So
+ * some walks have few faults or timeouts and get far, although those have the most transitions.
+ * A swarm never takes a self-loop.
+ *
  * Walk n has its own generator, seeded from the seed and n, so it is the same on any worker. The
  * violation in the lowest-numbered walk is kept, and lower-numbered walks still run to their end.
  * No states are stored, so the counts are steps, not distinct states. A walk that hits an escape
@@ -15,7 +20,13 @@ typedef struct Walk {
     uint64_t choices;                             /* transitions seen so far in this step */
     uint64_t chosen[STATE_WORDS];
     int action;                                   /* action of the chosen transition */
+    uint8_t weights[ACTIONS + 1];                 /* in a swarm */
+    uint64_t total_weight;                        /* of the actions seen so far in this step */
+    int last_action;                              /* the last of those actions */
+    uint64_t last_choices;                        /* its transitions so far; 0 if it was not chosen */
 } Walk;
+
+enum { WEIGHT_CLASSES = 7 };                      /* weights are 1, 2, 4, ... 64 */
 
 static inline uint64_t rotate(uint64_t x, int bits)
 {
@@ -42,7 +53,31 @@ static void walk_seed(Walk *walk, uint64_t seed)
     for (int i = 0; i < 4; i++) walk->random[i] = mix(state += 0x9e3779b97f4a7c15ULL);
 }
 
+static void swarm_draw_weights(Walk *walk)
+{
+    for (int action = 0; action <= ACTIONS; action++)
+        walk->weights[action] = (uint8_t)(1 << scale(walk_random(walk), WEIGHT_CLASSES));
+}
+
+/* Reservoir sampling in two stages, which relies on the actions running in order. */
+static bool swarm_chooses(Walk *walk, int action)
+{
+    bool first = !walk->choices++;
+    if (!first && action == walk->last_action)
+        return walk->last_choices && !scale(walk_random(walk), ++walk->last_choices);
+    walk->last_action = action;
+    walk->total_weight = (first ? 0 : walk->total_weight) + walk->weights[action];
+    walk->last_choices = scale(walk_random(walk), walk->total_weight) < walk->weights[action];
+    return walk->last_choices;
+}
+
 /* Reservoir sampling: the n-th transition replaces the choice with probability 1/n. */
+static bool walk_chooses(Worker *w, Walk *walk, const uint64_t *words)
+{
+    if (!w->search->options.swarm) return !scale(walk_random(walk), ++walk->choices);
+    return (!walk->length || words_compare(words, w->words)) && swarm_chooses(walk, w->action);
+}
+
 static void walk_found(Worker *w, const State *t, Entry *e, int bound)
 {
     Walk *walk = w->context;
@@ -53,7 +88,7 @@ static void walk_found(Worker *w, const State *t, Entry *e, int bound)
         left_type(w, t, bound);
         return;
     }
-    if (scale(walk_random(walk), ++walk->choices)) return;
+    if (!walk_chooses(w, walk, e->words)) return;
     words_copy(walk->chosen, e->words);
     walk->action = w->action;
 }
@@ -139,6 +174,7 @@ static void walks_share(Worker *w)
         if (own_value >= s->options.behaviours) break;
         walk.number = s->options.walks_before + own_value + 1;
         walk_seed(&walk, s->options.seed);
+        if (s->options.swarm) swarm_draw_weights(&walk);
         walk_go(w, &walk);
         if (!s->options.keep_going && walk_violating(w) != UINT64_MAX) break;
         worker_publish(w);
@@ -148,8 +184,24 @@ static void walks_share(Worker *w)
     free(walk.path);
 }
 
+/* Whether a worker reaches a violation in a later walk depends on timing, so only the first counts. */
+static void walks_keep_first_violation(Search *s)
+{
+    uint64_t first = UINT64_MAX;
+    for (uint64_t i = 0; i < s->options.workers; i++)
+        if (walk_violating(&s->workers[i]) < first) first = walk_violating(&s->workers[i]);
+    for (uint64_t i = 0; i < s->options.workers; i++)
+        for (int n = 0; n < WITNESSES; n++) {
+            Witness *witness = &s->workers[i].witnesses[n];
+            if (witness->walk <= first) continue;
+            free(witness->path);
+            *witness = (Witness){ .depth = 0 };
+        }
+}
+
 static Step walks_decide(Search *s, Worker *w)
 {
+    if (!s->options.keep_going) walks_keep_first_violation(s);
     for (uint64_t i = 0; i < s->options.workers; i++)
         if (s->workers[i].deepest > s->depth) s->depth = s->workers[i].deepest;
     (void)w;

@@ -1,0 +1,193 @@
+"""Random walks in an instance that is too large to search, as the last check with larger bounds.
+
+A violation is reported with a shortened trace, and with the smallest bounds that the trace needs.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from contextlib import suppress
+from functools import cache
+from typing import Any, cast
+
+from attrs import evolve, frozen
+
+from checker.checking.engines import explore
+from checker.checking.random_behaviours import RandomBehaviours
+from checker.checking.task import Explored
+from checker.checking.verdicts import build_result
+from checker.diagnostics import Diagnostic, NoteCode
+from checker.explore.exploration import ActionCount, Exploration, Violation
+from checker.explore.options import CheckOptions, Walks
+from checker.explore.reference.system import ReferenceSystem
+from checker.explore.search import DEADLOCK
+from checker.explore.shortening import Moves, Shortener
+from checker.explore.system import OutOfBudget
+from checker.lang.errors import CallError, SpecError, counted
+from checker.lang.guesses import restart_if_outgrown
+from checker.lang.model import Model, identify
+from checker.result.larger import Larger, Sample, WithLarger
+from checker.result.result import Counts, Result
+
+MIN_STEPS = {"native": 400_000, "python": 4_000}
+"""The step budget on each engine. It is raised to the number of states of the original search."""
+
+DEPTHS = range(40, 1001)
+"""Limits of a walk's length, which is otherwise twice the depth of the original search."""
+
+RETRIES = 4
+"""Maximum number of times that shorter walks look for a violation again."""
+
+
+def walk_widely(
+    model: Model[Any], larger: Larger, options: CheckOptions, searched: Counts
+) -> tuple[Result, WithLarger]:
+    """Walk at random in `model` with larger constants. `searched` has the size of the original search.
+
+    Raises SpecError and CallError.
+    """
+    if options.engine != "python":
+        try:
+            return _walk(model, larger, _with_walks(options, "native", searched))
+        except (SpecError, CallError) as error:
+            if not error.problem.code.startswith(("native/", "subset/")):
+                raise
+    return _walk(model, larger, _with_walks(evolve(options, workers=None), "python", searched))
+
+
+def _with_walks(options: CheckOptions, engine: Any, searched: Counts) -> CheckOptions:
+    depth = min(max(2 * searched.depth, DEPTHS[0]), DEPTHS[-1], options.budget.max_depth or DEPTHS[-1])
+    walks = Walks(max(MIN_STEPS[engine], searched.distinct) // depth, depth, swarm=True)
+    return evolve(options, engine=engine, walks=walks, compact_bits=None, keep_going=False)
+
+
+def _walk(model: Model[Any], larger: Larger, options: CheckOptions) -> tuple[Result, WithLarger]:
+    start_meter = cache(options.start_meter)  # all attempts share one budget
+
+    @restart_if_outgrown
+    def attempt() -> tuple[Result, WithLarger]:
+        simulation = RandomBehaviours.of(_with(model, larger), options, start_meter())
+        explored = simulation.walk()
+        exploration = simulation.refined.added_to(explored.exploration)
+        if exploration.violations:
+            return _Finding(model, larger, simulation, exploration.violations[0]).minimise().report(explored)
+        sample = Sample(
+            options.seed or 0, exploration.behaviours, exploration.generated, exploration.abandoned
+        )
+        stopped = exploration.stopped
+        outcome = WithLarger(
+            larger, "not finished" if stopped else "sampled", said=stopped or "", sample=sample
+        )
+        return simulation.build_result(explored), outcome
+
+    return attempt()
+
+
+def _with(model: Model[Any], larger: Larger) -> Model[Any]:
+    return cast("Model[Any]", evolve(cast(Any, model), **dict(larger)))
+
+
+@frozen
+class _Finding:
+    """A violation in `instance`, which is `model` with the constants `larger`."""
+
+    model: Model[Any]
+    larger: Larger
+    instance: RandomBehaviours
+    violation: Violation
+
+    def minimise(self) -> _Finding:
+        """Shorten the trace, and lower each bound for as long as the trace still shows the violation."""
+        if self.violation.left_out:
+            return self
+        finding = self._shortened()
+        with suppress(OutOfBudget):
+            for retry in range(1, RETRIES + 1):
+                shorter = finding._found_again(retry)
+                if shorter is None:
+                    break
+                finding = shorter._shortened()
+            for name, _ in self.larger:
+                while lowered := finding._lowered(name):
+                    finding = lowered
+        return finding._shortened()
+
+    def _found_again(self, retry: int) -> _Finding | None:
+        """Look for the same violation with walks that are shorter than the trace. Removing steps cannot reorder them."""
+        task, name, depth = self.instance.task, self.violation.name, self.violation.depth - 1
+        walks = task.options.walks
+        if walks is None or depth < 2:
+            return None
+        walks = evolve(walks, behaviours=walks.behaviours * walks.depth // depth, depth=depth)
+        options = evolve(task.options, walks=walks, seed=(task.options.seed or 0) + retry)
+        task = evolve(
+            task,
+            options=options,
+            properties=tuple(prop for prop in task.properties if prop.name == name),
+            refinements=tuple(step for step in task.refinements if step.name == name),
+            deadlock=name == DEADLOCK,
+        )
+        with suppress(SpecError):
+            for violation in explore(task).exploration.violations:
+                if 0 < len(violation.behaviour) <= depth:
+                    return evolve(self, violation=violation)
+        return None
+
+    def _shortened(self) -> _Finding:
+        return self._with_trace(self._shortener().shorten(self.violation.behaviour))
+
+    def _with_trace(self, trace: Moves) -> _Finding:
+        return evolve(self, violation=Violation(self.violation.name, trace))
+
+    def _shortener(self) -> Shortener:
+        task = self.instance.task
+        system = ReferenceSystem(task.declaration, poll=task.meter.poll)
+        return Shortener(system, task.checks(system), self.violation.name)
+
+    def _action_names(self) -> list[str]:
+        return [action.name for action in self.instance.task.declaration.actions]
+
+    @restart_if_outgrown
+    def _lowered(self, name: str) -> _Finding | None:
+        """Return this finding with one bound lowered by one, or None if the violation needs its current value."""
+        constants = ((other, value - (other == name)) for other, value in self.larger)
+        larger = tuple((other, value) for other, value in constants if value > getattr(self.model, other))
+        if not larger or larger == self.larger:
+            return None
+        task = self.instance.task
+        try:
+            model = _with(self.model, larger)
+        except Exception:
+            return None  # the class validates its own constants
+        with suppress(SpecError, CallError):
+            lowered = evolve(
+                self, larger=larger, instance=RandomBehaviours.of(model, task.options, task.meter)
+            )
+            if lowered._action_names() == self._action_names():
+                trace = lowered._shortener().replay(self.violation.behaviour)
+                return None if trace is None else lowered._with_trace(trace)
+        return None
+
+    def report(self, explored: Explored) -> tuple[Result, WithLarger]:
+        """Return the result of a check that visited just the states of the trace."""
+        instance, violation, seed = self.instance, self.violation, self.instance.task.options.seed or 0
+        taken = Counter(move.action for move in violation.behaviour)
+        actions = {name: ActionCount(taken[i], taken[i]) for i, name in enumerate(self._action_names())}
+        states, seconds = violation.depth, explored.exploration.seconds
+        exploration = Exploration(states, states, states, seconds, (violation,), (), actions, (), None, False)
+        steps = max((found.depth for found in explored.exploration.violations[:1]), default=1) - 1
+        text = (
+            f"a random walk of {counted(steps, 'step')} (seed {seed}) found this violation. Its trace was shortened, "
+            "but may not be a shortest one."
+        )
+        result = build_result(
+            instance.task.declaration,
+            [*instance.chosen.properties, *instance.refined.mappings],
+            exploration,
+            spec=instance.task.options.name or identify(type(self.model)),
+            engine=explored.engine,
+            mode="check",
+            deadlock=instance.chosen.deadlock,
+            notes=(Diagnostic(NoteCode.SHORTENED_WALK, text),),
+        )
+        return result, WithLarger(self.larger, "violated")
