@@ -93,7 +93,7 @@ def check(
     reports the probability that a state was missed.
 
     `temporal=False` skips temporal properties and the fairness part of refinements. With `larger_bounds`, a
-    model that passes is checked again with raised bounds, up to a multiple of its original state count.
+    model that passes is checked again with raised bounds: exhaustively if it is small, else by random walks.
     `True` raises the bounds that still have their default values; a collection of names raises those bounds.
     A violation found this way becomes the result, with the constants that expose it. `Result.larger_bounds`
     lists the attempts.

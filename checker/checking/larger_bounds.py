@@ -2,7 +2,7 @@
 
 A bound that is too small hides bugs, and a search cannot detect that. So two kinds of check follow a pass:
 
-1. Exhaustive searches: each bound is raised by one, then all of them together, then all by two, and so on.
+1. Exhaustive searches: each bound is raised by one, then all of them together, then all by more.
    An instance is skipped if it is unlikely to finish within the budget, because a breadth-first search of a
    large instance stays shallow.
 2. Unless all of those finish, random walks with every bound two above the largest instance that did.
@@ -175,7 +175,7 @@ class _LargerBoundsSearch:
         timeout = self.options.budget.timeout_s
         if timeout is not None:
             self.until = time.monotonic() + max(0.0, timeout - self.first.seconds)
-        for stage in (self._search_exhaustively, self._walk) if self._properties else ():
+        for stage in (self._search_first_round, self._search_further, self._walk) if self._properties else ():
             if (violation := stage()) is not None:
                 return violation
         return evolve(self.first, larger_bounds=tuple(self.tried))
@@ -189,36 +189,47 @@ class _LargerBoundsSearch:
     def _properties(self) -> list[PropertyResult]:
         return [prop for prop in self.first.properties if prop.kind != "sometimes" or not prop.holds]
 
-    def _search_exhaustively(self) -> Result | None:
-        for larger, expected in self._instances():
-            if self._must_stop():
-                break
-            if expected > self.left:
-                self.tried.append(WithLarger(larger, "skipped"))
-            elif (violation := self._check(larger)) is not None:
-                return violation
-        return None
-
-    def _instances(self) -> Iterator[tuple[Larger, float]]:
-        """Yield the instances to search, each with its expected size. Estimates use the sizes measured so far."""
+    def _search_first_round(self) -> Result | None:
+        """Raise each bound by one, then all of them. Measured sizes replace the guesses as they come in."""
         base = self._counts.distinct
         growth = {name: _guess_growth(base, value) for name, value in self.bounds.items()}
         for larger in _first_round(self.bounds):
-            yield larger, base * prod(growth[name] for name, _ in larger)
+            if base * prod(growth[name] for name, _ in larger) > self.left:
+                self.tried.append(WithLarger(larger, "skipped"))
+            elif (violation := self._check(larger)) is not None:
+                return violation
             if len(larger) == 1 and larger in self.sizes:
                 growth[larger[0][0]] = self.sizes[larger] / base
-        before = base
-        for amount in range(2, ROUNDS + 1):
-            last = self.sizes.get(_all_raised(self.bounds, amount - 1))
-            if last is None:
-                return
-            yield _all_raised(self.bounds, amount), last * last / before
-            before = last
+        return None
+
+    def _search_further(self) -> Result | None:
+        """Raise all bounds as far as is likely to finish. Going one by one would cost a compilation for each."""
+        before, size_before = 0, self._counts.distinct
+        while (covered := self._covered) > before:
+            size = self.sizes[_all_raised(self.bounds, covered)]
+            growth = pow(size / size_before, 1 / (covered - before))
+            amounts = [
+                amount
+                for amount in range(covered + 1, ROUNDS + 1)
+                if size * growth ** (amount - covered) <= self.left
+                and _declared(_raised(self.model, _all_raised(self.bounds, amount))) is not None
+            ]
+            instances = [_all_raised(self.bounds, amount) for amount in amounts]
+            if instances and (violation := self._check(instances[-1])) is not None:
+                smaller = (result for result in map(self._check, instances[:-1]) if result is not None)
+                return next(smaller, violation)
+            before, size_before = covered, size
+        return None
+
+    @property
+    def _covered(self) -> int:
+        """The largest amount by which all bounds were raised in a search that finished."""
+        return max((n for n in range(1, ROUNDS + 1) if _all_raised(self.bounds, n) in self.sizes), default=0)
 
     def _check(self, larger: Larger) -> Result | None:
         """Search an instance with what is left of the budget. Return the result only if it has a violation."""
         model = _raised(self.model, larger)
-        if model is None or _declared(model) is None:
+        if model is None or _declared(model) is None or self._must_stop():
             return None
         names = [prop.name for prop in self._properties]
         budget = evolve(
@@ -244,10 +255,9 @@ class _LargerBoundsSearch:
     def _walk(self) -> Result | None:
         """Run random walks beyond the exhaustive searches. Return the result only if it has a violation."""
         names = [prop.name for prop in self._properties if prop.kind != "temporal"]
-        covered = sum(_all_raised(self.bounds, amount) in self.sizes for amount in range(1, ROUNDS + 1))
-        if not names or covered == ROUNDS or self._must_stop():
+        if not names or self._covered == ROUNDS or self._must_stop():
             return None
-        larger = self._widest(covered)
+        larger = self._widest(self._covered)
         if larger is None:
             return None
         budget = evolve(self.options.budget, max_states=None, timeout_s=self._seconds())
@@ -288,7 +298,7 @@ class _LargerBoundsSearch:
         sink = self.options.progress
         if sink is None:
             return None
-        about = f"passed; now checking {', '.join(f'{name}={value}' for name, value in larger)}"
+        about = f"passed; now trying {', '.join(f'{name}={value}' for name, value in larger)}"
         return lambda progress: sink(evolve(progress, about=about))
 
     def _seconds(self) -> float | None:

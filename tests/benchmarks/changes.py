@@ -41,6 +41,8 @@ def commands(*, quick: bool) -> list[Command]:
         return [Command("diff two-phase-commit two-phase-commit-decides-early", 1)]
     return [
         Command("check raft --no-larger-bounds", 0),
+        Command("check raft", 0),
+        Command("check raft-forgets-vote", 1),
         Command("diff raft raft", 0),
         Command("diff raft raft-keeps-conflicts", 1),
         Command(f"diff {VERSIONS} --rolling -c crashes=0", 1),

@@ -3,8 +3,8 @@
     python tests/benchmarks/run.py [--runs 3] [--quick] [--section NAME] [--without NAME] [--engine python]
                                    [--output FILE] [--page docs/performance.md]
 
-The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `liveness`, `processes`, `changes`,
-`histories`, `stores`, `catch-up` and `reference`.  By default all are measured.
+The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `liveness`, `processes`, `larger-bounds`,
+`changes`, `histories`, `stores`, `catch-up` and `reference`.  By default all are measured.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
 If a program counts other states than the model has, the command ends with exit code 1.  Programs are
@@ -31,6 +31,7 @@ from tests.benchmarks import (
     changes,
     histories,
     large,
+    larger_bounds,
     liveness,
     page,
     processes,
@@ -52,6 +53,7 @@ SECTIONS = (
     "any-size",
     "liveness",
     "processes",
+    "larger-bounds",
     "changes",
     "histories",
     "stores",
@@ -237,6 +239,8 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
             yield from against_tlc.section(runs=runs, quick=quick)
         case "large":
             yield from large.section(cache, runs=runs, quick=quick)
+        case "larger-bounds":
+            yield from larger_bounds.section(runs=runs, quick=quick)
         case "changes":
             yield from changes.section(runs=runs, quick=quick)
         case "proofs":

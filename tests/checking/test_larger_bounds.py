@@ -7,6 +7,10 @@ from typing import Annotated
 import pytest
 
 from checker import check
+from checker.checking import larger_bounds, native_search
+from checker.checking.random_behaviours import RandomBehaviours
+from checker.diagnostics import NoteCode
+from checker.explore.options import CheckOptions, Walks
 from checker.lang import (
     Between,
     Model,
@@ -22,7 +26,10 @@ from checker.lang import (
     initial,
     process,
     sometimes,
+    step,
 )
+from checker.lang.errors import CallError
+from checker.library.discovery import find
 from checker.report.text import render_brief
 
 
@@ -219,3 +226,160 @@ def test_faults_of_processes_are_not_bounds():
     assert result.holds
     assert result.larger_bounds == ()
     assert not check(WithoutFaults(timeouts=1)).holds
+
+
+@frozen
+class Wide:
+    n: Annotated[int, Between(0, "most")]
+    noise: Annotated[int, Between(0, 999)]
+
+
+@frozen
+class Noisy(Model[Wide]):
+    """Its bug needs `most=3`, and most steps do nothing for it."""
+
+    most: int = 2
+    bad: int = 4
+
+    @initial
+    def start(self) -> Wide:
+        return Wide(0, 0)
+
+    @action
+    def count(self, s: Wide) -> Wide:
+        return evolve(s, n=s.n + 1)
+
+    @action
+    def uncount(self, s: Wide) -> Wide | None:
+        return evolve(s, n=s.n - 1) if s.n else None
+
+    @action
+    def hum(self, s: Wide) -> Wide:
+        return evolve(s, noise=(s.noise * 2 + 1) % 61)
+
+    @always
+    def small(self, s: Wide) -> bool:
+        return s.n < self.bad
+
+
+@pytest.fixture
+def no_room(monkeypatch):
+    """No exhaustive search with larger bounds fits the budget."""
+    monkeypatch.setattr(larger_bounds, "MIN_STATES", 0)
+    monkeypatch.setattr(larger_bounds, "MULTIPLE", 0)
+
+
+ENGINES = ["python", pytest.param("native", marks=pytest.mark.slow)]
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_walk_finds_the_bug_and_reports_it_with_a_short_trace_and_small_bounds(no_room, engine):
+    result = check(Noisy(), larger_bounds=True, engine=engine)
+    assert (result.exit_code, result.mode, dict(result.constants)["most"]) == (1, "check", 3)
+    assert [(one.constants, one.outcome) for one in result.larger_bounds] == [
+        ((("most", 3),), "skipped"),
+        ((("most", 3),), "violated"),
+    ]
+    assert [step.action for step in result["small"].trace.steps[1:]] == ["count"] * 4
+    assert NoteCode.SHORTENED_WALK in [note.code for note in result.notes]
+    assert not result["deadlock_freedom"].holds
+
+
+def test_walks_without_a_violation_leave_the_verdict_and_say_what_they_covered(no_room):
+    result = check(Noisy(bad=9), larger_bounds=True, engine="python", seed=7)
+    assert result.verdict == check(Noisy(bad=9)).verdict
+    attempt = result.larger_bounds[-1]
+    assert (attempt.constants, attempt.outcome, attempt.sample.seed) == ((("most", 4),), "sampled", 7)
+    text = f"no violation in {attempt.sample.walks} random walks ({attempt.sample.steps:,} steps) with most=4"
+    assert text in render_brief(result)
+    assert "also holds" not in render_brief(result)
+
+
+def test_walks_run_in_python_if_the_spec_cannot_be_compiled(no_room, monkeypatch):
+    def refuse(task):
+        raise CallError("native/no-compiler", "there is no compiler")
+
+    monkeypatch.setattr(native_search, "search_by_native_code", refuse)
+    result = check(Noisy(), larger_bounds=True, workers=2)
+    assert (result.exit_code, result.engine) == (1, "python")
+
+
+@frozen
+class Stuck(Noisy):
+    """It deadlocks at 4."""
+
+    bad: int = 9
+
+    @action
+    def count(self, s: Wide) -> Wide | None:
+        return evolve(s, n=s.n + 1) if s.n < 4 else None
+
+    @action
+    def uncount(self, s: Wide) -> Wide | None:
+        return evolve(s, n=s.n - 1) if 0 < s.n < 4 else None
+
+    @action
+    def hum(self, s: Wide) -> Wide | None:
+        return evolve(s, noise=(s.noise + 1) % 5) if s.n < 4 else None
+
+
+@frozen
+class Falls(Noisy):
+    """A step property fails on the way down from 3."""
+
+    bad: int = 9
+
+    @step
+    def stays_high(self, s: Wide, t: Wide) -> bool:
+        return s.n < 3 or t.n >= 3
+
+
+@pytest.mark.parametrize(
+    ("model", "name", "most", "actions"),
+    [
+        (Stuck(), "deadlock_freedom", 4, ["count"] * 4),
+        (Falls(), "stays_high", 3, [*["count"] * 3, "uncount"]),
+    ],
+)
+def test_deadlocks_and_step_properties_are_shortened_too(no_room, model, name, most, actions):
+    result = check(model, larger_bounds=True, engine="python")
+    assert ([prop.name for prop in result.violated], dict(result.constants)["most"]) == ([name], most)
+    assert [step.action for step in result[name].trace.steps[1:]] == actions
+
+
+def test_a_small_model_needs_no_walks():
+    assert tried(Counters())[3:] == [({"most": 6, "other": 6}, "holds")]
+
+
+def test_a_violation_is_reported_with_the_smallest_bounds_that_were_jumped_over():
+    result = check(Counters(bad=6), larger_bounds=["most"])
+    assert (result.exit_code, dict(result.constants)["most"]) == (1, 5)
+
+
+@frozen
+class TwoBugs(Noisy):
+    """Different walks violate different invariants."""
+
+    most: int = 9
+    bad: int = 7
+
+    @always
+    def quiet(self, s: Wide) -> bool:
+        return s.noise != 48
+
+
+@pytest.mark.slow
+def test_the_number_of_workers_does_not_change_what_walks_find():
+    def violations(seed, workers):
+        options = CheckOptions(engine="native", seed=seed, workers=workers, walks=Walks(500, 60, swarm=True))
+        return RandomBehaviours.of(TwoBugs(), options).walk().exploration.violations
+
+    found = [violations(seed, 1) for seed in range(12)]
+    assert {violation.name for each in found for violation in each} == {"small", "quiet"}
+    assert [violations(seed, 8) for seed in range(12)] == found
+
+
+@pytest.mark.full
+def test_a_bug_of_raft_that_needs_more_messages_in_flight_is_found():
+    result = check(find("raft-heartbeat-truncates")(max_in_flight=1), larger_bounds=["max_in_flight"])
+    assert [prop.name for prop in result.violated] == ["committed_entries_are_safe"]
