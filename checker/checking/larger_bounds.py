@@ -128,7 +128,7 @@ def larger_models(model: Model[Any], free: bool | Collection[str]) -> Iterator[M
 
 def _first_round(bounds: dict[str, int]) -> list[Larger]:
     """Return the constants to try first: each bound raised by one, and all raised together."""
-    each = [((name, value + 1),) for name, value in bounds.items()]
+    each: list[Larger] = [((name, value + 1),) for name, value in bounds.items()]
     return [*each, _all_raised(bounds, 1)] if len(each) > 1 else each
 
 

@@ -131,12 +131,12 @@ class Counter(Model[State]):
 WEAKER = ("not s.bad and", "(not s.bad or s.n > 2) and")
 
 
-@pytest.mark.parametrize("start", [2, 4])
-def test_the_old_definition_is_checked_at_larger_bounds(tmp_path: Path, start: int) -> None:
+@pytest.mark.parametrize(("start", "most"), [(2, 3), (4, 6)])
+def test_the_old_definition_is_checked_at_larger_bounds(tmp_path: Path, start: int, most: int) -> None:
     new = edited(COUNTER, WEAKER, ("0, False)", f"0, {start} <= s.n < self.most)"))
     difference = compare(tmp_path, COUNTER, new, "Counter")
     assert (difference.exit_code, outcomes(difference)) == (1, {"is_good": "lost"})
-    assert dict(difference.constants) == {"most": start + 1}
+    assert dict(difference.constants) == {"most": most}
     assert "is_good, as the old version defines it" in render(difference, width=200)
 
 

@@ -26,7 +26,6 @@ from checker.lang import (
     initial,
     process,
     sometimes,
-    step,
 )
 from checker.lang.errors import CallError
 from checker.library.discovery import find
@@ -329,7 +328,7 @@ class Falls(Noisy):
 
     bad: int = 9
 
-    @step
+    @always
     def stays_high(self, s: Wide, t: Wide) -> bool:
         return s.n < 3 or t.n >= 3
 
