@@ -149,13 +149,19 @@ class RaftTransfer(
 
     @always
     def a_successor_lacks_nothing(self, w: State) -> bool:
-        """A server that is told to stand for election has all entries of the leader that waits for it."""
+        """While a leader waits for a successor, another server has all of its entries or is in a later term.
+
+        That need not be the receiver of every TimeoutNow in flight: one may be left over from an aborted transfer.
+        """
         return all(
-            self.begins_with(w.nodes[p.to].log, w.nodes[p.sender].log)
-            for p in w.in_flight
-            if isinstance(p.message, TimeoutNow)
-            and w.nodes[p.sender].handover is Handover.TOLD
-            and w.nodes[p.sender].current_term == w.nodes[p.to].current_term == p.message.term
+            any(
+                self.begins_with(w.nodes[peer].log, w.nodes[leader].log)
+                or w.nodes[peer].current_term > w.nodes[leader].current_term
+                for peer in w.nodes
+                if peer != leader
+            )
+            for leader in w.nodes
+            if w.nodes[leader].handover is Handover.TOLD
         )
 
     @always
