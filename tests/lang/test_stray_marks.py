@@ -27,6 +27,11 @@ def test_a_mark_in_the_state(tmp_path: Path, mark: str) -> None:
     assert mistake(tmp_path, COUNTER.replace(FIELD, FIELD + method(mark)) + MADE) == (STRAY, "low")
 
 
+def test_step_is_not_a_decorator(tmp_path: Path) -> None:
+    text = COUNTER + "\nfrom checker.lang import step\n@frozen\nclass Made(Up):\n" + method("step")
+    assert mistake(tmp_path, text + "Made.low.close()\n")[0] == STRAY
+
+
 @pytest.mark.parametrize("wrapper", ["property", "staticmethod", "classmethod", "functools.cache"])
 def test_a_wrapped_mark_in_the_state(tmp_path: Path, wrapper: str) -> None:
     text = COUNTER.replace(FIELD, FIELD + method(wrapper, "always")) + MADE

@@ -8,7 +8,7 @@ from __future__ import annotations
 import ast
 import sys
 from collections.abc import Iterable
-from types import FunctionType, ModuleType
+from types import CoroutineType, FunctionType, ModuleType
 from typing import Any
 
 from checker.frontend.classes import modules_of, user_classes
@@ -32,6 +32,7 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[Probl
     A mixin or named formula that its own file never uses only gets a note, because another file may use it.
     The notes are returned.
     """
+    _check_awaitables(cls)
     values = [
         python_class(kind.cls)
         for kind in all_parts(*types)
@@ -80,6 +81,20 @@ def _with_nested(values: Iterable[Any]) -> list[type[Any]]:
         if isinstance(inner, type) and inner.__qualname__ == f"{outer.__qualname__}.{inner.__name__}"
     ]
     return classes + _with_nested(nested) if nested else classes
+
+
+def _check_awaitables(cls: type[Any]) -> None:
+    """Reject a method under a coroutine function such as `step`, which replaces it with a coroutine object."""
+    for owner in user_classes(cls):
+        for name, value in vars(owner).items():
+            if isinstance(value, CoroutineType):
+                raise SpecError(
+                    "model/stray-mark",
+                    f"`{name}` of `{owner.__name__}` is marked @{value.__name__}, which is not a decorator",
+                    why=f"A process awaits `{value.__name__}(...)`. The check would never call `{name}`.",
+                    instead="Write @action for a step, or @always on a method of two states for a step property.",
+                    at=source.at_class(owner),
+                )
 
 
 def _check_class(cls: type[Any], owner: type[Any], attached: set[int], *, is_value: bool) -> None:
