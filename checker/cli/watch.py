@@ -220,6 +220,8 @@ def describe(progress: Progress) -> str:
     about = f"{progress.about}:   " if progress.about else ""
     if progress.compiling:
         return f"{about}compiling   {progress.seconds:.0f} s"
+    if progress.walking:
+        return f"{about}{progress.generated:,} random steps   {rate:,.0f} steps/s   {progress.seconds:.0f} s"
     level = "" if progress.level_done is None else f" ({progress.level_done:.0%})"
     detail = f"   {progress.detail}" if progress.detail else ""
     return (

@@ -42,6 +42,7 @@ class Progress:
     `level_done` is the fraction of the current level that has been expanded, and `detail` is extra text for
     the progress line. For a resumed search, `generated_before` is the value that `generated` had when
     `seconds` started counting. While `compiling` is true, the search has not started and the counts are 0.
+    While `walking` is true, `generated` counts the steps of random walks, and the other counts mean little.
     """
 
     states: int
@@ -55,6 +56,7 @@ class Progress:
     detail: str = ""
     generated_before: int = 0
     compiling: bool = False
+    walking: bool = False
 
 
 INTERRUPTED = Diagnostic(StopReason.INTERRUPTED, "interrupted")
@@ -101,6 +103,7 @@ class Meter:
         self.level_done: float | None = None
         self.detail: Callable[[], str] = str
         self.generated_before = 0
+        self.walking = False
         self._sink = sink
         self._stopped = stopped
         self._process = psutil.Process()
@@ -242,7 +245,7 @@ class Meter:
         self._next = time.monotonic() + self.CHECK_EVERY_S
         memory = self._process.memory_info().rss
         if self._sink is not None:
-            progress = Progress(states, generated, depth, queue, self.seconds, memory)
+            progress = Progress(states, generated, depth, queue, self.seconds, memory, walking=self.walking)
             progress = evolve(progress, level_done=self.level_done, generated_before=self.generated_before)
             self._sink(evolve(progress, detail=self.detail()))
         return self._stop_reason(memory)

@@ -81,7 +81,9 @@ class CheckOptions:
 
     def start_meter(self) -> Meter:
         """Return a meter for the budget, whose clock starts now."""
-        return Meter(self.budget, self.progress, self.stopped)
+        meter = Meter(self.budget, self.progress, self.stopped)
+        meter.walking = self.walks is not None
+        return meter
 
     def _validate_values(self) -> None:
         require_choice("engine", self.engine, get_args(Engine))

@@ -178,3 +178,6 @@ def test_a_log_gets_lines_at_doubling_intervals(monkeypatch, capsys):
 
 def test_progress_says_compiling_and_shows_no_counts() -> None:
     assert describe(Progress(0, 0, 0, 0, 2.0, 0, compiling=True)) == "compiling   2 s"
+    assert (
+        describe(Progress(0, 5000, 0, 0, 2.0, 0, walking=True)) == "5,000 random steps   2,500 steps/s   2 s"
+    )
