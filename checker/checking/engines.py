@@ -1,8 +1,9 @@
 """Chooses the engine for a search: the reference engine, native code, or one after the other.
 
 With `auto`, CPython starts: it detects every kind of error in a spec, and finishes a model of a few hundred
-states, or a few thousand small ones, before a compiler would. Larger models restart in native code. If there is no compiler, or the spec
-uses unsupported Python, the reference engine runs instead and the result says why.
+states, or a few thousand small ones, before a compiler would. Larger models restart in native code. If there
+is no compiler, or the spec uses unsupported Python, the reference engine runs instead and the result
+says why.
 """
 
 from __future__ import annotations
@@ -40,13 +41,17 @@ about half a second, a third of what the native engine needs to start.
 """
 
 EARLY_WORK = 3_000_000
-"""A search that is heading for more work, and for twice `TRIAL_STATES`, would exceed `TRIAL_S` and leaves at once."""
+"""A search that is heading for more work, and for twice `TRIAL_STATES`, would take seconds and leaves at once."""
 
 TRANSITION_OVERHEAD, PLAIN_SLOWDOWN = 20, 15
 """The work of a transition apart from its state, and the factor for thawing and freezing plain types."""
 
-TRIAL_S = 1.5
-"""Maximum CPU time, in seconds, that `auto` spends in CPython before it switches to native code."""
+TRIAL_S = 5.0
+"""Maximum CPU time, in seconds, that `auto` spends in CPython before it switches to native code.
+
+This is a last resort for very slow functions. It is far above what the limits on work allow, because the
+engines may show different traces, and that should not depend on the machine.
+"""
 
 TRIAL_STEPS = 50_000
 """With `auto`, a simulation with at most this many steps in total runs in CPython."""
