@@ -103,8 +103,8 @@ def mentions(lines: list[str], name: str) -> bool:
 
 @lru_cache(maxsize=4096)
 def _find_variables(line: str) -> frozenset[str]:
-    """Return the identifiers in a line, excluding struct members."""
-    return frozenset(_VARIABLE.findall(line))
+    """Return the identifiers in a line, excluding struct members and the words of comments."""
+    return frozenset(_VARIABLE.findall(_COMMENT.sub(" ", line)))
 
 
 def tidy_function(lines: list[str]) -> list[str]:
@@ -182,6 +182,7 @@ def _merge_initialisers(lines: list[str]) -> list[str]:
     return result
 
 
+_COMMENT = re.compile(r"/\*.*?\*/")
 _VARIABLE = re.compile(r"(?<![\w.])(?<!->)[A-Za-z_]\w*")
 _ASSIGNMENT = re.compile(r"\s*(?P<name>\w+)(\.\w+|\[[^\]]*\])* = (?P<value>.*)")
 _DECLARATION = re.compile(
