@@ -6,7 +6,7 @@ from typing import Annotated
 
 import pytest
 
-from checker import check
+from checker import check, simulate
 from checker.checking import larger_bounds, native_search
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.diagnostics import NoteCode
@@ -21,6 +21,7 @@ from checker.lang import (
     Sort,
     action,
     always,
+    boundary,
     evolve,
     frozen,
     initial,
@@ -382,3 +383,16 @@ def test_the_number_of_workers_does_not_change_what_walks_find():
 def test_a_bug_of_raft_that_needs_more_messages_in_flight_is_found():
     result = check(find("raft-heartbeat-truncates")(max_in_flight=1), larger_bounds=["max_in_flight"])
     assert [prop.name for prop in result.violated] == ["committed_entries_are_safe"]
+
+
+@frozen
+class Fenced(Noisy):
+    @boundary
+    def low(self, s: Wide) -> bool:
+        return s.n < 2
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_walk_that_leaves_the_boundary_is_reported(engine):
+    result = simulate(Fenced(), behaviours=20, depth=30, engine=engine)
+    assert [(bound.kind, bound.times > 0) for bound in result.bounds_reached] == [("boundary", True)]

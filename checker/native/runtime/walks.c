@@ -118,6 +118,7 @@ static bool walk_step(Worker *w, Walk *walk, State *s)
     int inside = ask(w, KIND_INSIDE, 0, &t, NULL);
     if (inside == NO) {
         w->pending[BOUNDARY]++;
+        w->hits++;
         bounds_settle(w);
     }
     w->abandoned += inside == ESCAPED;
