@@ -41,7 +41,7 @@ from checker.changes.versions import Version
 from checker.changes.written import as_written, python_classes
 from checker.checking.larger_bounds import larger_models
 from checker.checking.selection import names_of
-from checker.diagnostics import WarningCode
+from checker.diagnostics import NoteCode, WarningCode
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, Property, declare
 from checker.frontend.methods import is_protocol
@@ -254,7 +254,7 @@ class _Comparison:
             )
         before = {prop.name: prop for prop in old.properties}
         if old.stopped or constants != constants_of(self.new_model):
-            before |= self._check_old_to_same_depth(results, constants) | {
+            before |= self._check_old_for_violations(results, new) | {
                 prop.name: prop for prop in old.violated if prop.trace
             }
         untested = {name for name in results if _is_vacuous(new, name) and not _is_vacuous(old, name)}
@@ -342,7 +342,7 @@ class _Comparison:
             return diff, ()
         new = self.searching.check(self.new_model, properties=names, larger_bounds=self.free)
         failing = {prop.name: prop for prop in new.violated}
-        before = self._check_old_to_same_depth(failing, dict(new.constants))
+        before = self._check_old_for_violations(failing, new)
         properties = tuple(
             _compare(prop.name, before.get(prop.name), failing[prop.name]) if prop.name in failing else prop
             for prop in diff.properties
@@ -365,11 +365,29 @@ class _Comparison:
         states = (
             declare(model).state for model in (self.old_model, self.new_model)
         )  # guesses may have grown
-        fields = narrowed_fields(*states) if new.bounds_reached else []
+        fields = narrowed_fields(*states) if new.bounds_reached or _is_from_walk(new) else []
         return *narrowed_constants(self.original.model, self.new_model), *fields
 
+    def _check_old_for_violations(
+        self, results: Mapping[str, PropertyResult], new: Result
+    ) -> dict[str, PropertyResult]:
+        """Check whether the old version also has the violations in `results`, which have the constants of `new`.
+
+        A random walk goes deeper than any exhaustive search can follow. If a limited search does not decide,
+        the old version gets the same check as the new one did, with its own walks.
+        """
+        if not _is_from_walk(new):
+            return self._check_old_to_same_depth(results, dict(new.constants))
+        old = self._check_old_to_same_depth(results, dict(new.constants), MAX_STATES)
+        failing = {name for name, prop in results.items() if prop.verdict.evidence is Evidence.VIOLATED}
+        for name, prop in old.items():
+            if name in failing and classify_outcome(prop, results[name]) == "undecided":
+                result = self.searching.check(self.old_model, properties=[name], larger_bounds=self.free)
+                old[name] = result[name]
+        return old
+
     def _check_old_to_same_depth(
-        self, new: Mapping[str, PropertyResult], constants: dict[str, Any]
+        self, new: Mapping[str, PropertyResult], constants: dict[str, Any], max_states: int | None = None
     ) -> dict[str, PropertyResult]:
         """Check whether the old version also has the violations that were found in the new one.
 
@@ -389,13 +407,13 @@ class _Comparison:
         bounded = [name for name in known if new[name].kind not in ("temporal", "refinement")]
         results: dict[str, PropertyResult] = {}
         if whole := [name for name in known if name not in bounded]:
-            results = {
-                prop.name: prop
-                for prop in self.searching.check(model, properties=whole, keep_going=True).properties
-            }
+            result = self.searching.check(model, properties=whole, keep_going=True, max_states=max_states)
+            results = {prop.name: prop for prop in result.properties}
         if bounded:
             depth = max(failing[name] for name in bounded) + 1  # a deadlock needs the next level
-            result = self.searching.check(model, properties=bounded, keep_going=True, max_depth=depth)
+            result = self.searching.check(
+                model, properties=bounded, keep_going=True, max_depth=depth, max_states=max_states
+            )
             results |= {prop.name: prop for prop in result.properties}
         return results
 
@@ -537,6 +555,11 @@ def _title(version: Version, other: Version) -> str:
     """
     own_id, other_id = identify(version.cls), identify(other.cls)
     return version.given if own_id == other_id else own_id
+
+
+def _is_from_walk(result: Result) -> bool:
+    """True if a random walk with larger bounds found the result's violation."""
+    return any(note.code is NoteCode.SHORTENED_WALK for note in result.notes)
 
 
 def _is_vacuous(result: Result, name: str) -> bool:

@@ -36,8 +36,9 @@ class ChangedMethod:
 
 @frozen
 class OneSided:
-    """A step that only one version can take. `trace` is a shortest trace that ends with it, and `why`
-    explains the difference.
+    """A step that only one version can take. `trace` ends with it, and `why` explains the difference.
+
+    The trace is a shortest one, unless a random walk with larger bounds found it.
     """
 
     trace: Trace

@@ -8,9 +8,12 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
+from checker.changes import diff
 from checker.changes.diff import ComparisonRequest, compare_versions
 from checker.changes.versions import two_versions
+from checker.checking import larger_bounds, native_search
 from checker.cli.app import group
+from checker.lang.errors import CallError
 from checker.report.difference_report import DifferenceReport
 from checker.result.difference import Difference
 
@@ -87,6 +90,29 @@ def test_a_version_compared_with_itself(tmp_path: Path) -> None:
     """No difference, and no doubt: it is the same program."""
     found = difference(tmp_path, ("one clerk", "a single clerk"))
     assert (found.exit_code, found.same_steps, found.methods, outcomes(found)) == (0, True, (), {})
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("old_guard", "outcome"),
+    [(SERVES, "lost"), ("if s.served >= s.given and s.given != 5:", "violated in both")],
+)
+def test_the_old_version_is_not_searched_as_deep_as_a_walk(tmp_path, monkeypatch, old_guard, outcome):
+    def refuse(task):
+        raise CallError("native/no-compiler", "there is no compiler")
+
+    monkeypatch.setattr(native_search, "search_by_native_code", refuse)
+    monkeypatch.setattr(larger_bounds, "MIN_STATES", 0)
+    monkeypatch.setattr(larger_bounds, "MULTIPLE", 0)
+    monkeypatch.setattr(diff, "MAX_STATES", 12)
+    (tmp_path / "old.py").write_text(TICKETS.replace(SERVES, old_guard))
+    (tmp_path / "new.py").write_text(TICKETS.replace(SERVES, "if s.served >= s.given and s.given < 5:"))
+    old, new = two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))
+    name = "nobody_is_served_without_a_ticket"
+    found = compare_versions(old, new, ComparisonRequest((), [name]))
+    (prop,) = found.properties
+    assert (prop.outcome, dict(found.constants)["most"]) == (outcome, 5)
+    assert prop.old.holds == (found.exit_code == 1) == (outcome == "lost")
 
 
 @pytest.mark.slow
