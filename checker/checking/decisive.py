@@ -62,8 +62,11 @@ def _correct(declaration: Declaration) -> Declaration | None:
             break
     else:
         return None
+    lowering = lowering_of(cls)
+    if lowering is not None and base is lowering.original:  # the spec itself, from which `cls` was generated
+        return None
     correct = declare(with_shared_constants(base, constants_of(declaration.model)))
-    if lowering_of(cls) is not None:  # each model with processes has its own state class
+    if lowering is not None:  # each model with processes has its own state class
         return correct if shared_fields(correct) == shared_fields(declaration) else None
     return correct if written_types(correct.model)[0] == written_types(declaration.model)[0] else None
 

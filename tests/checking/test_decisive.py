@@ -7,7 +7,7 @@ from typing import Annotated
 import pytest
 
 from checker import check
-from checker.lang import Between, Model, action, always, evolve, frozen, initial
+from checker.lang import Between, Model, Service, Shared, action, always, evolve, frozen, initial, process
 from checker.result.trace import Decisive
 
 Small = Annotated[int, Between(0, 9)]
@@ -145,3 +145,38 @@ def test_a_run_of_a_node_protocol_tells_the_first_difference() -> None:
     assert trace.decisive == Decisive(
         2, "raft", "in the correct raft, nodes[n2].role is CANDIDATE, not LEADER"
     )
+
+
+class Tally(Service):
+    total: Annotated[int, Between(0, 1)] = 0
+
+    async def add(self) -> None:
+        self.total += 1
+
+
+class Counting(Shared):
+    tally: Tally
+
+
+@frozen
+class Overflows(Model[Counting]):
+    """Its invariant fails only in a state that exceeds the bounds."""
+
+    timeouts: int = 0
+    crashes: int = 0
+
+    @process
+    async def worker(self, s: Counting) -> None:
+        await s.tally.add()
+        await s.tally.add()
+
+    @always
+    def small(self, s: Counting) -> bool:
+        return s.tally.total < 2
+
+
+@pytest.mark.slow
+def test_a_spec_with_processes_is_not_compared_with_itself() -> None:
+    trace = check(Overflows())["small"].trace
+    assert trace is not None
+    assert trace.decisive is None
