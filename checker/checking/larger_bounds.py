@@ -145,10 +145,10 @@ def _raised(model: Model[Any], larger: Larger) -> Model[Any] | None:
 
 
 def _declared(model: Model[Any] | None) -> Declaration | None:
-    """Return the declaration of a model, or None if a constant is outside its type."""
+    """Return the declaration of a model, or None if it is invalid with its constants."""
     try:
         return None if model is None else declare(model)
-    except CallError:
+    except (SpecError, CallError):
         return None
 
 
@@ -191,7 +191,7 @@ class _LargerBoundsSearch:
 
     def _search_first_round(self) -> Result | None:
         """Raise each bound by one, then all of them. Measured sizes replace the guesses as they come in."""
-        base = self._counts.distinct
+        base = max(1, self._counts.distinct)
         growth = {name: _guess_growth(base, value) for name, value in self.bounds.items()}
         for larger in _first_round(self.bounds):
             if base * prod(growth[name] for name, _ in larger) > self.left:
@@ -204,7 +204,7 @@ class _LargerBoundsSearch:
 
     def _search_further(self) -> Result | None:
         """Raise all bounds as far as is likely to finish. Going one by one would cost a compilation for each."""
-        before, size_before = 0, self._counts.distinct
+        before, size_before = 0, max(1, self._counts.distinct)
         while (covered := self._covered) > before:
             size = self.sizes[_all_raised(self.bounds, covered)]
             growth = pow(size / size_before, 1 / (covered - before))
@@ -214,10 +214,12 @@ class _LargerBoundsSearch:
                 if size * growth ** (amount - covered) <= self.left
                 and _declared(_raised(self.model, _all_raised(self.bounds, amount))) is not None
             ]
-            instances = [_all_raised(self.bounds, amount) for amount in amounts]
-            if instances and (violation := self._check(instances[-1])) is not None:
-                smaller = (result for result in map(self._check, instances[:-1]) if result is not None)
-                return next(smaller, violation)
+            if not amounts:
+                break
+            *smaller, largest = (_all_raised(self.bounds, amount) for amount in amounts)
+            violation = self._check(largest)
+            if largest not in self.sizes:  # a violation or an error, which smaller bounds may show or avoid
+                return next((result for result in map(self._check, smaller) if result is not None), violation)
             before, size_before = covered, size
         return None
 
@@ -229,7 +231,7 @@ class _LargerBoundsSearch:
     def _check(self, larger: Larger) -> Result | None:
         """Search an instance with what is left of the budget. Return the result only if it has a violation."""
         model = _raised(self.model, larger)
-        if model is None or _declared(model) is None or self._must_stop():
+        if model is None or _declared(model) is None or self.left <= 0 or self._must_stop():
             return None
         names = [prop.name for prop in self._properties]
         budget = evolve(
@@ -330,7 +332,7 @@ class _LargerBoundsSearch:
 
 def _guess_growth(states: int, bound: int) -> float:
     """Guess the factor by which raising a bound by one grows the state space, as if that were a power of the bound."""
-    exponent = log(max(1, states)) / log(max(2, bound + 1))
+    exponent = log(states) / log(max(2, bound + 1))
     return min(MAX_GROWTH, pow(1 + 1 / max(1, bound + 1), exponent))
 
 

@@ -5,6 +5,7 @@ A violation is reported with a shortened trace, and with the smallest bounds tha
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from contextlib import suppress
 from functools import cache
@@ -18,7 +19,7 @@ from checker.checking.task import Explored
 from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.exploration import ActionCount, Exploration, Violation
-from checker.explore.options import CheckOptions, Walks
+from checker.explore.options import CheckOptions, Engine, Walks
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.explore.shortening import Moves, Shortener
@@ -46,16 +47,20 @@ def walk_widely(
 
     Raises SpecError and CallError.
     """
-    if options.engine != "python":
-        try:
-            return _walk(model, larger, _with_walks(options, "native", searched))
-        except (SpecError, CallError) as error:
-            if not error.problem.code.startswith(("native/", "subset/")):
-                raise
-    return _walk(model, larger, _with_walks(evolve(options, workers=None), "python", searched))
+    in_python = _with_walks(evolve(options, workers=None), "python", searched)
+    if options.engine == "python" or sys.platform == "emscripten":  # a browser has no compiler
+        return _walk(model, larger, in_python)
+    try:
+        return _walk(model, larger, _with_walks(options, "native", searched))
+    except (SpecError, CallError) as error:
+        if not error.problem.code.startswith(("native/", "subset/")):
+            raise
+        obstacle = error.problem.what
+    result, attempt = _walk(model, larger, in_python)
+    return result, evolve(attempt, said=obstacle) if attempt.outcome == "sampled" else attempt
 
 
-def _with_walks(options: CheckOptions, engine: Any, searched: Counts) -> CheckOptions:
+def _with_walks(options: CheckOptions, engine: Engine, searched: Counts) -> CheckOptions:
     depth = min(max(2 * searched.depth, DEPTHS[0]), DEPTHS[-1], options.budget.max_depth or DEPTHS[-1])
     walks = Walks(max(MIN_STEPS[engine], searched.distinct) // depth, depth, swarm=True)
     return evolve(options, engine=engine, walks=walks, compact_bits=None, keep_going=False)

@@ -76,9 +76,8 @@ class VerdictCache:
             key, inputs, when, lowered, pickled = pickle.loads(content)  # noqa: S301 - the cache is trusted
             if key != self.key or not Dependencies(inputs).is_current():
                 return None
-            result = _Unpickler(
-                io.BytesIO(pickled), self.model, lowered
-            ).load()  # last, since it may import modules
+            # Last, since it may import modules.
+            result = _Unpickler(io.BytesIO(pickled), self.model, lowered).load()
             self._file().touch()
         except Exception:
             return None  # treat any bad entry as a cache miss
@@ -122,6 +121,7 @@ def is_reproducible(result: Result) -> bool:
         result.exit_code in (0, 1)
         and result.stopped is None
         and result.not_native is None
+        and not any(attempt.outcome == "sampled" and attempt.said for attempt in result.larger_bounds)
         and all(
             stop_reason_of(attempt.said)
             is StopReason.STATE_LIMIT  # the only limit that is the same in every run

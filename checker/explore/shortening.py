@@ -46,9 +46,8 @@ class Shortener:
                 for start, stop in _runs(length):
                     if self._replayed >= MAX_STEPS:
                         return trace
-                    with suppress(
-                        SpecError
-                    ):  # the walk did not meet this error, so it must not hide the violation
+                    # The walk did not meet this error, so it must not hide the violation.
+                    with suppress(SpecError):
                         trace = self._continue(trace[:start], trace[stop:]) or trace
         return trace
 

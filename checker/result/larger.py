@@ -30,7 +30,8 @@ class WithLarger:
     `sometimes` properties that this check reached and the original check did not.
 
     An instance is "skipped" if it is unlikely to finish, and "sampled" if random walks found no violation in it.
-    `sample` describes those walks; they do not count `states`.
+    `sample` describes those walks; they do not count `states`. If they had to run in CPython, with its smaller
+    budget, `said` is the reason.
     """
 
     constants: tuple[tuple[str, Any], ...]

@@ -9,6 +9,7 @@ import pytest
 from checker import check, simulate
 from checker.checking import larger_bounds, native_search
 from checker.checking.random_behaviours import RandomBehaviours
+from checker.cli.verdict_cache import is_reproducible
 from checker.diagnostics import NoteCode
 from checker.explore.options import CheckOptions, Walks
 from checker.lang import (
@@ -302,6 +303,9 @@ def test_walks_run_in_python_if_the_spec_cannot_be_compiled(no_room, monkeypatch
     monkeypatch.setattr(native_search, "search_by_native_code", refuse)
     result = check(Noisy(), larger_bounds=True, workers=2)
     assert (result.exit_code, result.engine) == (1, "python")
+    passed = check(Noisy(bad=9), larger_bounds=True)
+    assert (passed.exit_code, passed.larger_bounds[-1].said) == (0, "there is no compiler")
+    assert not is_reproducible(passed)
 
 
 @frozen
@@ -354,6 +358,62 @@ def test_a_small_model_needs_no_walks():
 def test_a_violation_is_reported_with_the_smallest_bounds_that_were_jumped_over():
     result = check(Counters(bad=6), larger_bounds=["most"])
     assert (result.exit_code, dict(result.constants)["most"]) == (1, 5)
+
+
+@frozen
+class ShortTable(Counters):
+    """An action raises with `most=6`, before the bug that needs `most=4` is reached."""
+
+    bad: int = 5
+
+    @action
+    def look_up(self, s: State) -> State | None:
+        return s if [0, 0, 0, 0, 0, 0][self.most] else None
+
+
+def test_an_error_with_the_largest_bounds_does_not_hide_a_violation_with_smaller_ones():
+    result = check(ShortTable(), larger_bounds=["most"])
+    outcomes = [(dict(one.constants)["most"], one.outcome) for one in result.larger_bounds]
+    assert outcomes == [(3, "holds"), (6, "refused"), (4, "violated")]
+    assert result.larger_bounds[-1].states is not None
+
+
+def test_a_spent_budget_keeps_the_violation_with_the_largest_bounds(monkeypatch):
+    monkeypatch.setattr(larger_bounds, "TRIAL_STATES", 12)
+    monkeypatch.setattr(larger_bounds, "COMPILATION_STATES", larger_bounds.MIN_STATES)
+    result = check(Counters(bad=7), larger_bounds=["most"])
+    outcomes = [(dict(one.constants)["most"], one.outcome) for one in result.larger_bounds]
+    assert outcomes == [(3, "holds"), (6, "violated")]
+
+
+@frozen
+class Window:
+    n: Annotated[int, Between("least", 3)]
+
+
+@frozen
+class Shrinking(Model[Window]):
+    """Its type is empty with `least=4`."""
+
+    least: int = 1
+
+    @initial
+    def start(self) -> Window:
+        return Window(3)
+
+    @action
+    def stay(self, s: Window) -> Window:
+        return s
+
+    @always
+    def positive(self, s: Window) -> bool:
+        return s.n > 0
+
+
+def test_bounds_that_make_a_type_invalid_are_not_tried():
+    result = check(Shrinking(), larger_bounds=True)
+    assert result.holds
+    assert max(dict(one.constants)["least"] for one in result.larger_bounds) == 3
 
 
 @frozen
