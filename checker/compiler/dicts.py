@@ -16,18 +16,24 @@ from checker.compiler.flavours import (
     DICT,
     MUTABLE,
     UNORDERED,
+    changeable_classes,
     disorder,
+    join_flavoured,
     require_hashable,
     strongest_mark,
     with_flavour,
 )
 from checker.compiler.ir.nodes import BOOL, Expr, Get, Keys, Literal, Put, Stuck
 from checker.compiler.ir.passes.bounds import has_bounds
-from checker.compiler.ir.typing import is_subtype
+from checker.compiler.ir.typing import is_subtype, is_unbounded, join_keys
 from checker.lang.plain import is_partial
-from checker.lang.types import NOTHING, FiniteType, MapType, SeqType, SetType, TupleType
+from checker.lang.type_parts import all_parts
+from checker.lang.types import NOTHING, BagType, FiniteType, MapType, SeqType, SetType, TupleType
 
 EMPTY = Literal((), type=SeqType(NOTHING, None, DICT))
+
+MAX_WIDENED_KEYS = 256
+"""Maximum number of keys to which the map of a local dict is widened. Each one takes space, present or not."""
 
 
 def key_and_value_types(type_: FiniteType) -> tuple[FiniteType, FiniteType]:
@@ -102,6 +108,28 @@ def keys(ctx: Context, table: Expr, node: Any) -> Expr:
     if isinstance(table.type, MapType) and not is_partial(table.type):
         return Keys(table, type=SetType(table.type.key), at=ctx.at(node))
     return ctx.template("frozenset(key for key in d)", node, d=table)
+
+
+def widen_for(table: Expr, key: FiniteType, value: FiniteType) -> Expr:
+    """Return a local dict with a type that can hold such an entry, unless its map would get too many keys.
+
+    A deep copy of a field has the field's type, and an entry that never reaches the field widens no guess.
+    """
+    type_ = table.type
+    if not isinstance(type_, MapType) or not is_partial(type_):
+        return table
+    if not is_subtype(key, type_.key) and _has_few_values(wider := join_keys(type_.key, key)):
+        type_ = evolve(type_, key=wider)
+    can_join = not changeable_classes(value) or not changeable_classes(type_.value)
+    if can_join and not is_subtype(value, type_.value):
+        type_ = evolve(type_, value=join_flavoured(type_.value, value))
+    return build.coerce(table, type_)
+
+
+def _has_few_values(type_: FiniteType) -> bool:
+    if any(is_unbounded(part) or isinstance(part, SeqType | SetType | BagType) for part in all_parts(type_)):
+        return False
+    return type_.count() <= MAX_WIDENED_KEYS
 
 
 def put(ctx: Context, table: Expr, key: Expr, value: Expr, node: Any) -> Expr:

@@ -211,6 +211,7 @@ class Edit:
             return MakeRecord(tuple(fields.values()), type=wider, at=self.at)
         assert not isinstance(step, str)
         if flavour(type_) == DICT:
+            owner = owner if fixed else dicts.widen_for(owner, step.type, value.type)
             return dicts.put(ctx, owner, step, value, self.node)
         if isinstance(type_, MapType):
             key, value = ctx.store(step, type_.key, self.node), ctx.store(value, type_.value, self.node)

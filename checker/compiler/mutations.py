@@ -409,6 +409,7 @@ def _update(m: Mutation, node: ast.Call) -> None:
 
     def change(old: Expr, fixed: bool) -> Expr:
         other = m.edit.value(name)
+        old = old if fixed else dicts.widen_for(old, *dicts.key_and_value_types(other.type))
         if isinstance(old.type, MapType):
             m.ctx.store(other, old.type, node)  # refuses values of another class
             return m.ctx.share(old, "table", lambda table: build.put_all(table, dicts.pairs_of(other)))

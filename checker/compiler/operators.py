@@ -30,6 +30,7 @@ from checker.compiler.flavours import (
 from checker.compiler.ir.nodes import (
     INT,
     Arithmetic,
+    As,
     BagOperation,
     Comprehension,
     Concat,
@@ -82,6 +83,8 @@ def compile_binary(ctx: Context, node: ast.BinOp, scope: Scope, expected: Finite
         else expected
     )
     right = as_tuple(ctx, ctx.downcast(ctx.expr(node.right, scope, hint), scope))
+    if ctx.unit.guessed:
+        left, right = _assume_integer(left, right), _assume_integer(right, left)
     if is_string(left.type) and is_string(right.type) and isinstance(node.op, ast.Add):
         return strings.tabulate(ctx, [left, right], operator.add, node)
     if flavour(left.type) == flavour(right.type) == DICT and isinstance(node.op, ast.BitOr):
@@ -104,6 +107,15 @@ def compile_binary(ctx: Context, node: ast.BinOp, scope: Scope, expected: Finite
         _advice(node.op, left.type),
         ctx.at(node),
     )
+
+
+def _assume_integer(value: Expr, other: Expr) -> Expr:
+    """Downcast a union, such as the type inferred for `Any`, to its integer if the other operand is an integer."""
+    if isinstance(value.type, UnionType) and isinstance(other.type, IntType):
+        for option in value.type.options:
+            if isinstance(option, IntType):
+                return As(value, type=option, at=value.at)
+    return value
 
 
 def _is_empty_literal(value: Expr) -> bool:

@@ -101,6 +101,13 @@ EXACT = [
     "i, e = 0, {0: 1, 2: 5}\ne[i] += (i := 2)\ns.d = e",
     "s.m = Slotted(s.n).v",
     "e = {k: copy.deepcopy(n) for k, n in s.nodes.items()}\ne[1].log.clear()\ns.m = len(e[1].log)",
+    # a deep copy of a field gets entries that the field never has
+    "e = copy.deepcopy(s.d)\ne['k'] = None\ns.m = len(e)",
+    "e = copy.deepcopy(s.d)\ne.update({'k': None})\ns.m = len(e)",
+    "e = copy.deepcopy(s.d)\nfor k in e:\n    e[k] = None\ns.m = len(e)",
+    "e = copy.deepcopy(s.d)\ne['k'] = 1\ndel e['k']\ns.d = e",
+    "e = copy.deepcopy(s.d)\nif s.n:\n    e['k'] = 1\nelse:\n    e['j'] = None\n"
+    "for x in s.xs:\n    e['i'] = x\ns.m = len(e) + e.get('k', 0)",
 ]
 
 NOT_EXACT = {
@@ -121,6 +128,9 @@ NOT_EXACT = {
     "for k in s.d:\n    s.n = k": "raises",
     "s.n = max(s.st, key=lambda x: 0)": "raises",
     "while s.n < 40:\n    s.n += 1": "stuck",
+    "e = copy.deepcopy(s.d)\ne[999] = 1\ns.m = len(e)": "stuck",
+    "e = copy.deepcopy(s.d)\ne['k'] = 1\ns.d = e": "raises",
+    "x = s.n if s.n > 50 else s.name\ns.m = x + 1": "raises",
     "s.n = depth([0] * 12)": "stuck",
     "s.st.add(3)\nfor k in s.st:\n    s.m = 7 + (k == 2)\n    break": "raises",
     "s.st.add(3)\nfor k in s.st:\n    s.m = 7 + (k == 2)": "raises",

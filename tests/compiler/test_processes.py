@@ -10,6 +10,8 @@ from attrs import evolve
 from checker.compiler.compile_model import compile_model
 from checker.frontend.declarations import declare
 from checker.lang.errors import Problem, SpecError
+from specs.backend.outbox import Outbox
+from tests.compiler.interpreter.system import InterpretedSystem
 from tests.native.emit.test_graphs import differences
 from tests.native.emit.test_programs import FLAGS
 from tests.processes.comparisons import load, state_graph
@@ -28,6 +30,16 @@ def test_generated_processes_mean_the_same_in_c(seed: int, tmp_path: Path) -> No
     wrong, left_to_cpython = differences(graph.declaration, tmp_path, STATES, *FLAGS, anywhere=False)
     assert wrong == []
     assert left_to_cpython == 0
+
+
+@pytest.mark.slow
+def test_a_transaction_is_never_left_to_cpython() -> None:
+    """Its dicts are empty at the first await, so their types there have no keys. Compiled code raises if stuck."""
+    graph = state_graph(Outbox(crashes=0))
+    assert graph.is_complete
+    system = InterpretedSystem(compile_model(graph.declaration))
+    for state, moves in graph.moves.items():
+        assert {after for _, _, after in system.successors(state)} == {move.state for move in moves}
 
 
 SHARING = [

@@ -10,7 +10,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.compiler.ir.nodes import INT
-from checker.lang.plain import is_text, python_class, text_class
+from checker.lang.plain import is_partial, is_text, python_class, text_class
 from checker.lang.types import (
     BagType,
     EnumType,
@@ -95,6 +95,8 @@ def join(left: FiniteType, right: FiniteType) -> FiniteType:
             return RecordType(cls, tuple((name, join(x, y)) for (name, x), (_, y) in pairs))
         case MapType(), MapType() if left.key == right.key:
             return evolve(left, value=join(left.value, right.value))
+        case MapType(), MapType() if is_partial(left) and is_partial(right):
+            return evolve(left, key=join_keys(left.key, right.key), value=join(left.value, right.value))
         case BagType(), BagType():
             return BagType(join(left.item, right.item), None, None)
         case SeqType(item=a), SeqType(item=b):
@@ -111,6 +113,19 @@ def join(left: FiniteType, right: FiniteType) -> FiniteType:
             return SeqType(join_all((*a, *b)), None)
         case _:
             return _union(left, right)
+
+
+def join_keys(left: FiniteType, right: FiniteType) -> FiniteType:
+    """Like `join`, for the keys of a dict, whose integers need bounds. An integer without any takes the other's."""
+    match left, right:
+        case IntType(low=int(a), high=int(b)), IntType(low=int(c), high=int(d)):
+            return IntType(min(a, c), max(b, d))
+        case IntType(), IntType():
+            return right if is_unbounded(left) else left
+        case TupleType(items=ours), TupleType(items=theirs) if len(ours) == len(theirs):
+            return TupleType(tuple(map(join_keys, ours, theirs)))
+        case _:
+            return join(left, right)
 
 
 def join_all(types: tuple[FiniteType, ...]) -> FiniteType:
