@@ -7,7 +7,7 @@ from typing import Annotated
 import pytest
 
 from checker.api import simulate
-from checker.lang import Between, Model, action, evolve, frozen, initial, sometimes
+from checker.lang import Between, Model, action, always, evolve, frozen, initial, sometimes
 from checker.lang.errors import SpecError
 
 
@@ -50,3 +50,23 @@ def test_a_witness_does_not_make_up_for_a_behaviour_that_raises() -> None:
 def test_a_witness_is_a_pass_if_every_behaviour_was_finished() -> None:
     result = simulate(Lookup(last=0), behaviours=5, depth=9, deadlock=False, engine="native", workers=1)
     assert (result.exit_code, result.warnings) == (0, ())
+
+
+@frozen
+class Closure(Lookup):
+    """A property that collects 100 pairs in a loop."""
+
+    last: int = 0
+
+    @always
+    def closure_is_complete(self, s: Position) -> bool:
+        reached = frozenset({(s.index, 0)})
+        for _ in range(9):
+            reached = reached | frozenset((x + a, y + b) for x, y in reached for a in (0, 1) for b in (0, 1))
+        return len(reached) == 100
+
+
+@pytest.mark.slow
+def test_a_set_that_a_loop_accumulates_does_not_end_a_behaviour() -> None:
+    result = simulate(Closure(), behaviours=5, depth=9, deadlock=False, engine="native", workers=1)
+    assert (result.abandoned, result.warnings) == (0, ())

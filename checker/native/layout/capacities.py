@@ -25,6 +25,12 @@ DEFAULT_CAPACITY = {SeqType: 16, SetType: 32, BagType: 32}
 CAPACITY_PER_SORT_MEMBER = {SeqType: 4, SetType: 8, BagType: 8}
 """Minimum capacity per member of the largest sort, for a collection whose type declares no limit."""
 
+ACCUMULATOR_CAPACITY = 128
+"""Minimum capacity of a set without a limit that a loop accumulates, unless its items contain collections.
+
+Such a set is often the closure of a relation, which is much larger than anything in the state.
+"""
+
 Collection = SeqType | SetType | BagType
 
 NON_GROWING_NODES = (
@@ -54,6 +60,7 @@ class Capacities:
         self._declared: dict[FiniteType, int] = {}
         self._literal_sizes: dict[FiniteType, int] = {}
         self._constructed: set[FiniteType] = set()
+        self._accumulated: set[FiniteType] = set()
         self._largest_sort = 1
         for type_ in all_parts(*mentioned):
             if isinstance(type_, SortType):
@@ -71,6 +78,8 @@ class Capacities:
             capacity = max(
                 DEFAULT_CAPACITY[type(type_)], CAPACITY_PER_SORT_MEMBER[type(type_)] * self._largest_sort
             )
+            if shape in self._accumulated:
+                capacity = max(capacity, ACCUMULATOR_CAPACITY)
         elif limit == 0 and shape not in self._constructed:
             capacity = 0
         else:
@@ -100,6 +109,12 @@ class Capacities:
 
     def _record_node(self, node: Expr) -> None:
         """Record that a node builds a collection, and reserve capacity for the items that it lists explicitly."""
+        for initial in node.initial if isinstance(node, ir.Fold) else ():
+            type_ = initial.type
+            if isinstance(type_, SetType) and not any(
+                isinstance(t, Collection) for t in all_parts(type_.item)
+            ):
+                self._accumulated.add(self._shapes.shape(type_))
         if not isinstance(node.type, Collection):
             return
         if not isinstance(node, NON_GROWING_NODES):
