@@ -15,6 +15,7 @@ from attrs import evolve, frozen
 
 from checker.checking.engines import explore
 from checker.checking.random_behaviours import RandomBehaviours
+from checker.checking.shortening import Moves, Shortener
 from checker.checking.task import Explored
 from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, NoteCode
@@ -22,7 +23,6 @@ from checker.explore.exploration import ActionCount, Exploration, Violation
 from checker.explore.options import CheckOptions, Engine, Walks
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
-from checker.explore.shortening import Moves, Shortener
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import CallError, SpecError, counted
 from checker.lang.guesses import restart_if_outgrown
