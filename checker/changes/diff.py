@@ -118,9 +118,10 @@ class _Comparison:
         self.declared = declare(self.old_model), declare(self.new_model)
         self.matcher = PropertyMatcher(*self.declared)
         self.matches = self._matches()  # before any search, which may fill caches in the spec's globals
-        self.one_sided = OneSidedSteps(self.old_model, self.new_model, self.free, self.searching)
+        # A copy, because these searches often end early however large the model is.
+        self.one_sided = OneSidedSteps(self.old_model, self.new_model, self.free, attrs.evolve(searching))
         is_plain = any(declaration.adapter for declaration in self.declared)
-        self.shared = SharedSteps(*self.declared, searching.is_over) if is_plain else None
+        self.shared = SharedSteps(*self.declared, searching.is_over, request.progress) if is_plain else None
         if request.rolling and not (is_protocol(old.cls) and is_protocol(new.cls)):
             raise CallError(
                 "call/nothing-to-roll",
@@ -164,12 +165,13 @@ class _Comparison:
     def _difference(self, same: bool) -> Difference:
         methods = changed_methods(self.old.cls, self.new.cls, self.same)
         methods += changed_records(*self.declared, self.same)
-        only_new, only_old, why = (None, None, None) if same else (self.shared or self.one_sided).compare()
         new = self.searching.check(
             self.new_model,
             properties=self._select_properties(1),
             larger_bounds=False if self._is_unchanged(same) else self.free,
         )
+        # The properties came first, so that a timeout leaves the more important answer.
+        only_new, only_old, why = (None, None, None) if same else (self.shared or self.one_sided).compare()
         constants = dict(new.constants)
         found = Difference(
             old=_title(self.old, self.new),

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
+from attrs import evolve
+
 from checker.changes.counterparts import field_names_in
 from checker.changes.footprint import footprint
 from checker.changes.one_sided_steps import list_changes
@@ -12,6 +14,7 @@ from checker.changes.same_property import method_name, properties_of
 from checker.changes.written import as_written, role_in
 from checker.checking.drawn_trace import trace_of
 from checker.display.process_view import ProcessView
+from checker.explore.budget import Budget, Meter, ProgressSink
 from checker.explore.exploration import Move
 from checker.explore.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
 from checker.frontend.declarations import Declaration
@@ -31,10 +34,23 @@ def list_shared_changes(declaration: Declaration, behaviour: Sequence[Move]) -> 
 class SharedSteps:
     """Finds histories of the shared state that only one version has. It ignores fields that only one has."""
 
-    def __init__(self, old: Declaration, new: Declaration, stopped: Callable[[], bool]) -> None:
-        self.old, self.new = Graph(old, MAX_STATES, stopped), Graph(new, MAX_STATES, stopped)
+    def __init__(
+        self, old: Declaration, new: Declaration, stopped: Callable[[], bool], progress: ProgressSink | None
+    ) -> None:
+        self._stopped = stopped
+        self._meter = Meter(
+            Budget(), progress and (lambda now: progress(evolve(now, about="comparing steps")))
+        )
+        self.old, self.new = Graph(old, MAX_STATES, self._poll), Graph(new, MAX_STATES, self._poll)
         self.fields = [name for name in shared_fields(new) if name in shared_fields(old)]
         self.common = field_names_in(old.state) & field_names_in(new.state)
+
+    def _poll(self) -> bool:
+        """Report progress, and return True if the comparison must stop."""
+        if self._meter.due():
+            states = self.old.expanded + self.new.expanded
+            self._meter.look(states, states, 0, 0)
+        return self._stopped()
 
     def compare(self) -> tuple[OneSided | None, OneSided | None, str | None]:
         """Return the first new-only step, the first old-only step, and a message if the comparison is incomplete."""
@@ -49,9 +65,8 @@ class SharedSteps:
             try:
                 moves = unmatched_behaviour(own, other, view)
             except TooLarge:
-                caveat = (
-                    f"not all behaviours were compared: the limit is {MAX_STATES:,} states, or the timeout"
-                )
+                limit = "time ran out" if self._stopped() else f"the limit is {MAX_STATES:,} states"
+                caveat = f"not all behaviours were compared: {limit}"
                 continue
             except SpecError as error:
                 caveat = f"not all behaviours were compared: {error.problem.what}"

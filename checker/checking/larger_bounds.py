@@ -195,7 +195,9 @@ class _LargerBoundsSearch:
         growth = {name: _guess_growth(base, value) for name, value in self.bounds.items()}
         for larger in _first_round(self.bounds):
             if base * prod(growth[name] for name, _ in larger) > self.left:
-                self.tried.append(WithLarger(larger, "skipped"))
+                self.tried.append(
+                    WithLarger(larger, "skipped", said="it is unlikely to finish within the budget")
+                )
             elif (violation := self._check(larger)) is not None:
                 return violation
             if len(larger) == 1 and larger in self.sizes:

@@ -178,12 +178,12 @@ class _Finding:
         instance, violation, seed = self.instance, self.violation, self.instance.task.options.seed or 0
         taken = Counter(move.action for move in violation.behaviour)
         actions = {name: ActionCount(taken[i], taken[i]) for i, name in enumerate(self._action_names())}
-        states, seconds = violation.depth, explored.exploration.seconds
+        states, seconds = violation.depth, instance.task.meter.seconds
         exploration = Exploration(states, states, states, seconds, (violation,), (), actions, (), None, False)
         steps = max((found.depth for found in explored.exploration.violations[:1]), default=1) - 1
         text = (
             f"a random walk of {counted(steps, 'step')} (seed {seed}) found this violation. Its trace was shortened, "
-            "but may not be a shortest one."
+            "but may not be a shortest one. The counts of states are those of the trace."
         )
         result = build_result(
             instance.task.declaration,

@@ -27,7 +27,7 @@ def describe_larger_bounds(result: Result) -> list[tuple[str, str]]:
     clauses = []
     for outcome, words in _WORDS.items():
         largest = {
-            _names(attempt): attempt for attempt in result.larger_bounds if attempt.outcome == outcome
+            _names(attempt): attempt for attempt in result.larger_bounds if _shown_as(attempt) == outcome
         }  # the largest of each
         if largest:
             clauses.append(f"{words} {', or '.join(map(_constants, largest.values()))}")
@@ -50,15 +50,23 @@ def larger_data(tried: Sequence[WithLarger]) -> list[dict[str, Any]]:
     ]
 
 
+def _shown_as(attempt: WithLarger) -> str:
+    """Walks that were stopped are listed with what they covered, not as a search that could be finished."""
+    return attempt.outcome if attempt.sample is None else "sampled"
+
+
 def _names(attempt: WithLarger) -> tuple[str, ...]:
     return tuple(name for name, _ in attempt.constants)
 
 
 def _constants(attempt: WithLarger) -> str:
     constants = " ".join(f"{name}={show(value)}" for name, value in attempt.constants)
-    if attempt.outcome == "sampled" and attempt.sample is not None:
+    if attempt.sample is not None:
         sample = attempt.sample
         abandoned = f", {sample.abandoned:,} abandoned" if sample.abandoned else ""
-        walks = f"{counted(sample.walks, 'random walk')} ({counted(sample.steps, 'step')}{abandoned})"
+        stopped = f"; {attempt.said}" if attempt.said else ""
+        walks = (
+            f"{counted(sample.walks, 'random walk')} ({counted(sample.steps, 'step')}{abandoned}{stopped})"
+        )
         constants = f"{walks} with {constants}"
     return constants + (f", which reaches {', '.join(attempt.reached)}" if attempt.reached else "")

@@ -32,6 +32,7 @@ from checker.lang import (
 from checker.lang.errors import CallError
 from checker.library.discovery import find
 from checker.report.text import render_brief
+from checker.result.larger import Sample, WithLarger
 
 
 class Worker(Sort):
@@ -456,3 +457,9 @@ class Fenced(Noisy):
 def test_a_walk_that_leaves_the_boundary_is_reported(engine):
     result = simulate(Fenced(), behaviours=20, depth=30, engine=engine)
     assert [(bound.kind, bound.times > 0) for bound in result.bounds_reached] == [("boundary", True)]
+
+
+def test_interrupted_walks_are_reported_with_their_cause():
+    attempt = WithLarger((("most", 4),), "not finished", said="interrupted", sample=Sample(0, 3, 90, 0))
+    text = render_brief(evolve(check(Counters()), larger_bounds=(attempt,)))
+    assert "no violation in 3 random walks (90 steps; interrupted) with most=4" in text

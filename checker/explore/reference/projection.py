@@ -66,6 +66,11 @@ class Graph:
         self._system = ReferenceSystem(declaration)
         self._moves: dict[State | None, list[Move]] = {}
 
+    @property
+    def expanded(self) -> int:
+        """The number of states whose steps have been computed."""
+        return len(self._moves)
+
     def moves(self, state: State | None) -> list[Move]:
         """Return the steps from a state that stay within its type; for None, the initial states. Raises TooLarge."""
         if self._stopped() or (state not in self._moves and len(self._moves) > self._limit):
