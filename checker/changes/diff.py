@@ -53,6 +53,7 @@ from checker.lang.model import Model, constants_of, identify
 from checker.lang.protocol import NodeProtocol, S
 from checker.library.constants import instantiate, unassigned_constants
 from checker.result.difference import (
+    LOSSES,
     ChangedMethod,
     ComparedProperty,
     Difference,
@@ -62,6 +63,9 @@ from checker.result.difference import (
 )
 from checker.result.larger import WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
+
+LOST_MAX_STATES = 500
+"""State limit for comparing steps in CPython once a property is lost. The verdict no longer depends on them."""
 
 MAX_STATES = 300_000
 """State limit for checking all properties of the old version.
@@ -170,7 +174,10 @@ class _Comparison:
             properties=self._select_properties(1),
             larger_bounds=False if self._is_unchanged(same) else self.free,
         )
+        properties = self._properties(new)
         # The properties came first, so that a timeout leaves the more important answer.
+        if self.shared is not None and any(prop.outcome in LOSSES for prop in properties):
+            self.shared.limit(LOST_MAX_STATES)
         only_new, only_old, why = (None, None, None) if same else (self.shared or self.one_sided).compare()
         constants = dict(new.constants)
         found = Difference(
@@ -183,7 +190,7 @@ class _Comparison:
             only_new=only_new,
             only_old=only_old,
             behaviours=why,
-            properties=self._properties(new),
+            properties=properties,
             narrowed=() if same else self._narrowed(new),
             rolling=self.request.rolling,
             given_to_one=given_to_one(self.request.constants, self.old.cls, self.new.cls),

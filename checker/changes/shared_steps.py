@@ -45,6 +45,10 @@ class SharedSteps:
         self.fields = [name for name in shared_fields(new) if name in shared_fields(old)]
         self.common = field_names_in(old.state) & field_names_in(new.state)
 
+    def limit(self, states: int) -> None:
+        """Expand at most this many states of each version."""
+        self.old.limit = self.new.limit = states
+
     def _poll(self) -> bool:
         """Report progress, and return True if the comparison must stop."""
         if self._meter.due():
@@ -65,7 +69,7 @@ class SharedSteps:
             try:
                 moves = unmatched_behaviour(own, other, view)
             except TooLarge:
-                limit = "time ran out" if self._stopped() else f"the limit is {MAX_STATES:,} states"
+                limit = "time ran out" if self._stopped() else f"the limit is {own.limit:,} states"
                 caveat = f"not all behaviours were compared: {limit}"
                 continue
             except SpecError as error:

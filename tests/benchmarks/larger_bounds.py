@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 from typing import Any
 
@@ -68,21 +67,24 @@ def walks(*, swarm: bool) -> Callable[[Case, int], str]:
     return lambda case, seeds: f"{sum(finds(case, seed) for seed in range(seeds))} of {seeds}"
 
 
-def default_plan(case: Case) -> list[str]:
-    began = time.monotonic()
+def default_plan(case: Case, seeds: int) -> str:
     result = check(case.model(), properties=case.properties, larger_bounds=[*constants_of(case.model())])
-    seconds = f"{time.monotonic() - began:.0f}"
     if not result.larger_bounds:
         raise WrongResult(f"{case.spec} does not pass with {case.constants}")
     if not is_refuted(result):
-        return ["-", seconds]
+        return "-"
     trace = result.violated[0].trace
     assert trace is not None
     way = "walk" if result.larger_bounds[-1].states is None else "search"
-    return [f"{way}, {len(trace.steps) - 1} steps", seconds]
+    return f"{way}, {len(trace.steps) - 1} steps"
 
 
-STRATEGIES = {"breadth first": breadth_first, "uniform walks": walks(swarm=False), "swarm": walks(swarm=True)}
+STRATEGIES = {
+    "breadth first": breadth_first,
+    "uniform walks": walks(swarm=False),
+    "swarm": walks(swarm=True),
+    "`quorate check`": default_plan,
+}
 
 
 def section(*, runs: int, quick: bool) -> list[str]:
@@ -90,6 +92,5 @@ def section(*, runs: int, quick: bool) -> list[str]:
     rows = []
     for case in CASES[:1] if quick else CASES:
         name = " ".join([case.spec, *(f"{key}={value}" for key, value in case.constants.items())])
-        plan = default_plan(case)  # first, while the cache is cold
-        rows.append([name, *(strategy(case, runs) for strategy in STRATEGIES.values()), *plan])
-    return [*head(["broken variant", *STRATEGIES, "`quorate check`", "its time, s"]), *map(row, rows)]
+        rows.append([name, *(strategy(case, runs) for strategy in STRATEGIES.values())])
+    return [*head(["broken variant", *STRATEGIES]), *map(row, rows)]

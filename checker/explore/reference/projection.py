@@ -62,7 +62,7 @@ class Graph:
     """The steps of a model, computed once and on demand for at most `limit` states."""
 
     def __init__(self, declaration: Declaration, limit: int, stopped: Callable[[], bool] = bool) -> None:
-        self.declaration, self._limit, self._stopped = declaration, limit, stopped
+        self.declaration, self.limit, self._stopped = declaration, limit, stopped
         self._system = ReferenceSystem(declaration)
         self._moves: dict[State | None, list[Move]] = {}
 
@@ -73,7 +73,7 @@ class Graph:
 
     def moves(self, state: State | None) -> list[Move]:
         """Return the steps from a state that stay within its type; for None, the initial states. Raises TooLarge."""
-        if self._stopped() or (state not in self._moves and len(self._moves) > self._limit):
+        if self._stopped() or (state not in self._moves and len(self._moves) > self.limit):
             raise TooLarge
         if state not in self._moves:
             system = self._system
