@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 import ssl
+import threading
 import time
-from collections.abc import Mapping
-from contextlib import AbstractContextManager, ExitStack, suppress
+from collections.abc import Iterator, Mapping
+from contextlib import ExitStack, contextmanager, suppress
 from errno import ECONNREFUSED
 from functools import partial
 from pathlib import Path
@@ -17,6 +18,7 @@ import httpx
 from checker.lang.errors import CallError
 from impl.cluster import files, local, settings
 from impl.cluster.node_config import build_node_config
+from impl.cluster.per_process import PerProcess
 from impl.http.error_codes import HEADER, ErrorCode
 from impl.services.assembly import NodeConfig
 
@@ -47,7 +49,7 @@ class Unanswered(Exception):
 
 
 class Client:
-    """A client for the cluster in a folder. Not thread-safe.
+    """A client for the cluster in a folder. Threads and forked processes can share it.
 
     It retries for `patience_s` seconds, or until it is clear that no node is running. When a node is
     unreachable, it reloads the node list and the CA from the folder.
@@ -57,12 +59,13 @@ class Client:
         """With `node`, the client contacts only that node."""
         cluster = settings.read(folder)
         self.patience_s = patience_s
-        self.tries = 0  # attempts that the last request took
         self.node = node
         self.service = cluster.service
         self._folder, self._authority = folder, folder / files.AUTHORITY
         self._votes = cluster.service in {"store", "failover"}
-        self._cleanup = ExitStack()
+        self._cleanup: PerProcess[ExitStack] = PerProcess(ExitStack)
+        self._lock = PerProcess(threading.Lock)  # guards changes to the list of nodes
+        self._thread = threading.local()
         self._stamps = self._current_stamps()
         self._configure(cluster, build_node_config(folder, cluster, next(iter(cluster.nodes))))
 
@@ -70,7 +73,20 @@ class Client:
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._cleanup.close()
+        self.close()
+
+    def close(self) -> None:
+        """Close the connections of the calling process."""
+        self._cleanup.get().close()
+
+    @property
+    def tries(self) -> int:
+        """The number of attempts that the calling thread's last request took."""
+        return getattr(self._thread, "tries", 0)
+
+    @property
+    def _http(self) -> httpx.Client:
+        return self._pool.get()
 
     def reload(self) -> bool:
         """Reload the nodes, the CA and the token from the folder, provided that it still holds the same cluster.
@@ -98,20 +114,27 @@ class Client:
         """Switch to the nodes in these settings. Existing connections stay open, since a response may still
         be streaming.
         """
-        http = httpx.Client(
+        self._new_pool = new_pool = partial(
+            httpx.Client,
             verify=files.client_tls_context(self._folder) if cluster.tls else False,
             headers={"Authorization": f"Bearer {config.token}"},
             timeout=6,
             event_hooks={"response": [partial(_check_authorised, self._folder / files.TOKEN)]},
         )
-        self._http = self._cleanup.enter_context(http)
-        self.urls, self._nodes, self._cluster = dict(config.urls), [*cluster.nodes], config.cluster
-        self._order = [*config.urls.values()] if self.node is None else [config.urls[self.node]]
+        cleanup = self._cleanup
+        self._pool = PerProcess(lambda: cleanup.get().enter_context(new_pool()))
+        with self._lock.get():
+            self.urls, self._nodes, self._cluster = dict(config.urls), [*cluster.nodes], config.cluster
+            # Threads read this list without the lock, so it is replaced and never changed in place.
+            self._order = [*config.urls.values()] if self.node is None else [config.urls[self.node]]
 
     def status(self, name: str) -> dict[str, Any]:
         """Return a node's status. It includes `why` if the node's certificate is rejected."""
+        return self._fetch_status(self.urls[name])
+
+    def _fetch_status(self, url: str) -> dict[str, Any]:
         try:
-            response = self._http.get(f"{self.urls[name]}/v1/status", timeout=2)
+            response = self._http.get(f"{url}/v1/status", timeout=2)
         except httpx.TransportError as error:
             tls_error = certificate_error(error)
             return {"role": SILENT} if tls_error is None else {"role": SILENT, "why": tls_error}
@@ -148,10 +171,10 @@ class Client:
         """
         deadline, why, maybe_done = time.monotonic() + self.patience_s, "nothing", False
         refused: dict[str, float] = {}
-        self.tries = 0
+        self._thread.tries = 0
         while time.monotonic() < deadline and (again or not maybe_done) and not self._all_down(refused):
             first = self._order[0]
-            self.tries += 1
+            self._thread.tries += 1
             try:
                 response = self._http.send(
                     self._http.build_request(method, first + path, **request), stream=stream
@@ -183,16 +206,23 @@ class Client:
                     raise Unanswered(
                         f"this node is not the leader: {why}", done=None if maybe_done else False
                     )
-            if self._order[0] == first:
-                self._order.append(self._order.pop(0))
+            with self._lock.get():
+                if self._order[0] == first:
+                    self._order = [*self._order[1:], first]
             time.sleep(0.02)
         had_no_effect = method == "GET" or not maybe_done  # a read has no effect
         last = "" if self.node else "last error: "
         raise self._unanswered(f"{last}{why}", done=False if had_no_effect else None)
 
-    def stream(self, url: str, silent_s: float) -> AbstractContextManager[httpx.Response]:
-        """Open a streaming response that times out after `silent_s` seconds without data."""
-        return self._http.stream("GET", url, timeout=httpx.Timeout(6, read=silent_s))
+    @contextmanager
+    def stream(self, url: str, silent_s: float) -> Iterator[httpx.Response]:
+        """Open a streaming response that times out after `silent_s` seconds without data.
+
+        It has its own connection, so that `close` never closes a socket on which another thread is waiting.
+        """
+        timeout = httpx.Timeout(6, read=silent_s)
+        with self._new_pool() as http, http.stream("GET", url, timeout=timeout) as response:
+            yield response
 
     def majority(self, path: str) -> list[httpx.Response]:
         """Send a GET request that each node answers locally, and return the responses of at least a majority.
@@ -242,9 +272,11 @@ class Client:
         """
         target = httpx.URL(answer.headers["Location"])
         leader = target.netloc
-        if self.node is None and all(httpx.URL(url).netloc != leader for url in self._order):
-            self._order.append(f"{target.scheme}://{leader.decode()}")
-        self._order.sort(key=lambda url: httpx.URL(url).netloc != leader)
+        with self._lock.get():
+            urls = self._order
+            if self.node is None and all(httpx.URL(url).netloc != leader for url in urls):
+                urls = [*urls, f"{target.scheme}://{leader.decode()}"]
+            self._order = sorted(urls, key=lambda url: httpx.URL(url).netloc != leader)
         names = (name for name, url in self.urls.items() if httpx.URL(url).netloc == leader)
         return f"try {next(names, leader.decode())}"
 
@@ -254,7 +286,7 @@ class Client:
         return Unanswered(why, done=done, runs=self._describe(statuses), all_run=all_run)
 
     def _poll_nodes(self) -> dict[str, dict[str, Any]]:
-        return {name: self.status(name) for name in ([self.node] if self.node else self.urls)}
+        return {name: self._fetch_status(url) for name, url in self.urls.items() if self.node in {None, name}}
 
     def describe_reachability(self) -> str:
         """Describe how many nodes are reachable, and whose certificates are rejected."""

@@ -14,6 +14,7 @@ from attrs import evolve
 from impl.cluster import settings
 from impl.cluster.client import Client, Unanswered, error_code
 from impl.cluster.creation import make
+from impl.cluster.per_process import PerProcess
 from impl.http.error_codes import ErrorCode
 
 NODES = ("n1", "n2", "n3")
@@ -38,7 +39,7 @@ def client(tmp_path: Path) -> Made:
             asked.append(names[request.url.port])
             return answer(asked[-1])
 
-        one._http = httpx.Client(transport=httpx.MockTransport(handle))
+        one._pool = PerProcess(lambda: httpx.Client(transport=httpx.MockTransport(handle)))
         return one, asked
 
     return made

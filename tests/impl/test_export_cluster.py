@@ -17,7 +17,7 @@ from checker.lang.errors import CallError
 from impl.cluster import local, settings
 from impl.cluster.client import Client, Unanswered
 from impl.cluster.creation import make
-from impl.services.store.client import StoreClient
+from impl.services.store.client import Session, StoreClient
 from impl.services.store.export_client import fetch
 from impl.services.store.export_file import read
 from impl.services.store.export_lines import build_header, lines
@@ -74,7 +74,7 @@ def test_a_new_cluster_goes_on_where_the_old_one_was(folders: Path) -> None:
         first = client.put("key", b"value").json()["revision"]
         client.add("counter", 5)
         token = client.acquire("lock", "ann", 600_000).json()["token"]
-        session, serial = client._session, client._serial
+        (session,) = client._idle_sessions.get()
     for node in NODES:  # most of them have to send it on
         with Client(old) as anybody, (folders / node).open("wb") as out:
             anybody._order.sort(key=lambda url, node=node: url != anybody.urls[node])  # type: ignore[misc]
@@ -92,7 +92,7 @@ def test_a_new_cluster_goes_on_where_the_old_one_was(folders: Path) -> None:
     code, told = run("cluster", "start", "--cluster", str(new))
     assert (code, "acknowledged writes are lost" in " ".join(told.split())) == (2, True)
     with StoreClient(new) as client:
-        client._session, client._serial = session, serial - 1
+        client._idle_sessions.get().append(Session(session.id, session.serial - 1))
         assert client.acquire("lock", "ann", 600_000).json()["token"] == token  # the same request again
         later = client.put("key", b"new", revision=first).json()["revision"]
         assert later > token + (1 << 32)

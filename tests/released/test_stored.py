@@ -18,7 +18,7 @@ from impl.cluster import local, settings
 from impl.cluster.client import Client
 from impl.cluster.creation import make
 from impl.services.bank.client import BankClient
-from impl.services.store.client import StoreClient
+from impl.services.store.client import Session, StoreClient
 from impl.services.store.export_file import read
 from impl.services.store.export_lines import build_header, lines
 from impl.services.store.machine import Lock
@@ -71,7 +71,7 @@ def test_a_store(tmp_path: Path) -> None:
         assert store.get("größe/1").content == b"\x00\xff"
         assert store.get("gone").status_code == 404
         assert store.acquire("printer", "bob", 1000).status_code == 409
-        store._session, store._serial = 1, 7  # the last request of that session, sent again
+        store._idle_sessions.get().append(Session(1, 7))  # the last request of that session, sent again
         assert store.acquire("printer", "ann", 86_400_000).json()["token"] == 9
         assert store.add("visits", 1).json()["value"] == 3
         assert store.release("printer", 9).is_success

@@ -11,7 +11,7 @@ from impl.services.bank.numbers import new_number
 
 
 class BankClient(Client):
-    """A client that transfers money. Not thread-safe."""
+    """A client that transfers money. Threads and forked processes can share it."""
 
     def transfer(self, payer: str, payee: str, amount: int, number: str | None = None) -> httpx.Response:
         """Move money between two accounts (`owner@bank`). The status is 409 if the transfer aborted.

@@ -1,17 +1,22 @@
 """The store client, used from Python and by the command line.
 
-Requests are sent in a session, so a retried request takes effect only once.
+Requests are sent in a session, so a retried request takes effect only once. A session allows one request at
+a time, so each request borrows one from a pool that belongs to its process.
 """
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable, Mapping
+from pathlib import Path
 from typing import Any
 
 import httpx
+from attrs import define
 
 from checker.lang.errors import CallError
 from impl.cluster.client import Client, Unanswered
+from impl.cluster.per_process import PerProcess
 from impl.http.names import MAX_IN_URL, name_too_long, quote_name
 from impl.services.store.json_values import condition_to_json, value_to_json
 from impl.services.store.operations import Condition
@@ -19,11 +24,20 @@ from impl.services.store.operations import Condition
 CHANGED = "not done: the entry has changed"
 
 
-class StoreClient(Client):
-    """A client for the store. Not thread-safe."""
+@define
+class Session:
+    """A session with the serial number of its last request. The ID is 0 if the service has no sessions."""
 
-    _session: int | None = None
-    _serial = 0
+    id: int
+    serial: int = 0
+
+
+class StoreClient(Client):
+    """A client for the store. Threads and forked processes can share it."""
+
+    def __init__(self, folder: Path, patience_s: float = 10, node: str | None = None) -> None:
+        super().__init__(folder, patience_s, node)
+        self._idle_sessions = PerProcess(deque[Session])
 
     # -- operations: each returns the HTTP response, whose status gives the outcome --
 
@@ -125,26 +139,33 @@ class StoreClient(Client):
     # -- sessions --
 
     def ask(self, method: str, path: str, **request: Any) -> httpx.Response:
-        """Send a request in this client's session, opening one first if the service supports sessions.
+        """Send a request in an idle session, opening one if there is none and the service supports sessions.
 
         Raises:
             Unanswered: if no node responds in time.
         """
-        if self._session is None:
-            self._session = self._open_session()
-        headers = request.pop("headers", {})
-        if not self._session:
-            return self.persist(method, path, again=method == "GET", headers=headers, **request)
-        self._serial += 1
-        session_headers = {**headers, "Quorate-Session": f"{self._session}:{self._serial}"}
-        response = self.persist(method, path, headers=session_headers, **request)
-        if response.status_code != 410:
+        idle = self._idle_sessions.get()
+        try:
+            session = idle.pop()
+        except IndexError:
+            session = Session(self._open_session())
+        headers, expired = request.pop("headers", {}), False
+        try:
+            if not session.id:
+                return self.persist(method, path, again=method == "GET", headers=headers, **request)
+            session.serial += 1
+            session_headers = {**headers, "Quorate-Session": f"{session.id}:{session.serial}"}
+            response = self.persist(method, path, headers=session_headers, **request)
+            expired = response.status_code == 410
+        finally:
+            if not expired:
+                idle.append(session)
+        if not expired:
             return response
         if self.tries > 1:
             raise Unanswered(
                 "the session has expired, so it is unknown whether an earlier attempt took effect"
             )
-        self._session, self._serial = None, 0
         return self.ask(method, path, headers=headers, **request)
 
     def _open_session(self) -> int:
