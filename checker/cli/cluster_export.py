@@ -64,11 +64,13 @@ def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
         with Client(folder) as client, progress("export") as show:
             return fetch(client, out, show)
     except Unanswered as error:
-        click.echo(
-            f"{error}\nNothing was exported. If a majority is permanently lost, stop the remaining nodes and read their folders: "
-            f"add `--from-folder {folder}`.",
-            err=True,
+        advice = (
+            "Run the same command again once the cluster can serve it."
+            if error.has_majority
+            else "If a majority is permanently lost, stop the remaining nodes and read their folders: "
+            f"add `--from-folder {folder}`."
         )
+        click.echo(f"{error}\nNothing was exported. {advice}", err=True)
         click.get_current_context().exit(3)
 
 

@@ -95,7 +95,7 @@ def changing(folder: Path) -> Iterator[None]:
         _say_why(f"not done: {error}")
         ctx.exit(1)
     except Unanswered as error:
-        when = "." if error.all_run else f" once most nodes run. {LOST}"
+        when = "." if error.has_majority else f" once a majority of the voters runs. {LOST}"
         _say_why(f"{error}\nRun the same command to resume{when}")
         ctx.exit(3)
     except KeyboardInterrupt:

@@ -26,26 +26,30 @@ ABSENT_S = 1.0
 """Seconds for which all nodes must refuse connections before a client concludes that the cluster is down."""
 SILENT = "does not answer"
 """The role reported for an unreachable node."""
+LEARNER = "learner"
+"""The role of a node that has joined but does not vote yet."""
 RELEASED_PREFIXES = {
     404: (("Not Found", "there is nothing at this path"), ErrorCode.UNKNOWN_PATH),
     409: (("not done yet",), ErrorCode.CATCHING_UP),
     413: (("not done",), ErrorCode.LIMIT_REACHED),
 }
 """Fallback for nodes of released versions, which send no error code: by status, the message prefixes that imply one."""
-EARLIER = "this node runs an earlier version, which does not support the request: upgrade it"
 
 
 class Unanswered(Exception):
     """A request got no response. `done` is False if it had no effect, and None if the outcome is unknown.
 
-    `runs` describes how many nodes are reachable, and `all_run` is True if all are.
+    `runs` describes how many nodes are reachable, and `has_majority` is True if they include a majority of the
+    voters.
     """
 
-    def __init__(self, why: str, *, done: bool | None = None, runs: str = "", all_run: bool = False) -> None:
+    def __init__(
+        self, why: str, *, done: bool | None = None, runs: str = "", has_majority: bool = False
+    ) -> None:
         super().__init__(f"{runs}; {why}" if runs else why)
         self.done = done
         self.runs = runs
-        self.all_run = all_run
+        self.has_majority = has_majority
 
 
 class Client:
@@ -171,6 +175,7 @@ class Client:
         """
         deadline, why, maybe_done = time.monotonic() + self.patience_s, "nothing", False
         refused: dict[str, float] = {}
+        outdated: set[str] = set()
         self._thread.tries = 0
         while time.monotonic() < deadline and (again or not maybe_done) and not self._all_down(refused):
             first = self._order[0]
@@ -193,7 +198,7 @@ class Client:
                     return response
                 maybe_done |= response.status_code not in {307, 503} and not earlier
                 if earlier:
-                    why = EARLIER if why == "nothing" else why
+                    outdated.add(self._name_of(first))
                 elif response.status_code == 504:
                     why = "the request timed out"
                 else:
@@ -211,8 +216,11 @@ class Client:
                     self._order = [*self._order[1:], first]
             time.sleep(0.02)
         had_no_effect = method == "GET" or not maybe_done  # a read has no effect
-        last = "" if self.node else "last error: "
-        raise self._unanswered(f"{last}{why}", done=False if had_no_effect else None)
+        if outdated and had_no_effect:
+            why = f"upgrade {', '.join(sorted(outdated))} first: an earlier version does not support the request"
+        elif not self.node:
+            why = f"last error: {why}"
+        raise self.unanswered(why, done=False if had_no_effect else None)
 
     @contextmanager
     def stream(self, url: str, silent_s: float) -> Iterator[httpx.Response]:
@@ -246,7 +254,7 @@ class Client:
             if 2 * len(responses) > len(self.urls):
                 break
             if time.monotonic() > deadline or self._all_down(refused):
-                raise self._unanswered("a majority of the nodes must respond", done=False)
+                raise self.unanswered("a majority of the nodes must respond", done=False)
             time.sleep(0.05)
             if self.reload():
                 refused.clear()
@@ -277,13 +285,19 @@ class Client:
             if self.node is None and all(httpx.URL(url).netloc != leader for url in urls):
                 urls = [*urls, f"{target.scheme}://{leader.decode()}"]
             self._order = sorted(urls, key=lambda url: httpx.URL(url).netloc != leader)
-        names = (name for name, url in self.urls.items() if httpx.URL(url).netloc == leader)
-        return f"try {next(names, leader.decode())}"
+        return f"try {self._name_of(str(target))}"
 
-    def _unanswered(self, why: str, *, done: bool | None) -> Unanswered:
+    def _name_of(self, url: str) -> str:
+        """Return the name of the node at a URL, or its address if the name is unknown."""
+        address = httpx.URL(url).netloc
+        names = (name for name, known in self.urls.items() if httpx.URL(known).netloc == address)
+        return next(names, address.decode())
+
+    def unanswered(self, why: str, *, done: bool | None) -> Unanswered:
+        """Build the error for a failed request, with the nodes that are reachable now."""
         statuses = self._poll_nodes()
-        all_run = not self.node and all(row["role"] != SILENT for row in statuses.values())
-        return Unanswered(why, done=done, runs=self._describe(statuses), all_run=all_run)
+        has_majority = not self.node and _has_majority(statuses)
+        return Unanswered(why, done=done, runs=self._describe(statuses), has_majority=has_majority)
 
     def _poll_nodes(self) -> dict[str, dict[str, Any]]:
         return {name: self._fetch_status(url) for name, url in self.urls.items() if self.node in {None, name}}
@@ -298,7 +312,14 @@ class Client:
         if not tls_errors and self.node:
             return f"{self.node} {'runs' if reachable else SILENT}"
         if not tls_errors:
-            few = ", which is not a majority" if self._votes and 2 * reachable <= len(statuses) else ""
+            few = ""
+            if self._votes and not _has_majority(statuses):
+                learners = ", ".join(name for name, row in statuses.items() if row["role"] == LEARNER)
+                few = (
+                    f", but {learners} cannot vote yet, and the others are not a majority"
+                    if learners
+                    else ", which is not a majority"
+                )
             remedy = (
                 " (`quorate cluster start` starts the stopped nodes, or reports why it cannot)"
                 if few or not reachable
@@ -309,6 +330,12 @@ class Client:
             f"the certificate of {', '.join(tls_errors)} is not accepted with {self._authority}, "
             f"which may belong to another cluster ({next(iter(tls_errors.values()))})"
         )
+
+
+def _has_majority(statuses: Mapping[str, Mapping[str, Any]]) -> bool:
+    """True if more than half of the nodes that are not learners are reachable."""
+    roles = [row["role"] for row in statuses.values() if row["role"] != LEARNER]
+    return 2 * roles.count(SILENT) < len(roles)
 
 
 def note_refusal(refused: dict[str, float], url: str, error: httpx.TransportError) -> bool:

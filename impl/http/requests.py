@@ -13,7 +13,7 @@ from typing import Any
 from urllib.parse import parse_qsl, unquote_to_bytes
 
 from starlette.exceptions import HTTPException
-from starlette.requests import Request
+from starlette.requests import ClientDisconnect, Request
 
 from impl.http.names import MAX_IN_URL, TOO_LONG
 
@@ -130,7 +130,7 @@ async def read_body(request: Request, most: int = MAX_BODY) -> bytes:
 
     Raises:
         HTTPException: (411) if its length is missing, (413) if it is too long, (415) if it is compressed,
-            (408) if it does not arrive in time.
+            (408) if it does not arrive in time, (400) if the client disconnects first.
     """
     if "Content-Length" not in request.headers:
         raise HTTPException(411, "the Content-Length header is required")
@@ -143,6 +143,8 @@ async def read_body(request: Request, most: int = MAX_BODY) -> bytes:
             return await request.body()
     except TimeoutError as error:
         raise HTTPException(408, f"the body did not arrive within {BODY_S} s") from error
+    except ClientDisconnect as error:
+        raise HTTPException(400, "the client disconnected before it had sent the body") from error
 
 
 async def read_json_object(request: Request) -> dict[str, Any]:

@@ -47,7 +47,7 @@ def test_a_change_without_a_majority_names_both_ways_out(
     done = CliRunner().invoke(group, call, prog_name="quorate")
     assert done.exit_code == 3
     assert done.stderr.startswith("\n1 of 3" if begun else "1 of 3")
-    assert "once most nodes run" in done.stderr
+    assert "once a majority of the voters runs" in done.stderr
     assert "quorate cluster export --from-folder" in done.stderr
 
 

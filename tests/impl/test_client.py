@@ -5,12 +5,15 @@ from __future__ import annotations
 import os
 from collections.abc import Callable
 from errno import ECONNREFUSED
+from functools import partial
 from pathlib import Path
 
 import httpx
 import pytest
 from attrs import evolve
+from click.testing import CliRunner
 
+from checker.cli.app import group
 from impl.cluster import settings
 from impl.cluster.client import Client, Unanswered, error_code
 from impl.cluster.creation import make
@@ -69,6 +72,25 @@ def test_one_of_three_nodes_is_no_majority(client: Made) -> None:
     assert told.value.done is False
 
 
+@pytest.mark.parametrize(
+    ("role", "runs", "has_majority"),
+    [
+        ("follower", "2 of 3 nodes run;", True),
+        ("learner", "2 of 3 nodes run, but n2 cannot vote yet, and the others are not a majority", False),
+    ],
+)
+def test_a_learner_does_not_count_towards_the_majority(
+    client: Made, role: str, runs: str, has_majority: bool
+) -> None:
+    """An interrupted `replace` leaves one under the name of the old node."""
+
+    def answer(name: str) -> httpx.Response:
+        return httpx.Response(200, json={"role": role}) if name == "n2" else only("n1")(name)
+
+    error = client(answer)[0].unanswered("the request timed out", done=None)
+    assert (str(error).startswith(runs), error.has_majority) == (True, has_majority)
+
+
 def test_a_node_with_a_fault_does_not_count(client: Made) -> None:
     asks, _ = client(lambda name: httpx.Response(200 if name == "n1" else 503, json={"role": "follower"}))
     with pytest.raises(Unanswered, match="a majority of the nodes must respond"):
@@ -96,6 +118,33 @@ def test_a_write_that_may_have_been_done_is_not_repeated(client: Made) -> None:
     with pytest.raises(Unanswered, match="cut off") as told:
         asks.persist("PUT", "/v1/kv/a", again=False, content=b"1")
     assert (asks.tries, told.value.done) == (2, None)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("down", [None, "n3"])
+def test_an_export_during_an_upgrade_names_the_outdated_leader(
+    down: str | None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """No node is lost, even while one of them restarts."""
+    make(tmp_path / "cluster", NODES, "store")
+    urls = Client(tmp_path / "cluster").urls
+
+    def send(_: httpx.Client, request: httpx.Request, **__: object) -> httpx.Response:
+        (name,) = (name for name, url in urls.items() if str(request.url).startswith(f"{url}/"))
+        if name == down:
+            raise httpx.ConnectError("refused")
+        if request.url.path == "/v1/status":
+            return httpx.Response(200, json={"role": "follower"})
+        if name == "n1":
+            return httpx.Response(404, text="Not Found")
+        return httpx.Response(307, headers={"Location": f"{urls['n1']}/v1/export"})
+
+    monkeypatch.setattr(httpx.Client, "send", send)
+    monkeypatch.setattr("impl.cluster.client.Client", partial(Client, patience_s=0.5))
+    command = ["cluster", "export", "--cluster", str(tmp_path / "cluster"), str(tmp_path / "file")]
+    done = CliRunner().invoke(group, command)
+    assert (done.exit_code, "nodes run; upgrade n1 first" in done.stderr) == (3, True)
+    assert "lost" not in done.stderr
 
 
 def refusing(times: int) -> Answer:

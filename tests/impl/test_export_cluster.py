@@ -147,9 +147,8 @@ class Broken:
             raise httpx.ReadError("the connection has ended")
         yield self.whole[100:]
 
-    def describe_reachability(self) -> str:
-        """How many nodes run."""
-        return "2 of 3 nodes run"
+    def unanswered(self, why: str, *, done: bool | None) -> Unanswered:
+        return Unanswered(why, done=done, runs="2 of 3 nodes run")
 
 
 def test_a_node_that_stops_meanwhile_is_replaced_by_another(tmp_path: Path) -> None:

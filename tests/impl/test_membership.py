@@ -226,10 +226,10 @@ def test_a_client_does_not_follow_another_cluster_in_its_folder(tmp_path: Path) 
         assert [*client.urls] == ["n1"]
 
 
-@pytest.mark.parametrize(("runs", "is_lost"), [("3 of 3 nodes run", False), ("2 of 3 nodes run", True)])
-def test_a_change_speaks_of_lost_nodes_only_if_some_are_silent(tmp_path, monkeypatch, runs, is_lost) -> None:
+@pytest.mark.parametrize(("runs", "is_lost"), [("2 of 3 nodes run", False), ("1 of 3 nodes run", True)])
+def test_a_change_speaks_of_lost_nodes_only_without_a_majority(tmp_path, monkeypatch, runs, is_lost) -> None:
     def unanswered(*_, **__):
-        raise Unanswered("the request timed out", runs=runs, all_run=not is_lost)
+        raise Unanswered("the request timed out", runs=runs, has_majority=not is_lost)
 
     make(tmp_path / "cluster", ["n1", "n2", "n3"], "store")
     monkeypatch.setattr(Operator, "persist", unanswered)

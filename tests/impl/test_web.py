@@ -69,6 +69,24 @@ def test_a_body_has_a_length_and_a_type(
     assert str(status) in described[path.replace("/a", "/{name}")][method.lower()]["responses"]
 
 
+def test_a_client_that_hangs_up_is_no_server_error() -> None:
+    """The application raises nothing, so the server logs no traceback."""
+    events = [{"type": "http.request", "body": b"abc", "more_body": True}, {"type": "http.disconnect"}]
+    headers = [(b"authorization", b"Bearer secret"), (b"content-length", b"10")]
+    path = {"path": "/v1/kv/a", "raw_path": b"/v1/kv/a", "query_string": b""}
+    sent = []
+
+    async def receive() -> Any:
+        return events.pop(0)
+
+    async def send(message: Any) -> None:
+        sent.append(message)
+
+    app = assemble("store", PLACE).application(None)
+    asyncio.run(app({"type": "http", "method": "PUT", "headers": headers, **path}, receive, send))
+    assert sent[0]["status"] == 400
+
+
 def test_whoever_shows_no_token_is_told_how() -> None:
     for given in ("", "secret", "Basic secret", "Bearer secre", "Bearer"):
         answer = asked("store", "GET", "/v1/status", headers={"Authorization": given})

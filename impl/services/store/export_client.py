@@ -7,7 +7,7 @@ from typing import IO, Any
 import httpx
 
 from checker.lang.errors import CallError
-from impl.cluster.client import Client, Unanswered, error_message, is_unknown_path
+from impl.cluster.client import Client, error_message, is_unknown_path
 from impl.services.store.export_file import Progress, ProgressStream, copy
 from impl.services.store.export_route import PATH
 
@@ -33,7 +33,7 @@ def fetch(client: Client, out: IO[bytes], progress: Progress = lambda part: None
                     instead="Stop them, and read their folders with --from-folder; or upgrade them first.",
                 )
             if not response.is_success:
-                raise Unanswered(error_message(response), done=False)
+                raise client.unanswered(error_message(response), done=False)
             stream = ProgressStream(response.iter_bytes(), progress)
             if copy(stream, out):
                 return stream.head
@@ -44,8 +44,4 @@ def fetch(client: Client, out: IO[bytes], progress: Progress = lambda part: None
         if out.seekable():
             out.seek(0)
             out.truncate()
-    raise Unanswered(
-        "the node stopped before it finished sending the export",
-        done=False,
-        runs=client.describe_reachability(),
-    )
+    raise client.unanswered("the node stopped before it finished sending the export", done=False)
