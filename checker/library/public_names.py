@@ -8,6 +8,25 @@ from typing import Any
 
 from checker import lang
 
+CLIENT = {
+    "connect": "impl.client.store:connect",
+    "Store": "impl.client.store:Store",
+    "Change": "impl.client.store:Change",
+    "Commit": "impl.client.store:Commit",
+    "connect_async": "impl.client.async_store:connect_async",
+    "AsyncStore": "impl.client.async_store:AsyncStore",
+    "Lease": "impl.client.lease:Lease",
+    "Condition": "impl.services.store.operations:Condition",
+    "Entry": "impl.services.store.operations:Entry",
+    "ConditionFailed": "impl.client.errors:ConditionFailed",
+    "LeaseLost": "impl.client.errors:LeaseLost",
+    "LockTimeout": "impl.client.errors:LockTimeout",
+    "StoreError": "impl.client.errors:StoreError",
+    "StoreUnavailable": "impl.client.errors:StoreUnavailable",
+    "WatchCompacted": "impl.client.errors:WatchCompacted",
+}
+"""The names of the store's client, which need the `cluster` extra."""
+
 SOURCES = {
     **{name: f"checker.lang:{name}" for name in lang.__all__},
     "check": "checker.api:check",
@@ -36,6 +55,7 @@ SOURCES = {
     "Trace": "checker.result.trace:Trace",
     "state_machine": "checker.testing.machine:state_machine",
     "values": "checker.testing.strategies:values",
+    **CLIENT,
     "Batch": "impl.node:Batch",
     "Environment": "impl.node:Environment",
     "NodeEvent": "impl.node:Event",
@@ -54,8 +74,8 @@ SOURCES = {
 }
 """Where each public name is defined, as `module:name`."""
 
-NEED_EXTRAS = frozenset({"Stepper", "state_machine", "values"})
-"""Names that need ipywidgets or Hypothesis. `from quorate import *` omits them."""
+NEED_EXTRAS = frozenset({"Stepper", "state_machine", "values", *CLIENT})
+"""Names that need ipywidgets, Hypothesis or the `cluster` extra. `from quorate import *` omits them."""
 
 
 def load(name: str) -> Any:

@@ -14,13 +14,13 @@ from pathlib import Path
 from typing import Any, Self
 
 import httpx
+from attrs import field, frozen
 
 from checker.lang.errors import CallError
 from impl.cluster import files, local, settings
 from impl.cluster.node_config import build_node_config
 from impl.cluster.per_process import PerProcess
 from impl.http.error_codes import HEADER, ErrorCode
-from impl.services.assembly import NodeConfig
 
 ABSENT_S = 1.0
 """Seconds for which all nodes must refuse connections before a client concludes that the cluster is down."""
@@ -52,26 +52,38 @@ class Unanswered(Exception):
         self.has_majority = has_majority
 
 
+@frozen
+class Endpoints:
+    """How to reach a cluster: the URLs of its nodes by name, the client token, and the TLS context if there is one."""
+
+    urls: Mapping[str, str]
+    token: str = field(repr=False)
+    tls: ssl.SSLContext | None
+    service: str = "store"
+    identity: str = ""
+
+
 class Client:
-    """A client for the cluster in a folder. Threads and forked processes can share it.
+    """A client for the cluster in a folder, or at fixed endpoints. Threads and forked processes can share it.
 
     It retries for `patience_s` seconds, or until it is clear that no node is running. When a node is
     unreachable, it reloads the node list and the CA from the folder.
     """
 
-    def __init__(self, folder: Path, patience_s: float = 10, node: str | None = None) -> None:
+    def __init__(self, folder: Path | Endpoints, patience_s: float = 10, node: str | None = None) -> None:
         """With `node`, the client contacts only that node."""
-        cluster = settings.read(folder)
+        endpoints = folder if isinstance(folder, Endpoints) else read_endpoints(folder)
         self.patience_s = patience_s
         self.node = node
-        self.service = cluster.service
-        self._folder, self._authority = folder, folder / files.AUTHORITY
-        self._votes = cluster.service in {"store", "failover"}
+        self.service = endpoints.service
+        self._folder = None if isinstance(folder, Endpoints) else folder
+        # Fixed endpoints may name only some of the nodes.
+        self._votes = self._folder is not None and self.service in {"store", "failover"}
         self._cleanup: PerProcess[ExitStack] = PerProcess(ExitStack)
         self._lock = PerProcess(threading.Lock)  # guards changes to the list of nodes
         self._thread = threading.local()
         self._stamps = self._current_stamps()
-        self._configure(cluster, build_node_config(folder, cluster, next(iter(cluster.nodes))))
+        self._configure(endpoints)
 
     def __enter__(self) -> Self:
         return self
@@ -98,39 +110,42 @@ class Client:
         Returns True if the files have changed.
         """
         stamps = self._current_stamps()
-        if stamps == self._stamps:
+        if self._folder is None or stamps == self._stamps:
             return False
         self._stamps = stamps
         with suppress(CallError, OSError):  # a file is still being copied; retry when it changes again
-            cluster = settings.read(self._folder)
-            config = build_node_config(self._folder, cluster, next(iter(cluster.nodes)))
+            endpoints = read_endpoints(self._folder)
             # A different cluster has different revisions, and may have given this session id to another
             # client.
-            if self._cluster and config.cluster == self._cluster and self.node in {None, *cluster.nodes}:
-                self._configure(cluster, config)
+            if self._cluster and endpoints.identity == self._cluster and self.node in {None, *endpoints.urls}:
+                self._configure(endpoints)
         return True
 
     def _current_stamps(self) -> list[tuple[int, ...]]:
         """Return the version stamps of the files that may change while a client is running."""
+        if self._folder is None:
+            return []
         return [files.stamp(self._folder / name) for name in (settings.FILE, files.AUTHORITY, files.TOKEN)]
 
-    def _configure(self, cluster: settings.Settings, config: NodeConfig) -> None:
-        """Switch to the nodes in these settings. Existing connections stay open, since a response may still
-        be streaming.
-        """
+    def _describe_file(self, name: str, argument: str) -> str:
+        """Name a credential in a message: its file, or the argument that supplied it."""
+        return f"{argument}=" if self._folder is None else str(self._folder / name)
+
+    def _configure(self, endpoints: Endpoints) -> None:
+        """Switch to these endpoints. Existing connections stay open, since a response may still be streaming."""
         self._new_pool = new_pool = partial(
             httpx.Client,
-            verify=files.client_tls_context(self._folder) if cluster.tls else False,
-            headers={"Authorization": f"Bearer {config.token}"},
+            verify=endpoints.tls or False,
+            headers={"Authorization": f"Bearer {endpoints.token}"},
             timeout=6,
-            event_hooks={"response": [partial(_check_authorised, self._folder / files.TOKEN)]},
+            event_hooks={"response": [partial(_check_authorised, self._describe_file(files.TOKEN, "token"))]},
         )
         cleanup = self._cleanup
         self._pool = PerProcess(lambda: cleanup.get().enter_context(new_pool()))
         with self._lock.get():
-            self.urls, self._nodes, self._cluster = dict(config.urls), [*cluster.nodes], config.cluster
+            self.urls, self._cluster = dict(endpoints.urls), endpoints.identity
             # Threads read this list without the lock, so it is replaced and never changed in place.
-            self._order = [*config.urls.values()] if self.node is None else [config.urls[self.node]]
+            self._order = [*self.urls.values()] if self.node is None else [self.urls[self.node]]
 
     def status(self, name: str) -> dict[str, Any]:
         """Return a node's status. It includes `why` if the node's certificate is rejected."""
@@ -264,12 +279,13 @@ class Client:
         """True if the cluster is evidently down.
 
         All nodes must have refused connections for `ABSENT_S`. No node process may be running on this machine
-        either, since it could be about to listen.
+        either, since it could be about to listen. Only the cluster's folder can tell.
         """
         return (
             len(refused) == len(self._order)
             and time.monotonic() > max(refused.values()) + ABSENT_S
-            and all(local.running(self._folder, name) is None for name in self._nodes)
+            and self._folder is not None
+            and all(local.running(self._folder, name) is None for name in self.urls)
         )
 
     def _follow_redirect(self, answer: httpx.Response) -> str:
@@ -327,9 +343,21 @@ class Client:
             )
             return f"{reachable} of {len(statuses)} nodes run{few}{remedy}"
         return (
-            f"the certificate of {', '.join(tls_errors)} is not accepted with {self._authority}, "
+            f"the certificate of {', '.join(tls_errors)} is not accepted with {self._describe_file(files.AUTHORITY, 'authority')}, "
             f"which may belong to another cluster ({next(iter(tls_errors.values()))})"
         )
+
+
+def read_endpoints(folder: Path) -> Endpoints:
+    """Read the endpoints of the cluster in a folder.
+
+    Raises:
+        CallError: if a file is missing or invalid.
+    """
+    cluster = settings.read(folder)
+    config = build_node_config(folder, cluster, next(iter(cluster.nodes)))
+    tls = files.client_tls_context(folder) if cluster.tls else None
+    return Endpoints(config.urls, config.token, tls, cluster.service, config.cluster)
 
 
 def _has_majority(statuses: Mapping[str, Mapping[str, Any]]) -> bool:
@@ -348,7 +376,7 @@ def note_refusal(refused: dict[str, float], url: str, error: httpx.TransportErro
     return refuses
 
 
-def _check_authorised(token: Path, response: httpx.Response) -> None:
+def _check_authorised(token: str, response: httpx.Response) -> None:
     """Check that a node accepted the client token.
 
     Raises:

@@ -15,7 +15,7 @@ import httpx
 from attrs import define
 
 from checker.lang.errors import CallError
-from impl.cluster.client import Client, Unanswered
+from impl.cluster.client import Client, Endpoints, Unanswered
 from impl.cluster.per_process import PerProcess
 from impl.http.names import MAX_IN_URL, name_too_long, quote_name
 from impl.services.store.json_values import condition_to_json, value_to_json
@@ -35,7 +35,7 @@ class Session:
 class StoreClient(Client):
     """A client for the store. Threads and forked processes can share it."""
 
-    def __init__(self, folder: Path, patience_s: float = 10, node: str | None = None) -> None:
+    def __init__(self, folder: Path | Endpoints, patience_s: float = 10, node: str | None = None) -> None:
         super().__init__(folder, patience_s, node)
         self._idle_sessions = PerProcess(deque[Session])
 
@@ -47,9 +47,7 @@ class StoreClient(Client):
 
     def list(self, prefix: str = "", after: str = "") -> httpx.Response:
         """List up to 1000 keys that start with `prefix` and sort after `after`."""
-        query = f"prefix={quote_name(prefix)}&after={quote_name(after)}"
-        if len(query) > MAX_IN_URL:
-            raise name_too_long(prefix)  # a long prefix plus an equally long key
+        query = page_query(prefix, after)
         if self.service == "failover" and self.node is None:
             return self._list_registers(query)
         return self.persist("GET", f"/v1/kv?{query}")
@@ -179,6 +177,18 @@ class StoreClient(Client):
         except Unanswered as error:
             raise Unanswered("could not open a session", done=False, runs=error.runs) from error
         return int(response.json()["session"]) if response.is_success else 0
+
+
+def page_query(prefix: str, after: str) -> str:
+    """Build the query string for one page of a listing.
+
+    Raises:
+        CallError: if it is too long for a URL.
+    """
+    query = f"prefix={quote_name(prefix)}&after={quote_name(after)}"
+    if len(query) > MAX_IN_URL:
+        raise name_too_long(prefix)  # a long prefix plus an equally long key
+    return query
 
 
 def _require_text(value: str | None, name: str) -> str | None:

@@ -58,6 +58,10 @@ class Watching:
                 retained.
             Unanswered: if no node responds within the client's timeout.
         """
+        return (line for line in self.lines() if line["changes"])
+
+    def lines(self) -> Iterator[dict[str, Any]]:
+        """Like iteration, but also yield the progress notifications, which have no changes."""
         deadline, last_error = time.monotonic() + self._store.patience_s, "nothing"
         forgotten: dict[str, int] = {}
         while time.monotonic() < deadline:
@@ -69,8 +73,7 @@ class Watching:
                         forgotten = {}
                         for line in parse_lines(response):
                             self.revision = line["revision"]
-                            if line["changes"]:
-                                yield line
+                            yield line
                             deadline = time.monotonic() + self._store.patience_s
                         last_error = "the stream ended"
                     else:

@@ -1,0 +1,104 @@
+"""The asyncio client. It runs the requests of the blocking client in threads, and does its waiting on the loop."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Iterator
+from concurrent.futures import Future
+from contextlib import asynccontextmanager
+from functools import wraps
+from typing import Any, Concatenate, ParamSpec, Self, TypeVar
+
+from impl.client.lease import Lease
+from impl.client.store import Change, Location, Store, connect
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+def connect_async(
+    target: Location, *, token: str | None = None, authority: Location | None = None, timeout: float = 10
+) -> AsyncStore:
+    """Like `connect`, but return a client for asyncio."""
+    return AsyncStore(connect(target, token=token, authority=authority, timeout=timeout))
+
+
+def _in_thread(
+    method: Callable[Concatenate[Store, P], T],
+) -> Callable[Concatenate[AsyncStore, P], Coroutine[Any, Any, T]]:
+    """Turn a method of `Store` into a coroutine method of `AsyncStore` with the same signature."""
+
+    @wraps(method)
+    async def call(self: AsyncStore, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await asyncio.to_thread(method, self._store, *args, **kwargs)
+
+    return call
+
+
+class AsyncStore:
+    """`Store` for asyncio, created by `connect_async`. A cancelled write may still take effect."""
+
+    def __init__(self, store: Store) -> None:
+        self._store = store
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    close = _in_thread(Store.close)
+    get = _in_thread(Store.get)
+    entry = _in_thread(Store.entry)
+    put = _in_thread(Store.put)
+    delete = _in_thread(Store.delete)
+    list = _in_thread(Store.list)
+    swap = _in_thread(Store.swap)
+    transact = _in_thread(Store.transact)
+    revision = _in_thread(Store.revision)
+    add = _in_thread(Store.add)
+    counter = _in_thread(Store.counter)
+
+    async def watch(
+        self, key: str, *, prefix: bool = False, after: int | None = None
+    ) -> AsyncGenerator[Change, None]:
+        """Like `Store.watch`. Without `after`, it starts at the first iteration."""
+        batches = await asyncio.to_thread(self._store.watch_batches, key, prefix=prefix, after=after)
+        while True:
+            for change in await _next_in_daemon_thread(batches):
+                yield change
+
+    @asynccontextmanager
+    async def lock(self, name: str, *, ttl: float = 10, timeout: float | None = None) -> AsyncIterator[Lease]:
+        """Like `Store.lock`. If a task is cancelled just as it acquires the lock, the lock is free after `ttl`."""
+        lease, completed = Lease(self._store._client, name, ttl), False
+        for pause in lease.pauses(timeout):
+            await asyncio.sleep(pause)
+            if await asyncio.to_thread(lease.try_acquire):
+                break
+        try:
+            lease.start_renewing()
+            yield lease
+            completed = True
+        finally:
+            lease.stop_renewing()
+            await asyncio.to_thread(lease.release, report_loss=completed)
+
+
+async def _next_in_daemon_thread(items: Iterator[T]) -> T:
+    """Wait for the next item of an endless iterator.
+
+    In the loop's executor, idle watches would use up the threads and delay the end of `asyncio.run`.
+    """
+    future = Future[T]()
+
+    def run() -> None:
+        if future.set_running_or_notify_cancel():
+            try:
+                future.set_result(next(items))
+            except Exception as error:
+                future.set_exception(error)
+
+    threading.Thread(target=run, name="watch", daemon=True).start()
+    return await asyncio.wrap_future(future)

@@ -1,0 +1,286 @@
+"""The blocking client: plain values and exceptions on top of `StoreClient`. Durations are in seconds."""
+
+from __future__ import annotations
+
+import builtins
+import math
+import os
+import ssl
+import time
+from collections.abc import Generator, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any, Self
+
+from attrs import evolve, frozen
+
+from impl.client.errors import ConditionFailed, StoreError, require_success, translate_errors
+from impl.client.lease import Lease
+from impl.cluster.client import Endpoints, error_message, is_unknown_path
+from impl.http.names import quote_name
+from impl.services.store.client import StoreClient, page_query
+from impl.services.store.json_values import value_from_json
+from impl.services.store.operations import Condition, Entry
+from impl.services.store.watch_client import Watching
+
+Value = bytes | str
+"""A value to write. A string is stored as UTF-8."""
+Location = str | os.PathLike[str]
+
+
+@frozen
+class Commit:
+    """A committed transaction: its revision, and the keys that it read, as they were before its writes."""
+
+    revision: int
+    entries: Mapping[str, Entry | None]
+
+
+@frozen
+class Change:
+    """A change to a watched key. `value` is None if the key was deleted or has expired."""
+
+    key: str
+    value: bytes | None
+    revision: int
+    expired: bool = False
+
+
+def connect(
+    target: Location, *, token: str | None = None, authority: Location | None = None, timeout: float = 10
+) -> Store:
+    """Return a client for the store in a cluster's folder, or at the comma-separated URLs of its nodes.
+
+    URLs need the cluster's `token`, and for HTTPS the path of its `authority.pem`. Each request is retried for
+    `timeout` seconds. No node is contacted until the first request.
+
+    Raises:
+        StoreError: if the folder holds no store.
+        ValueError: if the arguments do not fit the target.
+    """
+    if isinstance(target, str) and "://" in target:
+        if not token:
+            raise ValueError("a URL needs `token=`: pass the contents of the cluster's `token` file")
+        urls = [url.strip().rstrip("/") for url in target.split(",")]
+        if not all(url.startswith(("http://", "https://")) for url in urls):
+            raise ValueError(f"each URL in {target!r} must start with https:// or http://")
+        tls = ssl.create_default_context(cafile=authority)
+        return Store(StoreClient(Endpoints({url: url for url in urls}, token.strip(), tls), timeout))
+    if token is not None or authority is not None:
+        raise ValueError("`token` and `authority` are for URLs: a cluster's folder contains both")
+    with translate_errors():
+        client = StoreClient(Path(target), timeout)
+    if client.service != "store":
+        client.close()
+        raise StoreError(f"the cluster in {target} runs `{client.service}`, and this client needs a `store`")
+    return Store(client)
+
+
+class Store:
+    """A client for a running store, created by `connect`. Threads and forked processes can share it.
+
+    Every operation is linearizable, and takes effect at most once however often it is retried. Any method can
+    raise `StoreUnavailable`, or `StoreError` if the request is invalid or the store is full.
+    """
+
+    def __init__(self, client: StoreClient) -> None:
+        self._client = client
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Close the connections of the calling process."""
+        self._client.close()
+
+    # -- keys --
+
+    def get(self, key: str) -> bytes | None:
+        """Return the value of a key, or None if it does not exist."""
+        entry = self.entry(key)
+        return None if entry is None else entry.value
+
+    @translate_errors()
+    def entry(self, key: str) -> Entry | None:
+        """Return the value and revision of a key, or None if it does not exist."""
+        response = self._client.get(key)
+        if response.status_code == 404 and not is_unknown_path(response):
+            return None
+        return Entry(require_success(response).content, int(response.headers["Revision"]))
+
+    @translate_errors()
+    def put(self, key: str, value: Value, *, revision: int | None = None, ttl: float | None = None) -> int:
+        """Set a key and return its new revision. With `ttl`, the key expires.
+
+        Raises:
+            ConditionFailed: if the key is not at `revision`; 0 means that it must not exist.
+        """
+        response = self._client.put(key, _to_bytes(value), revision, _to_milliseconds(ttl))
+        if response.status_code == 412:
+            raise _revision_error(key, revision, response.json()["revision"])
+        return int(require_success(response).json()["revision"])
+
+    @translate_errors()
+    def delete(self, key: str, *, revision: int | None = None) -> bool:
+        """Delete a key. Return False if it did not exist.
+
+        Raises:
+            ConditionFailed: if the key exists and is not at `revision`.
+        """
+        response = self._client.delete(key, revision)
+        if response.status_code == 412:
+            raise _revision_error(key, revision, response.json()["revision"])
+        if response.status_code == 404 and not is_unknown_path(response):
+            return False
+        return require_success(response).is_success
+
+    def list(self, prefix: str = "") -> builtins.list[str]:
+        """Return the keys that start with `prefix`, sorted. Each page of 1000 keys is a separate read."""
+        return [*self._read_pages("/v1/kv", "keys", prefix)]
+
+    def swap(self, key: str, old: Value | None, new: Value | None) -> bool:
+        """Compare and swap: set a key to `new` if its value is `old`, and return whether it was. None means absent."""
+        condition = Condition(key, revision=0) if old is None else Condition(key, value=_to_bytes(old))
+        try:
+            if new is None:
+                self.transact([condition], delete=[key])
+            else:
+                self.transact([condition], put={key: new})
+        except ConditionFailed:
+            return False
+        return True
+
+    @translate_errors()
+    def transact(
+        self,
+        conditions: Iterable[Condition] = (),
+        *,
+        put: Mapping[str, Value] | None = None,
+        delete: Iterable[str] = (),
+        get: Iterable[str] = (),
+        ttl: float | None = None,
+    ) -> Commit:
+        """Atomically read, write and delete keys if all conditions hold. With `ttl`, the written keys expire.
+
+        Raises:
+            ConditionFailed: if a condition does not hold.
+        """
+        if isinstance(delete, str) or isinstance(get, str):
+            raise TypeError("`delete` and `get` take several keys: write [key] for a single one")
+        conditions = [
+            each if each.value is None else evolve(each, value=_to_bytes(each.value)) for each in conditions
+        ]
+        values = {key: _to_bytes(value) for key, value in (put or {}).items()}
+        response = self._client.transact(conditions, values, delete, get, _to_milliseconds(ttl))
+        if response.status_code != 412:
+            require_success(response)
+        body = response.json()
+        entries = {
+            key: None if found is None else Entry(value_from_json(found) or b"", found["revision"])
+            for key, found in body["entries"].items()
+        }
+        if not response.is_success:
+            failed = {each["key"]: each["revision"] for each in body["failed"]}
+            raise ConditionFailed(error_message(response), failed, entries)
+        return Commit(body["revision"], entries)
+
+    def revision(self) -> int:
+        """Return the store's current revision. A watch after it misses nothing that a later read does not see."""
+        return self.transact(get=["/"]).revision  # any key will do
+
+    def watch(
+        self, key: str, *, prefix: bool = False, after: int | None = None
+    ) -> Generator[Change, None, None]:
+        """Iterate over the changes to a key, or to all keys with a prefix, after a revision or from this call on.
+
+        Raises:
+            WatchCompacted: during iteration, if no node retains the next change.
+        """
+        return (change for batch in self.watch_batches(key, prefix=prefix, after=after) for change in batch)
+
+    def watch_batches(
+        self, key: str, *, prefix: bool = False, after: int | None = None
+    ) -> Iterator[builtins.list[Change]]:
+        """Like `watch`, but yield the changes of each revision together, and an empty list now and then while idle."""
+        with translate_errors():
+            watching = Watching(
+                self._client, key, prefix=prefix, after=self.revision() if after is None else after
+            )
+        return _read_batches(watching)
+
+    # -- counters --
+
+    @translate_errors()
+    def add(self, counter: str, amount: int = 1) -> int:
+        """Add to a counter, which starts at 0, and return its new value."""
+        return int(require_success(self._client.add(counter, amount)).json()["value"])
+
+    @translate_errors()
+    def counter(self, name: str) -> int:
+        """Return the value of a counter."""
+        response = self._client.persist("GET", f"/v1/counters/{quote_name(name)}")
+        return int(require_success(response).json()["value"])
+
+    # -- locks --
+
+    @contextmanager
+    def lock(self, name: str, *, ttl: float = 10, timeout: float | None = None) -> Iterator[Lease]:
+        """Wait for a lock, renew it during the `with` block, and release it. Locks are not reentrant.
+
+        If this process dies, the lock is free after `ttl` seconds.
+
+        Raises:
+            LockTimeout: if the lock is still taken after `timeout` seconds. With 0, it is tried once.
+            LeaseLost: at the end of a block that raised nothing, if the lock may not have been held throughout.
+        """
+        lease, completed = Lease(self._client, name, ttl), False
+        for pause in lease.pauses(timeout):
+            time.sleep(pause)
+            if lease.try_acquire():
+                break
+        try:
+            lease.start_renewing()
+            yield lease
+            completed = True
+        finally:
+            lease.stop_renewing()
+            lease.release(report_loss=completed)
+
+    @translate_errors()
+    def _read_pages(self, path: str, field: str, prefix: str) -> dict[str, Any]:
+        """Collect a field of all pages of a listing."""
+        items: dict[str, Any] = {}
+        while True:
+            query = page_query(prefix, next(reversed(items), ""))
+            page = require_success(self._client.persist("GET", f"{path}?{query}", newer=True)).json()
+            items |= page[field]
+            if not page["more"]:
+                return items
+
+
+def _read_batches(watching: Watching) -> Iterator[list[Change]]:
+    with translate_errors():
+        for line in watching.lines():
+            yield [
+                Change(each["key"], value_from_json(each), line["revision"], "expired" in each)
+                for each in line["changes"]
+            ]
+
+
+def _to_bytes(value: object) -> bytes:
+    if isinstance(value, str):
+        return value.encode()
+    if isinstance(value, bytes | bytearray | memoryview):
+        return bytes(value)
+    raise TypeError(f"a value must be bytes or str, not {type(value).__name__}: serialise it first")
+
+
+def _to_milliseconds(seconds: float | None) -> int | None:
+    return None if seconds is None else math.ceil(seconds * 1000)
+
+
+def _revision_error(key: str, expected: int | None, actual: int) -> ConditionFailed:
+    return ConditionFailed(f"not done: {key!r} has revision {actual}, not {expected}", {key: actual})

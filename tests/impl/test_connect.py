@@ -1,0 +1,268 @@
+"""`quorate.connect` and `quorate.connect_async` against real nodes."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import pickle
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+import quorate
+from quorate import Change, Condition, ConditionFailed, Entry, LeaseLost, LockTimeout, Store, StoreError
+
+from impl.cluster import local, settings
+from impl.cluster.client import Unanswered
+from impl.cluster.creation import make
+from impl.services.store.client import StoreClient
+
+NODES = ("n1", "n2", "n3")
+DEADLINE_S = 120
+
+WORKERS = """
+import itertools, multiprocessing, os, signal, sys
+from pathlib import Path
+import quorate
+from impl.cluster import local
+
+folder = Path(sys.argv[1])
+store = quorate.connect(folder, timeout=120)
+store.put("total", "0")
+
+def work(_):
+    with store.lock("total", ttl=600) as lease:
+        total = int(store.get("total"))
+        if total == 5:
+            leader = next(name for name in itertools.cycle(store._client.urls) if store._client.status(name)["role"] == "leader")
+            os.kill(local.running(folder, leader), signal.SIGKILL)
+        store.put("total", str(total + 1))
+    return total, lease.token, store.add("rounds")
+
+with multiprocessing.get_context("fork").Pool(3) as pool:
+    totals, tokens, rounds = zip(*sorted(pool.map(work, range(12), chunksize=1)))
+assert totals == tuple(range(12)), totals
+assert list(tokens) == sorted(set(tokens)), tokens
+assert sorted(rounds) == list(range(1, 13)), rounds
+"""
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    folder = tmp_path_factory.mktemp("connect") / "cluster"
+    make(folder, NODES, "store")
+    local.start(folder, settings.read(folder), NODES)
+    yield folder
+    local.stop(folder, NODES)
+
+
+@pytest.fixture
+def store(cluster: Path) -> Iterator[Store]:
+    with quorate.connect(str(cluster), timeout=DEADLINE_S) as store:
+        yield store
+
+
+def wait_until(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + DEADLINE_S
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.01)
+
+
+@pytest.mark.slow
+def test_keys(store: Store) -> None:
+    revision = store.put("keys/a", "ä", revision=0)
+    assert (store.entry("keys/a"), store.get("keys/b")) == (Entry("ä".encode(), revision), None)
+    for stale in (
+        lambda: store.put("keys/a", "", revision=0),
+        lambda: store.delete("keys/a", revision=10**9),
+    ):
+        with pytest.raises(ConditionFailed) as failure:
+            stale()
+        assert failure.value.failed == {"keys/a": revision}
+    assert [store.swap("keys/b", None, b"\xff") for _ in range(2)] == [True, False]
+    assert store.list("keys/") == ["keys/a", "keys/b"]
+    assert [store.swap("keys/b", old, None) for old in (b"", b"\xff")] == [False, True]
+    assert [store.delete("keys/a") for _ in range(2)] == [True, False]
+    assert (store.counter("c"), store.add("c"), store.add("c", -3), store.counter("c")) == (0, 1, -2, -2)
+
+
+@pytest.mark.slow
+def test_a_list_has_all_pages(store: Store) -> None:
+    keys = [f"pages/{number:04}" for number in range(1002)]
+    for part in (keys[:501], keys[501:]):
+        store.transact(put=dict.fromkeys(part, ""))
+    assert store.list("pages/") == keys
+
+
+@pytest.mark.slow
+def test_a_transaction_returns_what_it_read_even_if_it_fails(store: Store) -> None:
+    first = store.put("txn/a", "")
+    commit = store.transact([Condition("txn/a", value=b"")], put={"txn/a": "2"}, get=["txn/a", "txn/b"])
+    assert commit.entries == {"txn/a": Entry(b"", first), "txn/b": None}
+    with pytest.raises(ConditionFailed) as failure:
+        store.transact([Condition("txn/a", first)], delete=["txn/a"], get=["txn/a"])
+    error = pickle.loads(pickle.dumps(failure.value))
+    assert (error.failed, error.entries) == (
+        {"txn/a": commit.revision},
+        {"txn/a": Entry(b"2", commit.revision)},
+    )
+
+
+@pytest.mark.slow
+def test_invalid_requests_raise(store: Store) -> None:
+    for invalid in (lambda: store.get(""), lambda: store.put("k" * 70_000, ""), store.transact):
+        with pytest.raises(StoreError):
+            invalid()
+    for mistyped in (lambda: store.put("k", 5), lambda: store.transact(delete="key")):
+        with pytest.raises(TypeError):
+            mistyped()
+    with pytest.raises(StoreError, match="has never had"):
+        next(store.watch("k", after=10**9))
+    with pytest.raises(ValueError, match="ttl"), store.lock("l", ttl=0):
+        pass
+
+
+@pytest.mark.slow
+def test_a_watch_starts_when_it_is_created(store: Store) -> None:
+    store.put("watch/old", "")
+    changes = store.watch("watch/", prefix=True)
+    revision = store.transact(put={"watch/a": "1"}, delete=["watch/old"], ttl=0.05).revision
+    assert {next(changes), next(changes)} == {
+        Change("watch/a", b"1", revision),
+        Change("watch/old", None, revision),
+    }
+    expiry = next(changes)
+    assert (expiry.key, expiry.value, expiry.expired) == ("watch/a", None, True)
+    changes.close()
+
+
+@pytest.mark.slow
+def test_the_url_of_any_node_is_enough(cluster: Path) -> None:
+    token, authority = (cluster / "token").read_text(), cluster / "authority.pem"
+    for node in settings.read(cluster).nodes.values():
+        url = f"https://{node.clients}/"
+        with quorate.connect(url, token=token, authority=authority, timeout=DEADLINE_S) as store:
+            changes = store.watch("url")
+            assert store.put("url", url) == next(changes).revision
+            changes.close()
+    with (
+        quorate.connect(url, token="other", authority=authority) as store,
+        pytest.raises(StoreError, match="token="),
+    ):
+        store.get("url")
+    with (
+        quorate.connect(url, token=token, timeout=0.1) as store,
+        pytest.raises(StoreError, match="authority="),
+    ):
+        store.get("url")
+
+
+@pytest.mark.slow
+def test_a_lock_is_exclusive_and_released_after_an_exception(store: Store) -> None:
+    with (
+        pytest.raises(LockTimeout),
+        store.lock("exclusive", ttl=600) as first,
+        store.lock("exclusive", timeout=0.05),
+    ):
+        pass
+    assert first.lost
+    with store.lock("exclusive", ttl=600, timeout=0) as second:
+        second.check()
+        assert second.token > first.token
+
+
+@pytest.mark.slow
+def test_a_lease_is_renewed_until_it_is_released(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The renewals are brought forward, so that a slow machine cannot make the lease expire."""
+    monkeypatch.setattr("impl.client.lease.RENEW_AFTER", 0)
+    with store.lock("renewed", ttl=600) as lease:
+        expires, revision = lease._expires, store.revision()
+        wait_until(lambda: lease._expires > expires and store.revision() > revision + 2)
+    with store.lock("renewed", ttl=600, timeout=0):
+        pass
+
+
+@pytest.mark.slow
+def test_a_lock_that_was_taken_away_is_reported(store: Store, cluster: Path) -> None:
+    """By the next renewal, which must not keep the lock under a new token, or else by the release."""
+    with StoreClient(cluster, DEADLINE_S) as operator:
+        with pytest.raises(LeaseLost), store.lock("taken", ttl=600) as lease:
+            operator.release("taken", lease.token)
+        with pytest.raises(LeaseLost), store.lock("taken", ttl=1) as lease:  # noqa: PT012
+            operator.release("taken", lease.token)
+            wait_until(lambda: lease.lost)
+        assert operator.acquire("taken", "operator", 1).is_success
+
+
+@pytest.mark.slow
+def test_a_lease_that_cannot_be_renewed_is_lost(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(*_: object, **__: object) -> None:
+        raise Unanswered("cut off")
+
+    with pytest.raises(LeaseLost), store.lock("cut off", ttl=0.5) as lease:  # noqa: PT012
+        monkeypatch.setattr(store._client, "persist", fail)
+        wait_until(lambda: lease.lost)
+    with pytest.raises(quorate.StoreUnavailable) as failure:
+        store.put("k", "")
+    assert failure.value.outcome_unknown
+
+
+@pytest.mark.slow
+def test_waiting_tasks_do_not_use_up_the_executor(cluster: Path) -> None:
+    """It has one thread here. A cancelled holder releases its lock, and a cancelled watch does not delay the exit."""
+
+    async def increment(store: quorate.AsyncStore) -> None:
+        async with store.lock("async", ttl=600):
+            await store.put("async", str(int(await store.get("async") or 0) + 1))
+
+    async def hold(store: quorate.AsyncStore, held: asyncio.Event) -> None:
+        async with store.lock("async", ttl=600):
+            held.set()
+            await anext(store.watch("idle"))
+
+    async def main() -> None:
+        asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+        async with asyncio.timeout(DEADLINE_S), quorate.connect_async(cluster, timeout=DEADLINE_S) as store:
+            changes, held = store.watch("async", after=await store.revision()), asyncio.Event()
+            holder = asyncio.create_task(hold(store, held))
+            await held.wait()
+            waiting = asyncio.gather(anext(changes), *(increment(store) for _ in range(3)))
+            assert await store.get("async") is None
+            holder.cancel()
+            first, *_ = await waiting
+            assert [first.value, (await anext(changes)).value, await store.get("async")] == [b"1", b"2", b"3"]
+
+    asyncio.run(main())
+
+
+@pytest.mark.slow
+def test_forked_workers_share_a_lock_and_a_counter_while_the_leader_is_killed(cluster: Path) -> None:
+    try:
+        done = subprocess.run(
+            [sys.executable, "-c", WORKERS, cluster], capture_output=True, text=True, timeout=300
+        )
+        assert done.returncode == 0, done.stderr
+        assert sum(local.running(cluster, name) is None for name in NODES) == 1
+    finally:
+        local.start(cluster, settings.read(cluster), NODES)
+
+
+def test_both_clients_have_the_same_methods() -> None:
+    for name in {name for name in vars(Store) if not name.startswith("_")} - {"watch_batches"}:
+        blocking, twin = (inspect.signature(getattr(cls, name)) for cls in (Store, quorate.AsyncStore))
+        assert blocking.parameters == twin.parameters
+
+
+def test_a_wrong_target_is_refused(tmp_path: Path) -> None:
+    make(tmp_path / "banks", NODES, "two-phase-bank")
+    for folder in ("banks", "missing"):
+        with pytest.raises(StoreError):
+            quorate.connect(tmp_path / folder)
+    for target, token in (("https://127.0.0.1:1", None), ("redis://127.0.0.1:1", "t"), (tmp_path, "t")):
+        with pytest.raises(ValueError, match="URL"):
+            quorate.connect(target, token=token)
