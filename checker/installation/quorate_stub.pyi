@@ -39,6 +39,7 @@ from impl.client.errors import WatchCompacted as WatchCompacted
 from impl.client.lease import Lease as Lease
 from impl.client.store import Change as Change
 from impl.client.store import Commit as Commit
+from impl.client.store import Holder as Holder
 from impl.client.store import Store as Store
 from impl.client.store import connect as connect
 from impl.node import Batch as Batch

@@ -13,6 +13,7 @@ CLIENT = {
     "Store": "impl.client.store:Store",
     "Change": "impl.client.store:Change",
     "Commit": "impl.client.store:Commit",
+    "Holder": "impl.client.store:Holder",
     "connect_async": "impl.client.async_store:connect_async",
     "AsyncStore": "impl.client.async_store:AsyncStore",
     "Lease": "impl.client.lease:Lease",

@@ -59,6 +59,9 @@ class AsyncStore:
     revision = _in_thread(Store.revision)
     add = _in_thread(Store.add)
     counter = _in_thread(Store.counter)
+    counters = _in_thread(Store.counters)
+    holder = _in_thread(Store.holder)
+    locks = _in_thread(Store.locks)
 
     async def watch(
         self, key: str, *, prefix: bool = False, after: int | None = None

@@ -46,6 +46,15 @@ class Change:
     expired: bool = False
 
 
+@frozen
+class Holder:
+    """The holder of a lock, its fencing token, and the seconds that are left of its lease."""
+
+    owner: str
+    token: int
+    ttl: float
+
+
 def connect(
     target: Location, *, token: str | None = None, authority: Location | None = None, timeout: float = 10
 ) -> Store:
@@ -224,7 +233,24 @@ class Store:
         response = self._client.persist("GET", f"/v1/counters/{quote_name(name)}")
         return int(require_success(response).json()["value"])
 
+    def counters(self, prefix: str = "") -> dict[str, int]:
+        """Return the counters whose names start with `prefix`, sorted by name."""
+        return {
+            name: each["value"] for name, each in self._read_pages("/v1/counters", "counters", prefix).items()
+        }
+
     # -- locks --
+
+    def holder(self, name: str) -> Holder | None:
+        """Return the holder of a lock, or None if it is free."""
+        page = self._read_page("/v1/locks", name, "", limit=1)["locks"]  # a name sorts before its extensions
+        return _to_holder(page[name]) if name in page else None
+
+    def locks(self, prefix: str = "") -> dict[str, Holder]:
+        """Return the holders of the locks whose names start with `prefix`, sorted by name."""
+        return {
+            name: _to_holder(each) for name, each in self._read_pages("/v1/locks", "locks", prefix).items()
+        }
 
     @contextmanager
     def lock(self, name: str, *, ttl: float = 10, timeout: float | None = None) -> Iterator[Lease]:
@@ -249,16 +275,19 @@ class Store:
             lease.stop_renewing()
             lease.release(report_loss=completed)
 
-    @translate_errors()
     def _read_pages(self, path: str, field: str, prefix: str) -> dict[str, Any]:
         """Collect a field of all pages of a listing."""
         items: dict[str, Any] = {}
         while True:
-            query = page_query(prefix, next(reversed(items), ""))
-            page = require_success(self._client.persist("GET", f"{path}?{query}", newer=True)).json()
+            page = self._read_page(path, prefix, next(reversed(items), ""))
             items |= page[field]
             if not page["more"]:
                 return items
+
+    @translate_errors()
+    def _read_page(self, path: str, prefix: str, after: str, limit: int = 1000) -> Any:
+        url = f"{path}?{page_query(prefix, after)}&limit={limit}"
+        return require_success(self._client.persist("GET", url, newer=True)).json()
 
 
 def _read_batches(watching: Watching) -> Iterator[list[Change]]:
@@ -268,6 +297,10 @@ def _read_batches(watching: Watching) -> Iterator[list[Change]]:
                 Change(each["key"], value_from_json(each), line["revision"], "expired" in each)
                 for each in line["changes"]
             ]
+
+
+def _to_holder(lock: Mapping[str, Any]) -> Holder:
+    return Holder(lock["owner"], lock["token"], lock["left_ms"] / 1000)
 
 
 def _to_bytes(value: object) -> bytes:

@@ -208,7 +208,7 @@ class Client:
                     refused.clear()
             else:
                 refused.clear()
-                earlier = newer and is_unknown_path(response)
+                earlier = newer and (is_unknown_path(response) or _appends_slash(response))
                 if response.status_code < 500 and response.status_code != 307 and not earlier:
                     return response
                 maybe_done |= response.status_code not in {307, 503} and not earlier
@@ -403,6 +403,14 @@ def certificate_error(error: BaseException | None) -> str | None:
 def is_unknown_path(answer: httpx.Response) -> bool:
     """True if the response says that the node does not know the request's path."""
     return error_code(answer) == ErrorCode.UNKNOWN_PATH
+
+
+def _appends_slash(response: httpx.Response) -> bool:
+    """True for a redirect from `/v1/locks` to `/v1/locks/`, which is how a node without that listing answers."""
+    return (
+        response.status_code == 307
+        and httpx.URL(response.headers["Location"]).path == f"{response.url.path}/"
+    )
 
 
 def error_code(response: httpx.Response) -> str:

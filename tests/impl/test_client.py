@@ -137,14 +137,27 @@ def test_an_export_during_an_upgrade_names_the_outdated_leader(
             return httpx.Response(200, json={"role": "follower"})
         if name == "n1":
             return httpx.Response(404, text="Not Found")
-        return httpx.Response(307, headers={"Location": f"{urls['n1']}/v1/export"})
+        return httpx.Response(307, headers={"Location": f"{urls['n1']}/v1/export"}, request=request)
 
     monkeypatch.setattr(httpx.Client, "send", send)
     monkeypatch.setattr("impl.cluster.client.Client", partial(Client, patience_s=0.5))
     command = ["cluster", "export", "--cluster", str(tmp_path / "cluster"), str(tmp_path / "file")]
     done = CliRunner().invoke(group, command)
-    assert (done.exit_code, "nodes run; upgrade n1 first" in done.stderr) == (3, True)
+    assert (done.exit_code, "nodes run; upgrade n1 first" in done.stderr) == (3, True), done.stderr
     assert "lost" not in done.stderr
+
+
+def test_a_node_without_a_listing_is_not_mistaken_for_a_follower(client: Made) -> None:
+    """Its router redirects to the same path with a slash."""
+
+    def answer(name: str) -> httpx.Response:
+        if name == "n1":
+            return httpx.Response(307, headers={"Location": f"{asks.urls['n1']}/v1/locks/?prefix=a"})
+        return httpx.Response(200)
+
+    asks, asked = client(answer, patience_s=60)
+    assert asks.persist("GET", "/v1/locks?prefix=a", newer=True).is_success
+    assert asked == ["n1", "n2"]
 
 
 def refusing(times: int) -> Answer:

@@ -177,6 +177,26 @@ def test_a_lock_is_exclusive_and_released_after_an_exception(store: Store) -> No
 
 
 @pytest.mark.slow
+def test_locks_and_counters_are_listed(store: Store) -> None:
+    for name, amount in (("listed/b", 2**60), ("listed/a", -1), ("unlisted", 1)):
+        store.add(name, amount)
+    assert [*store.counters("listed/").items()] == [("listed/a", -1), ("listed/b", 2**60)]
+    with store.lock("listed/ab", ttl=600):
+        assert store.holder("listed/a") is None
+        with store.lock("listed/a", ttl=600) as lease:
+            holder = store.holder("listed/a")
+            assert (holder.owner, holder.token, 0 < holder.ttl <= 600) == (lease.owner, lease.token, True)
+            assert [*store.locks("listed/")] == ["listed/a", "listed/ab"]
+    assert store.locks("listed/") == {}
+
+
+@pytest.mark.slow
+def test_a_lock_expires_for_readers_of_an_idle_store(store: Store) -> None:
+    assert store._client.acquire("idle", "ann", 100).is_success
+    wait_until(lambda: store.holder("idle") is None)
+
+
+@pytest.mark.slow
 def test_a_lease_is_renewed_until_it_is_released(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     """The renewals are brought forward, so that a slow machine cannot make the lease expire."""
     monkeypatch.setattr("impl.client.lease.RENEW_AFTER", 0)

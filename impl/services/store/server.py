@@ -16,7 +16,7 @@ from impl.host import Busy, Host
 from impl.node import Input
 from impl.services.store import operations as op
 from impl.services.store.lease_timer import LeaseTimer, read_clock
-from impl.services.store.machine import is_read, perform
+from impl.services.store.machine import State, is_read, perform
 from impl.services.store.protocol import encode_command
 from impl.services.store.reads import Reads
 from impl.services.store.replicated import Replicated
@@ -82,6 +82,20 @@ class StoreNode:
         self.write(operation, pending, session, serial)
         answer: op.Answer = await pending.future
         return answer
+
+    async def read_through_log(self) -> State:
+        """Return a state that includes every write acknowledged so far, and whose clock is up to date.
+
+        Only log entries advance the clock, so an ordinary read of an idle store would show expired locks as held.
+
+        Raises:
+            Refused: if the request is rejected or times out.
+        """
+        pending = Pending(self.leader)
+        self.write(op.Get(""), pending)
+        await pending.future
+        state: State = self.service.applied.state
+        return state
 
     def write(self, operation: op.Operation, caller: Caller, session: int = 0, serial: int = 0) -> None:
         """Append an operation to the log. The caller receives either the result or a failure."""

@@ -15,6 +15,7 @@ from impl.services.store.compatibility import downgrade_message
 from impl.services.store.digests import DIGEST, OMITTED
 from impl.services.store.export_route import ExportRoute
 from impl.services.store.leadership import Leadership, MonitoredService
+from impl.services.store.listing_route import Listings
 from impl.services.store.membership_route import Membership
 from impl.services.store.protocol import EMPTY, apply, build_codec, with_store_log
 from impl.services.store.roster import Roster
@@ -44,6 +45,7 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
         service.connected = lambda: host.metrics.connected()
         routes = [
             *http.Store(store.execute, service.changes).routes,
+            *Listings(store.read_through_log).routes,
             *Watch(store).routes,
             *ExportRoute(store, {"cluster": config.cluster}).routes,
             *Membership(store).routes,
