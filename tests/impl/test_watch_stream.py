@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from itertools import islice
 from types import SimpleNamespace
@@ -177,6 +177,34 @@ def test_a_client_goes_on_where_it_was() -> None:
     )
     assert [line["revision"] for line in islice(watching(nodes), 4)] == [4, 6, 8, 10]
     assert nodes.asked == ["a", "b", "a&after=6", "b&after=6", "a&after=9"]
+
+
+@pytest.fixture
+def idle(monkeypatch: pytest.MonkeyPatch) -> Callable[..., httpx.Response]:
+    """Like `lines`, but the stream then stays silent for longer than the client's timeout, and breaks."""
+    clock = SimpleNamespace(now=0.0, sleep=lambda _: None)
+    clock.monotonic = lambda: clock.now
+    monkeypatch.setattr("impl.services.store.watch_client.time", clock)
+
+    def chunks(*revisions: int) -> Iterator[bytes]:
+        yield lines(*revisions).content
+        clock.now += 2 * Nodes.patience_s
+        raise httpx.ReadTimeout("")
+
+    return lambda *revisions: httpx.Response(200, content=chunks(*revisions))
+
+
+def test_an_idle_watch_fails_over(idle: Callable[..., httpx.Response]) -> None:
+    nodes = Nodes(idle(1, 2), idle(3), idle(3, 3), idle(3), lines(4))
+    assert [line["revision"] for line in islice(watching(nodes), 2)] == [2, 4]
+
+
+def test_a_watch_ends_if_all_nodes_are_cut_off(idle: Callable[..., httpx.Response]) -> None:
+    """Each of them opens a stream, but reports no progress."""
+    nodes = Nodes(idle(1), idle(1), idle(1), lines(2))
+    with pytest.raises(Unanswered):
+        next(iter(watching(nodes)))
+    assert len(nodes.asked) == 3
 
 
 def test_a_client_asks_all_nodes_before_it_gives_up() -> None:

@@ -64,15 +64,19 @@ class Watching:
         """Like iteration, but also yield the progress notifications, which have no changes."""
         deadline, last_error = time.monotonic() + self._store.patience_s, "nothing"
         forgotten: dict[str, int] = {}
+        # A node that is cut off still opens a stream, so only a later line shows that the cluster works.
+        interrupted: set[str] = set()  # the nodes whose streams have ended since the last such line
         while time.monotonic() < deadline:
-            url = self._urls[0]
+            url, has_streamed = self._urls[0], False
             after = "" if self.revision is None else f"&after={self.revision}"
             try:
                 with self._store.stream(url + self._path + after, READ_TIMEOUT_S) as response:
                     if response.is_success:
                         forgotten = {}
                         for line in parse_lines(response):
-                            self.revision = line["revision"]
+                            if has_streamed:
+                                interrupted.clear()
+                            self.revision, has_streamed = line["revision"], True
                             yield line
                             deadline = time.monotonic() + self._store.patience_s
                         last_error = "the stream ended"
@@ -82,6 +86,9 @@ class Watching:
                         self._handle_error(response, url, forgotten)
             except httpx.TransportError as error:
                 last_error = str(error)
+            if has_streamed and url not in interrupted:
+                interrupted.add(url)
+                deadline = time.monotonic() + self._store.patience_s  # idle time does not count as retrying
             self._store.reload()
             if {*self._all_urls()} != {*self._urls}:
                 self._urls, forgotten = self._all_urls(), {}
