@@ -75,10 +75,14 @@ class Lease:
         raise LockTimeout(f"could not acquire the lock {self.name!r} within {timeout} s")
 
     def try_acquire(self) -> bool:
-        """Request the lock once. A grant that arrives too late to be renewed counts as a failure."""
+        """Request the lock once. A grant that arrives too late to be renewed is given back."""
         sent = time.monotonic()
         self.token, self._expires = self._request_token(), sent + self._ttl
-        return bool(self.token) and time.monotonic() < sent + self._ttl / 2
+        if self.token and time.monotonic() >= sent + self._ttl / 2:
+            with suppress(StoreError):  # the lease expires anyway
+                self._release_token(self.token)
+            return False
+        return bool(self.token)
 
     def start_renewing(self) -> None:
         """Renew the lease in the background until `stop_renewing` is called."""

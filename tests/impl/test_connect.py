@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+import itertools
 import pickle
 import subprocess
 import sys
@@ -11,6 +12,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 import quorate
@@ -174,6 +176,15 @@ def test_a_lock_is_exclusive_and_released_after_an_exception(store: Store) -> No
     with store.lock("exclusive", ttl=600, timeout=0) as second:
         second.check()
         assert second.token > first.token
+
+
+@pytest.mark.slow
+def test_a_late_grant_does_not_block_others(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    clock = SimpleNamespace(monotonic=itertools.count(step=400).__next__)
+    monkeypatch.setattr("impl.client.lease.time", clock)
+    with pytest.raises(LockTimeout), store.lock("late", ttl=600, timeout=0):
+        pass
+    assert store.holder("late") is None
 
 
 @pytest.mark.slow
