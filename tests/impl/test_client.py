@@ -15,10 +15,11 @@ from click.testing import CliRunner
 
 from checker.cli.app import group
 from impl.cluster import settings
-from impl.cluster.client import Client, Unanswered, error_code
+from impl.cluster.client import Client, Endpoints, Unanswered, error_code
 from impl.cluster.creation import make
 from impl.cluster.per_process import PerProcess
 from impl.http.error_codes import ErrorCode
+from impl.services.store.client import StoreClient
 
 NODES = ("n1", "n2", "n3")
 
@@ -158,6 +159,20 @@ def test_a_node_without_a_listing_is_not_mistaken_for_a_follower(client: Made) -
     asks, asked = client(answer, patience_s=60)
     assert asks.persist("GET", "/v1/locks?prefix=a", newer=True).is_success
     assert asked == ["n1", "n2"]
+
+
+def test_a_session_is_opened_once_a_full_store_has_room() -> None:
+    """Without one, no write would be retried across a failover."""
+    openings = [httpx.Response(413), httpx.Response(200, json={"session": 7})]
+
+    def handle(request: httpx.Request) -> httpx.Response:
+        if request.url.path == "/v1/sessions":
+            return openings.pop(0)
+        return httpx.Response(200, text=request.headers.get("Quorate-Session", ""))
+
+    store = StoreClient(Endpoints({"n1": "http://127.0.0.1:1"}, "token", None), 60)
+    store._pool = PerProcess(lambda: httpx.Client(transport=httpx.MockTransport(handle)))
+    assert [store.delete("key").text for _ in range(3)] == ["", "7:1", "7:2"]
 
 
 def refusing(times: int) -> Answer:

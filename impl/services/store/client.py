@@ -156,7 +156,8 @@ class StoreClient(Client):
             response = self.persist(method, path, headers=session_headers, **request)
             expired = response.status_code == 410
         finally:
-            if not expired:
+            # A store refuses a session only while it is full, so the next request asks again.
+            if not expired and (session.id or self.service != "store"):
                 idle.append(session)
         if not expired:
             return response
