@@ -5,6 +5,8 @@ from __future__ import annotations
 from typing import Annotated, Any
 
 import pytest
+from hypothesis import Phase, settings
+from hypothesis.stateful import run_state_machine_as_test
 
 from checker import check, simulate
 from checker.checking.engines import skipping_trial
@@ -169,7 +171,7 @@ def test_a_state_machine_checks_a_lemma_that_is_named() -> None:
     walked = state_machine(Pairs(), ["n_stays_small"])
     assert [p.name for p in walked.checks.always] == ["n_stays_small"]
     with pytest.raises(AssertionError, match="n_stays_small` of Pairs is violated: False: it is 6"):
-        walked.TestCase("runTest").runTest()
+        run_state_machine_as_test(walked, settings=settings(phases=[Phase.generate], derandomize=True))
 
 
 def test_a_counterexample_to_a_lemma_can_be_replayed() -> None:
