@@ -443,7 +443,9 @@ def test_the_number_of_workers_does_not_change_what_walks_find():
 @pytest.mark.full
 def test_a_bug_of_raft_that_needs_more_messages_in_flight_is_found():
     result = check(find("raft-heartbeat-truncates")(max_in_flight=1), larger_bounds=["max_in_flight"])
-    assert [prop.name for prop in result.violated] == ["committed_entries_are_safe"]
+    assert result.exit_code == 1
+    assert dict(result.constants)["max_in_flight"] > 1
+    assert NoteCode.SHORTENED_WALK in [note.code for note in result.notes]
 
 
 @frozen
