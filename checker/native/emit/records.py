@@ -276,9 +276,7 @@ def _widen_set(node: Coerce) -> Expr | None:
     if not isinstance(type_, SetType):
         return None
     if isinstance(operand, Coerce):
-        source_type = operand.value.type
-        can_fuse = isinstance(source_type, SetType) and _can_fuse_conversions(source_type.item, type_.item)
-        return _convert(operand.value, type_) if can_fuse else None
+        return _fuse_item_conversions(operand, type_)
     if isinstance(operand, SetOperation) and operand.operator == "|":
         return evolve(
             operand, left=_convert(operand.left, type_), right=_convert(operand.right, type_), type=type_
@@ -296,15 +294,20 @@ def _widen_sequence(node: Coerce) -> Expr | None:
     if not isinstance(type_, SeqType):
         return None
     if isinstance(operand, Coerce):
-        source_type = operand.value.type
-        can_fuse = isinstance(source_type, SeqType) and _can_fuse_conversions(source_type.item, type_.item)
-        return _convert(operand.value, type_) if can_fuse else None
+        return _fuse_item_conversions(operand, type_)
     if isinstance(operand, Concat):
         parts = (Coerce(part, type=type_) for part in operand.parts)
         return evolve(operand, parts=tuple(_widen_sequence(part) or part for part in parts), type=type_)
     if isinstance(operand, MakeSeq):
         return evolve(operand, items=tuple(_convert(item, type_.item) for item in operand.items), type=type_)
     return None
+
+
+def _fuse_item_conversions(inner: Coerce, type_: SetType | SeqType) -> Expr | None:
+    """Merge a collection's conversion with a further one to `type_`. None if those of its items cannot be merged."""
+    source_type = inner.value.type
+    can_fuse = isinstance(source_type, type(type_)) and _can_fuse_conversions(source_type.item, type_.item)
+    return _convert(inner.value, type_) if can_fuse else None
 
 
 def _convert(node: Expr, type_: FiniteType) -> Expr:
