@@ -5,8 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 
-from attrs import evolve
-
 from checker.changes.counterparts import field_names_in
 from checker.changes.footprint import footprint
 from checker.changes.one_sided_steps import list_changes
@@ -14,7 +12,7 @@ from checker.changes.same_property import method_name, properties_of
 from checker.changes.written import as_written, role_in
 from checker.checking.drawn_trace import trace_of
 from checker.display.process_view import ProcessView
-from checker.explore.budget import Budget, Meter, ProgressSink
+from checker.explore.budget import Budget, Meter, ProgressSink, label_progress
 from checker.explore.exploration import Move
 from checker.explore.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
 from checker.frontend.declarations import Declaration
@@ -38,9 +36,7 @@ class SharedSteps:
         self, old: Declaration, new: Declaration, stopped: Callable[[], bool], progress: ProgressSink | None
     ) -> None:
         self._stopped = stopped
-        self._meter = Meter(
-            Budget(), progress and (lambda now: progress(evolve(now, about="comparing steps")))
-        )
+        self._meter = Meter(Budget(), label_progress(progress, "comparing steps"))
         self.old, self.new = Graph(old, MAX_STATES, self._poll), Graph(new, MAX_STATES, self._poll)
         self.fields = [name for name in shared_fields(new) if name in shared_fields(old)]
         self.common = field_names_in(old.state) & field_names_in(new.state)

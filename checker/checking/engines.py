@@ -151,12 +151,17 @@ def _search_natively(task: Task) -> Explored:
     return search_by_native_code(task)
 
 
+def is_native_obstacle(error: SpecError | CallError) -> bool:
+    """True if an error only rules out the native engine, so that the reference engine can still run."""
+    return error.problem.code.startswith(("native/", "subset/"))
+
+
 def _search_natively_if_possible(task: Task) -> Explored:
     """Search in native code, or fall back to the reference engine and record the reason."""
     try:
         return _search_natively(task)
     except (SpecError, CallError) as error:
-        if not error.problem.code.startswith(("native/", "subset/")):
+        if not is_native_obstacle(error):
             raise
         why = _why_not_native(error)
         if isinstance(error, SpecError) and (announce := on_obstacles.get()) is not None:

@@ -27,12 +27,12 @@ from attrs import define, evolve
 
 from checker.checking.engines import TRIAL_STATES, skipping_trial
 from checker.checking.one_check import run_check
-from checker.checking.wide_walks import walk_widely
+from checker.checking.wide_walks import raise_bounds, walk_widely
 from checker.diagnostics import NoteCode
-from checker.explore.budget import Budget, ProgressSink
+from checker.explore.budget import Budget, label_progress
 from checker.explore.options import CheckOptions
 from checker.frontend.bounding import written_constants
-from checker.frontend.declarations import Declaration, declare, written_types
+from checker.frontend.declarations import declare, written_types
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang.bounds import SizeOf
 from checker.lang.errors import CallError, SpecError
@@ -106,7 +106,7 @@ def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
         value = getattr(model, name)
         if type(value) is not int or _is_size(cls, name) or name in (*marks, *written):
             continue
-        larger = _raised(model, ((name, value + 1),))
+        larger = raise_bounds(model, ((name, value + 1),))
         with suppress(CallError):  # the constant is outside its type
             if larger is not None and written_types(larger) != types:
                 bounds[name] = value
@@ -121,8 +121,7 @@ def _is_size(cls: type[Model[Any]], name: str) -> bool:
 def larger_models(model: Model[Any], free: bool | Collection[str]) -> Iterator[Model[Any]]:
     """Yield a copy of the model for each set of larger constants that is tried first."""
     for larger in _first_round(bounds_among(model, _free(model, free))):
-        raised = _raised(model, larger)
-        if raised is not None and _declared(raised) is not None:
+        if (raised := _valid_instance(model, larger)) is not None:
             yield raised
 
 
@@ -136,20 +135,14 @@ def _all_raised(bounds: dict[str, int], amount: int) -> Larger:
     return tuple((name, value + amount) for name, value in bounds.items())
 
 
-def _raised(model: Model[Any], larger: Larger) -> Model[Any] | None:
-    """Return the model with larger constants, or None if its class rejects them."""
-    try:
-        return cast("Model[Any]", evolve(cast(Any, model), **dict(larger)))
-    except Exception:
-        return None  # the class validates its own constants
-
-
-def _declared(model: Model[Any] | None) -> Declaration | None:
-    """Return the declaration of a model, or None if it is invalid with its constants."""
-    try:
-        return None if model is None else declare(model)
-    except (SpecError, CallError):
-        return None
+def _valid_instance(model: Model[Any], larger: Larger) -> Model[Any] | None:
+    """Return the model with larger constants, or None if it cannot be built or declared with them."""
+    raised = raise_bounds(model, larger)
+    if raised is not None:
+        with suppress(SpecError, CallError):
+            declare(raised)
+            return raised
+    return None
 
 
 # -- the further checks ---------------------------------------------------------------------------
@@ -214,7 +207,7 @@ class _LargerBoundsSearch:
                 amount
                 for amount in range(covered + 1, ROUNDS + 1)
                 if size * growth ** (amount - covered) <= self.left
-                and _declared(_raised(self.model, _all_raised(self.bounds, amount))) is not None
+                and _valid_instance(self.model, _all_raised(self.bounds, amount)) is not None
             ]
             if not amounts:
                 break
@@ -232,8 +225,8 @@ class _LargerBoundsSearch:
 
     def _check(self, larger: Larger) -> Result | None:
         """Search an instance with what is left of the budget. Return the result only if it has a violation."""
-        model = _raised(self.model, larger)
-        if model is None or _declared(model) is None or self.left <= 0 or self._must_stop():
+        model = _valid_instance(self.model, larger)
+        if model is None or self.left <= 0 or self._must_stop():
             return None
         names = [prop.name for prop in self._properties]
         budget = evolve(
@@ -284,26 +277,19 @@ class _LargerBoundsSearch:
         for name, value in self.bounds.items():
             amounts = () if ((name, value + 1),) in refused else range(covered + WALK_MARGIN, 0, -1)
             wider = ((*larger, (name, value + amount)) for amount in amounts)
-            larger = next((one for one in wider if _declared(_raised(self.model, one)) is not None), larger)
+            larger = next((one for one in wider if _valid_instance(self.model, one) is not None), larger)
         return larger if larger and larger not in self.sizes and larger not in refused else None
 
     def _options(self, names: list[str], budget: Budget, larger: Larger) -> CheckOptions:
+        constants = ", ".join(f"{name}={value}" for name, value in larger)
         return evolve(
             self.options,
             properties=names,
             budget=budget,
             search="bfs",
-            progress=self._progress_sink(larger),
+            progress=label_progress(self.options.progress, f"passed; now trying {constants}"),
             cut_loops=False,  # only the warnings of the first check are reported
         )
-
-    def _progress_sink(self, larger: Larger) -> ProgressSink | None:
-        """Return a progress callback that also shows the constants being tried."""
-        sink = self.options.progress
-        if sink is None:
-            return None
-        about = f"passed; now trying {', '.join(f'{name}={value}' for name, value in larger)}"
-        return lambda progress: sink(evolve(progress, about=about))
 
     def _seconds(self) -> float | None:
         """Return the time left for the whole check, or None if there is no timeout."""

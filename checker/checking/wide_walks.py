@@ -13,7 +13,7 @@ from typing import Any, cast
 
 from attrs import evolve, frozen
 
-from checker.checking.engines import explore
+from checker.checking.engines import explore, is_native_obstacle
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.shortening import Moves, Shortener
 from checker.checking.task import Explored
@@ -45,7 +45,7 @@ def walk_widely(
 ) -> tuple[Result, WithLarger]:
     """Walk at random in `model` with larger constants. `searched` has the size of the original search.
 
-    Raises SpecError and CallError.
+    The model's class must accept the constants. Raises SpecError and CallError.
     """
     in_python = _with_walks(evolve(options, workers=None), "python", searched)
     if options.engine == "python" or sys.platform == "emscripten":  # a browser has no compiler
@@ -53,7 +53,7 @@ def walk_widely(
     try:
         return _walk(model, larger, _with_walks(options, "native", searched))
     except (SpecError, CallError) as error:
-        if not error.problem.code.startswith(("native/", "subset/")):
+        if not is_native_obstacle(error):
             raise
         obstacle = error.problem.what
     result, attempt = _walk(model, larger, in_python)
@@ -68,10 +68,12 @@ def _with_walks(options: CheckOptions, engine: Engine, searched: Counts) -> Chec
 
 def _walk(model: Model[Any], larger: Larger, options: CheckOptions) -> tuple[Result, WithLarger]:
     start_meter = cache(options.start_meter)  # all attempts share one budget
+    wide = raise_bounds(model, larger)
+    assert wide is not None
 
     @restart_if_outgrown
     def attempt() -> tuple[Result, WithLarger]:
-        simulation = RandomBehaviours.of(_with(model, larger), options, start_meter())
+        simulation = RandomBehaviours.of(wide, options, start_meter())
         explored = simulation.walk()
         exploration = simulation.refined.added_to(explored.exploration)
         if exploration.violations:
@@ -88,8 +90,12 @@ def _walk(model: Model[Any], larger: Larger, options: CheckOptions) -> tuple[Res
     return attempt()
 
 
-def _with(model: Model[Any], larger: Larger) -> Model[Any]:
-    return cast("Model[Any]", evolve(cast(Any, model), **dict(larger)))
+def raise_bounds(model: Model[Any], larger: Larger) -> Model[Any] | None:
+    """Return the model with larger constants, or None if its class rejects them."""
+    try:
+        return cast("Model[Any]", evolve(cast(Any, model), **dict(larger)))
+    except Exception:
+        return None  # the class validates its own constants
 
 
 @frozen
@@ -159,11 +165,9 @@ class _Finding:
         larger = tuple((other, value) for other, value in constants if value > getattr(self.model, other))
         if not larger or larger == self.larger:
             return None
-        task = self.instance.task
-        try:
-            model = _with(self.model, larger)
-        except Exception:
-            return None  # the class validates its own constants
+        task, model = self.instance.task, raise_bounds(self.model, larger)
+        if model is None:
+            return None
         with suppress(SpecError, CallError):
             lowered = evolve(
                 self, larger=larger, instance=RandomBehaviours.of(model, task.options, task.meter)

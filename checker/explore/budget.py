@@ -263,6 +263,11 @@ class Meter:
         return None
 
 
+def label_progress(sink: ProgressSink | None, about: str) -> ProgressSink | None:
+    """Return a sink that passes progress on with a label, or None if there is no sink."""
+    return None if sink is None else lambda progress: sink(evolve(progress, about=about))
+
+
 def out_of_states(limit: int) -> Diagnostic:
     """Return the stop reason for `max_states`."""
     return Diagnostic(StopReason.STATE_LIMIT, f"the budget of {limit} states ran out")

@@ -8,13 +8,13 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker import check
+from checker.changes.survival import refuted
 from checker.checking.larger_bounds import WALK_MARGIN, bounds_among
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.wide_walks import DEPTHS, MIN_STEPS
 from checker.explore.options import CheckOptions, Walks
 from checker.lang.model import constants_of
 from checker.library.discovery import find
-from checker.result.result import Result
 from tests.benchmarks.measure import WrongResult
 from tests.benchmarks.table import head, row
 
@@ -49,13 +49,9 @@ CASES = [
 ]
 
 
-def is_refuted(result: Result) -> bool:
-    return any(prop.kind != "sometimes" for prop in result.violated)
-
-
 def breadth_first(case: Case, seeds: int) -> str:
     result = check(case.model(1), properties=case.properties, max_states=BUDGET, temporal=False)
-    return "found" if is_refuted(result) else "-"
+    return "found" if refuted(result) else "-"
 
 
 def walks(*, swarm: bool) -> Callable[[Case, int], str]:
@@ -71,7 +67,7 @@ def default_plan(case: Case, seeds: int) -> str:
     result = check(case.model(), properties=case.properties, larger_bounds=[*constants_of(case.model())])
     if not result.larger_bounds:
         raise WrongResult(f"{case.spec} does not pass with {case.constants}")
-    if not is_refuted(result):
+    if not refuted(result):
         return "-"
     trace = result.violated[0].trace
     assert trace is not None
