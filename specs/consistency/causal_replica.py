@@ -135,9 +135,9 @@ class CausalReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
     def boot(self, me: Replica) -> Local:
         nothing = Map.fill(self.every(Replica), 0)
         return Local(
-            rank=0,
-            copies=Map.fill(self.every(Key), None),
-            log=Map.fill(self.every(tuple[Replica, Number]), None),
+            rank=self.rank_of(me),
+            copies=self.empty_copies(),
+            log=self.empty_log(),
             known=Map.fill(self.every(Replica), nothing),
         )
 
@@ -265,3 +265,15 @@ class CausalReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
 
     def others(self, me: Replica) -> frozenset[Replica]:
         return self.every(Replica) - {me}
+
+    # representation: a running replica overrides these methods, and no others
+
+    def rank_of(self, me: Replica) -> int:
+        """A replica's rank. The model replaces it with every ranking; a cluster uses the order of its nodes."""
+        return 0
+
+    def empty_copies(self) -> Map[Key, Update | None]:
+        return Map.fill(self.every(Key), None)
+
+    def empty_log(self) -> Map[tuple[Replica, Number], Update | None]:
+        return Map.fill(self.every(tuple[Replica, Number]), None)

@@ -22,10 +22,17 @@ from impl.node import Input
 from impl.services.assembly import NodeConfig
 from impl.services.registry import assemble
 from impl.services.store import operations as op
-from impl.services.store.lagging_nodes import BATCH_ENTRIES
 from impl.services.store.leadership import CATCHING_UP
 from impl.services.store.members import Joined, members
-from impl.services.store.protocol import EMPTY, FULL_STATE, NO_OP, REQUESTS, apply, encode_command
+from impl.services.store.protocol import (
+    BATCH_ENTRIES,
+    EMPTY,
+    FULL_STATE,
+    NO_OP,
+    REQUESTS,
+    apply,
+    encode_command,
+)
 from impl.services.store.snapshot import CompactedLog
 from impl.services.store.snapshot_records import split_snapshot
 from impl.services.store.state_encoding import unpack_state

@@ -14,8 +14,7 @@ from impl.cluster.settings import Timing
 from impl.node import Input
 from impl.services.assembly import NodeConfig
 from impl.services.registry import assemble
-from impl.services.store.lagging_nodes import PROBE_LAG
-from impl.services.store.protocol import EMPTY, NO_OP
+from impl.services.store.protocol import EMPTY, NO_OP, PROBE_LAG
 from impl.services.store.snapshot import CompactedLog
 from impl.storage import journal
 from specs.consensus.raft_pre_vote import PreVoteReply

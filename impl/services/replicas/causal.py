@@ -30,7 +30,7 @@ from impl.services.assembly import Assembly, NodeConfig, select_protocol
 from impl.services.replicas.reply_service import ReplyService
 from impl.tables import Table
 from specs.consistency import causal_replica as causal
-from specs.consistency.causal_replica import CausalReplica, Local, Update
+from specs.consistency.causal_replica import CausalReplica, Update
 from specs.consistency.histories import Key, Replica
 
 UNBOUNDED = 1 << 62
@@ -78,10 +78,14 @@ def with_unbounded_tables(replica: type[CausalReplica]) -> type[CausalReplica]:
 
     @frozen
     class Growing(replica):  # type: ignore[valid-type, misc]  # dynamic base class
-        def boot(self, me: Replica) -> Local:
-            empty: Any = Writes()
-            known = Map.fill(self.every(Replica), Map.fill(self.every(Replica), 0))
-            return Local(rank=number_of(me) - 1, copies=empty, log=empty, known=known)
+        def rank_of(self, me: Replica) -> int:
+            return number_of(me) - 1
+
+        def empty_copies(self) -> Writes[Key]:
+            return Writes()
+
+        def empty_log(self) -> Writes[tuple[Replica, int]]:
+            return Writes()
 
     Growing.__name__ = Growing.__qualname__ = f"Growing{replica.__name__}"
     return Growing

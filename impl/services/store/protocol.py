@@ -5,21 +5,20 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import lru_cache, partial
 from hashlib import blake2b
-from typing import Any, cast, get_args
+from typing import Any, get_args
 
 from checker.lang import evolve, frozen
 from impl.codec import Codec, Conversion, Names, Splitter
 from impl.services.store import machine
 from impl.services.store import operations as op
-from impl.services.store.lagging_nodes import mixins_for
-from impl.services.store.members import COMMANDS, node_conversion, size_of
-from impl.services.store.running_membership import RunningMembership
+from impl.services.store.members import COMMANDS, node_conversion
+from impl.services.store.representation import CompactedLogs, NumberedMembers
 from impl.services.store.server_state import representation_of
-from impl.services.store.snapshot import Applied, CompactedLog, log_of
+from impl.services.store.snapshot import Applied, CompactedLog
 from impl.services.store.snapshot_records import join_snapshot, split_snapshot
 from impl.services.store.state_encoding import STATES, full_state_conversion
-from impl.storage.journal import VERSION
-from specs.consensus.raft_membership import MembershipServer
+from impl.storage.journal import PROBING, SPARING_LEARNERS, VERSION
+from specs.consensus.raft_deployed import BatchingServer, DeployedServer
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import Command, Entry, Node, Timer
 from specs.consensus.raft_snapshots import Compacted, Compaction, SnapshotServer
@@ -28,6 +27,12 @@ from specs.consensus.raft_store import HintingServer, StoreRequest, StoreServer,
 Entries = tuple[Entry, ...]
 MAX_MESSAGE_BYTES = 4 << 20
 """Maximum total size in bytes of the commands in one message."""
+PROBE_LAG = 16
+"""Number of committed entries that a follower may lack before the leader switches to probing it."""
+BATCH_ENTRIES = 256
+"""Initial number of entries per message to a lagging learner."""
+GROWS_AFTER = 64
+"""A learner's batch grows by one entry each time it has accepted this many."""
 REQUESTS = Codec({}, {machine.State: STATES})
 """The codec for requests and states. Raft treats commands as opaque, so a command is an encoded request."""
 
@@ -40,56 +45,34 @@ def with_store_log(
 ) -> type[SnapshotServer]:
     """Return a subclass of the Raft server `server` whose snapshots hold the store's state.
 
-    The subclass inherits from `default` too, but `server` takes precedence. `journal` is a journal version, and
-    selects the protocol that nodes of that version ran.
+    The subclass inherits from `default` too, but `server` takes precedence. It adds the rules of
+    `specs.consensus.raft_deployed` with the store's constants. `journal` is a journal version, and selects the
+    protocol that nodes of that version ran.
     """
-
-    # Other server classes do not track responsive peers or learners.
-    lagging = mixins_for(journal) if issubclass(default, StoreServer) else ()
     base = server if issubclass(server, default) else frozen(type(server.__name__, (server, default), {}))
-    if issubclass(base, MembershipServer):
-        base = frozen(type(server.__name__, (*lagging, RunningMembership, base), {}))
+    rules: type[Any] = BatchingServer
+    hooks: tuple[type[Any], ...] = (CompactedLogs,)
+    constants: dict[str, Any] = {"max_message_size": MAX_MESSAGE_BYTES}
+    if issubclass(base, StoreServer):
+        rules, hooks = DeployedServer, (*hooks, NumberedMembers)
+        constants |= {
+            "no_op": NO_OP,
+            "probes": journal >= PROBING,
+            "probe_lag": PROBE_LAG,
+            "spares_learners": journal >= SPARING_LEARNERS,
+            "batch_entries": BATCH_ENTRIES,
+            "grows_after": GROWS_AFTER,
+            # The fast paths would bypass the overrides of a server that was written without them.
+            "fast_paths": server is StoreServer or issubclass(server, DeployedServer),
+        }
+    bases = (base,) if issubclass(base, rules) else (rules, base)
+    namespace = {"__module__": __name__, "empty_log": empty_log, **constants}
+    return frozen(type(f"Storing{server.__name__}", (*hooks, *bases), namespace))
 
-    @frozen
-    class Storing(base):  # type: ignore[valid-type, misc]  # dynamic base class
-        def boot(self, me: Node) -> Compacted:
-            server: Compacted = super().boot(me)
-            return evolve(server, log=cast(Any, CompactedLog(Applied(apply, machine.State()))))
 
-        def compacted(self, server: Compacted) -> Compacted:
-            """Compact the log, folding the covered entries into the snapshot's state."""
-            after: Compacted = super().compacted(server)
-            return evolve(after, log=cast(Any, log_of(after).compacted(after.covered)))
-
-        def first_entries(self, leader: Compacted) -> Entries:
-            """Return the no-op entry that a new leader appends to learn its commit index quickly."""
-            return (Entry(leader.current_term, cast(Any, NO_OP)),)
-
-        def follower_of(self, follower: StoreState, leader: Node) -> StoreState:
-            """Become a follower of `leader`.
-
-            Fast path for `StoreServer`: a follower that is already in contact with a leader keeps its state,
-            unless the membership changed.
-            """
-            if (
-                server is StoreServer
-                and follower.hears_leader
-                and self.members(follower) == follower.next_index.keys()
-            ):
-                return follower
-            return cast(StoreState, super().follower_of(follower, leader))
-
-        def in_one_message(self, entries: Entries) -> Entries:
-            """Return the entries that fit in one message, at least one. The next heartbeat sends more."""
-            size = 0
-            for count, entry in enumerate(entries):
-                size += size_of(entry.command)
-                if size > MAX_MESSAGE_BYTES:
-                    return entries[: max(1, count)]
-            return entries
-
-    Storing.__name__ = Storing.__qualname__ = f"Storing{server.__name__}"
-    return Storing
+def empty_log(server: object) -> CompactedLog:
+    """Return a log whose snapshot is the empty store."""
+    return CompactedLog(Applied(apply, machine.State()))
 
 
 def encode_command(

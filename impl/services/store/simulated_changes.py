@@ -16,10 +16,10 @@ from checker.lang import Request
 from checker.lang.values import number_of
 from impl.node import Input
 from impl.services.store.members import Joined, Members, members
-from impl.services.store.running_membership import RunningMembership
 from impl.services.store.server_state import is_leader, server_of
 from impl.simulation.cluster import Cluster, Host
 from impl.simulation.protocols import NullCaller
+from specs.consensus.raft_deployed import DeployedServer
 from specs.consensus.raft_server import Node
 from specs.consensus.raft_store import StoreState
 
@@ -61,7 +61,7 @@ def propose(cluster: Cluster, change: Change) -> None:
     """Submit a change to a leader, or retry later if no leader can accept one."""
     for host in [*cluster.hosts.values()]:
         if host.up and is_leader(host.parts.node):
-            protocol = cast(RunningMembership, host.parts.node.protocol)
+            protocol = cast(DeployedServer, host.parts.node.protocol)
             if options := host.compute(partial(allowed_configurations, protocol, server_of(host.parts.node))):
                 new = options[int(change.choice * len(options))]
                 start_new_hosts(cluster, new)
@@ -70,11 +70,10 @@ def propose(cluster: Cluster, change: Change) -> None:
     cluster.scheduler.after(RETRY_S, partial(propose, cluster, change))
 
 
-def allowed_configurations(protocol: RunningMembership, leader: StoreState) -> list[Members]:
+def allowed_configurations(protocol: DeployedServer, leader: StoreState) -> list[Members]:
     """Return the configurations that the leader would accept now."""
-    return [
-        new for new in next_configurations(protocol.configuration(leader)) if protocol.may_follow(leader, new)
-    ]
+    current = cast(Members, protocol.configuration(leader))
+    return [new for new in next_configurations(current) if protocol.may_follow(leader, new)]
 
 
 def next_configurations(current: Members) -> list[Members]:
