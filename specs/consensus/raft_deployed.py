@@ -19,7 +19,7 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from typing import Annotated, Generic, Never
+from typing import Annotated, Generic, Never, cast
 
 from checker.lang import (
     Between,
@@ -66,8 +66,8 @@ class BatchingServer(HintingServer[S, M, T], Generic[S, M, T]):
 
     max_message_size: Annotated[int, Between(1, 1 << 30)] = 3  # in the unit of `size_of`
 
-    def boot(self, me: Node) -> Compacted:
-        return evolve(super().boot(me), log=self.empty_log())
+    def boot(self, me: Node) -> S:
+        return cast(S, evolve(super().boot(me), log=self.empty_log()))
 
     def compacted(self, server: S) -> S:
         after = super().compacted(server)

@@ -1,7 +1,7 @@
 """The store's Raft: all the layers that it runs, combined in one server.
 
-`impl.store` runs this server. A model of the whole is too large for an exhaustive search within useful
-bounds, so each layer is checked separately, and the whole by `quorate cluster simulate store`.
+The store runs its subclass in `specs.consensus.raft_deployed`. A model of the whole is large, so each layer is
+also checked separately, and larger clusters are tested by `quorate cluster simulate store`.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ class StoreServer(
     MembershipServer[StoreState, StoreMessage, StoreTimer],
     NodeProtocol[Node, StoreState, StoreMessage, StoreTimer, StoreRequest, ReadIndex],
 ):
-    """The protocol that a node of the store runs."""
+    """The rules of all layers, combined."""
 
     def boot(self, me: Node) -> StoreState:
         return extend(super().boot(me), StoreState)

@@ -23,6 +23,7 @@ from impl.simulation.protocols import ProtocolSubject, with_constants_of, with_l
 from impl.simulation.schedules import play, schedule, shrink
 from impl.simulation.subjects import SUBJECTS
 from specs.consensus.paxos_nodes import PaxosNodes
+from specs.consensus.raft_deployed import RaftDeployed
 from specs.consensus.raft_reads import RaftReadsLed
 from specs.consensus.raft_snapshots import SnapshotServer
 
@@ -42,6 +43,8 @@ def followed(entry: Entry) -> type[Any]:
     """The protocol that nodes of a model should follow: what extends a protocol does more, and is held against itself."""
     if issubclass(entry.cls, RaftReadsLed):
         return RaftReadsLed  # a new leader appends an entry, and none of `RaftReads` does
+    if issubclass(entry.cls, RaftDeployed):
+        return RaftDeployed  # likewise, and none of `RaftStore` does
     original = entry.variant_of or entry.cls
     does_more = type_arguments(original, NodeProtocol) != type_arguments(entry.cls, NodeProtocol)
     return entry.cls if does_more else original
