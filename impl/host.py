@@ -69,6 +69,8 @@ class Host:
         """
         self._patient = patient
         self._send = send
+        self.outdated: set[str] = set()  # connected peers that cannot decode the latest additions to messages
+        self.for_outdated: Callable[[Any], Any] = lambda message: message  # downgrades a message for them
         self._journal = journal
         self.node = node
         self.service = service
@@ -223,7 +225,8 @@ class Host:
 
     def _send_all(self, instance: Instance, sent: Sequence[Send[Any, Any]]) -> None:
         for effect in () if self.halted else sent:
-            self._send(self._names[effect.to], instance, effect.message)
+            to, message = self._names[effect.to], effect.message
+            self._send(to, instance, self.for_outdated(message) if to in self.outdated else message)
 
     async def inputs(self) -> Sequence[Input]:
         """Wait for inputs, and return all of them."""

@@ -18,8 +18,8 @@ ALLOWED = {
     "checker.frontend": {"checker.lang", "attrs"},
     "checker.display": {"checker.frontend", "checker.lang", "attrs"},
     "checker.diagnostics": {"checker.lang"},
-    "specs": {"checker.lang"},
-    "impl": {"specs", "checker.files", "checker.installation", "checker.lang", "attrs", "cattrs", "cryptography", "httptools", "httpx", "immutables", "msgpack",
+    "specs": {"checker.lang", "immutables"},
+    "impl": {"specs", "checker.files", "checker.installation", "checker.lang", "attrs", "cattrs", "cryptography", "httptools", "httpx", "msgpack",
              "prometheus_client", "psutil", "starlette", "structlog", "tomli_w", "uvicorn", "uvloop"},
     "impl.node": {"checker.lang", "attrs"},
     "checker.files": {"checker.lang"},
@@ -181,12 +181,18 @@ def test_a_spec_knows_no_clock_no_chance_no_socket_and_no_file(package: str) -> 
     for name, path in MODULES.items():
         if within(name, package):
             wrong += [f"{name} imports {i}" for i in imports(path) if i.partition(".")[0] in WORLD]
+            nodes = [*ast.walk(ast.parse(path.read_text()))]
+            methods = [
+                node for node in nodes if isinstance(node, ast.FunctionDef) and node.name == "__hash__"
+            ]
+            hashing = {inner for method in methods for inner in ast.walk(method)}
             wrong += [
                 f"{name}:{node.lineno} calls {node.func.id}"
-                for node in ast.walk(ast.parse(path.read_text()))
+                for node in nodes
                 if isinstance(node, ast.Call)
                 and isinstance(node.func, ast.Name)
                 and node.func.id in BUILTINS_OF_THE_WORLD
+                and not (node.func.id == "hash" and node in hashing)  # only `__hash__` may call it
             ]
     assert wrong == []
 

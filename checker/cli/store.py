@@ -30,6 +30,11 @@ revision_option = click.option(
 )
 
 
+format_option = click.option(
+    "--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True
+)
+
+
 @click.group("kv", short_help="Read and write a running key-value store.")
 def kv() -> None:
     """Read and write a key-value store started with `quorate cluster start`."""
@@ -52,7 +57,7 @@ def get(folder: Path, key: str, node: str | None, raw: bool) -> None:
 @kv.command("list", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("prefix", default="")
-@click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True)
+@format_option
 @node_option
 def list_keys(folder: Path, prefix: str, form: str, node: str | None) -> None:
     """List the keys that start with PREFIX in sorted order, with their revisions if the service has them.
@@ -147,6 +152,16 @@ def value(folder: Path, name: str) -> None:
     finish(call_store(folder, lambda store: store.add(name, 0)))
 
 
+@counter.command("list", cls=HyphenArgumentsCommand)
+@folder
+@click.argument("prefix", default="")
+@format_option
+def list_counters(folder: Path, prefix: str, form: str) -> None:
+    """List the counters that start with PREFIX in sorted order, with their values."""
+    counters = _read_all(folder, "counters", prefix)
+    _print_items({name: {"value": fields["value"]} for name, fields in counters.items()}, form)
+
+
 @click.group(
     "lock", short_help="Acquire and release locks in a running store, with leases and fencing tokens."
 )
@@ -175,3 +190,55 @@ def acquire(folder: Path, name: str, owner: str, lease_s: float) -> None:
 def release(folder: Path, name: str, token: int) -> None:
     """Release a lock."""
     finish(call_store(folder, lambda store: store.release(name, token)))
+
+
+@lock.command("get", cls=HyphenArgumentsCommand)
+@folder
+@click.argument("name")
+def get_lock(folder: Path, name: str) -> None:
+    """Print the owner of a lock, its fencing token and the time left. Exit with 1 if the lock is free."""
+    locks = _read_page(folder, "locks", name, "", limit=1)["locks"]  # a name sorts before its extensions
+    if name not in locks:
+        click.echo(f"the lock `{quote_name(name)}` is free", err=True)
+        click.get_current_context().exit(1)
+    click.echo(_format_fields(locks[name]), file=reports())
+
+
+@lock.command("list", cls=HyphenArgumentsCommand)
+@folder
+@click.argument("prefix", default="")
+@format_option
+def list_locks(folder: Path, prefix: str, form: str) -> None:
+    """List the held locks that start with PREFIX in sorted order, with their owners, tokens and time left."""
+    _print_items(_read_all(folder, "locks", prefix), form)
+
+
+def _read_page(folder: Path, collection: str, prefix: str, after: str, limit: int = 1000) -> Any:
+    """Return one page of the `locks` or `counters`, or exit with the store's error."""
+    response = call_store(folder, lambda store: store.list_page(collection, prefix, after, limit))
+    if not response.is_success:
+        finish(response)
+    return response.json()
+
+
+def _read_all(folder: Path, collection: str, prefix: str) -> dict[str, dict[str, Any]]:
+    items: dict[str, dict[str, Any]] = {}
+    while True:
+        page = _read_page(folder, collection, prefix, next(reversed(items), ""))
+        items |= page[collection]
+        if not page["more"]:
+            return items
+
+
+def _print_items(items: dict[str, dict[str, Any]], form: str) -> None:
+    if form == "json":
+        click.echo(
+            json.dumps([{"name": name, **fields} for name, fields in items.items()], indent=2), file=reports()
+        )
+        return
+    for name, fields in items.items():
+        click.echo(f"{quote_name(name)}  {_format_fields(fields)}", file=reports())
+
+
+def _format_fields(fields: dict[str, Any]) -> str:
+    return "  ".join(f"{name} {quote_name(str(field))}" for name, field in fields.items())

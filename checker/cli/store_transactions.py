@@ -56,6 +56,9 @@ def key_option(name: str, help_: str) -> Callable[[F], F]:
 )
 @key_option("--if-exists", "Only if the key exists.")
 @key_option("--if-missing", "Only if the key does not exist.")
+@pair_option(
+    "--if-lock", "NAME TOKEN", "Only if the lock is still held with this token.", click.IntRange(min=1)
+)
 @pair_option("--put", "KEY VALUE", "Set the key to the value.")
 @key_option("--delete", "Delete the key, if it exists.")
 @key_option("--get", "Print the key's value from before the transaction.")
@@ -67,6 +70,7 @@ def txn(
     if_revision: tuple[tuple[str, int], ...],
     if_exists: tuple[str, ...],
     if_missing: tuple[str, ...],
+    if_lock: tuple[tuple[str, int], ...],
     put: Pairs,
     delete: tuple[str, ...],
     get: tuple[str, ...],
@@ -81,13 +85,14 @@ def txn(
 
     All writes share one revision. The --get keys are read in the same atomic step, even if a condition fails.
     """
-    from impl.services.store.operations import Condition
+    from specs.store.operations import Condition, Fence
 
-    conditions = [
+    conditions: list[Condition | Fence] = [
         *(Condition(key, value=os.fsencode(value)) for key, value in if_),
         *(Condition(key, revision) for key, revision in if_revision),
         *(Condition(key) for key in if_exists),
         *(Condition(key, 0) for key in if_missing),
+        *(Fence(name, token) for name, token in if_lock),
     ]
     if not (conditions or put or delete or get):
         raise click.UsageError("the transaction is empty: add --put KEY VALUE, --delete KEY or --get KEY")

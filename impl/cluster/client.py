@@ -32,6 +32,7 @@ RELEASED_PREFIXES = {
     404: (("Not Found", "there is nothing at this path"), ErrorCode.UNKNOWN_PATH),
     409: (("not done yet",), ErrorCode.CATCHING_UP),
     413: (("not done",), ErrorCode.LIMIT_REACHED),
+    422: (("not done: there is no `fence`",), ErrorCode.UNKNOWN_PATH),  # as good as a route that it lacks
 }
 """Fallback for nodes of released versions, which send no error code: by status, the message prefixes that imply one."""
 
@@ -188,8 +189,8 @@ class Client:
     ) -> httpx.Response:
         """Send a request to each node in turn until one answers. The next request starts with that node.
 
-        With `again=False`, a request that may have taken effect is not retried. `newer` marks a path that
-        older versions lack, so their 404 causes a failover. With `stream`, the caller must read and close a
+        With `again=False`, a request that may have taken effect is not retried. `newer` marks a path or field that
+        older versions lack, so their refusal causes a failover. With `stream`, the caller must read and close a
         successful response.
 
         Raises:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+import msgpack
 from attrs import frozen
 
 from impl.codec import Codec, Malformed, unpack_plain
@@ -17,6 +18,11 @@ GREETS_AS = 1.0
 
 Older releases send an integer, and still accept the greeting because 1.0 == 1. A peer that sends a float
 supports introductions, chunked messages and the newer message types.
+"""
+LEVEL = 1
+"""Counts the additions to messages that nodes with the same greeting cannot decode. 1: fenced transactions.
+
+It is a field of the introduction, which earlier releases ignore and do not send.
 """
 MAX_GREETING = 1024
 REMOVED = b"removed"
@@ -61,3 +67,16 @@ def greeting(label: str, address: object) -> bytes:
     if label == name_in(label):
         return CODEC.pack((GREETS_AS, label), tuple[float, str])
     return CODEC.pack((GREETS_AS, label, str(address)), tuple[float, str, str])
+
+
+def with_level(introduction: bytes) -> bytes:
+    """Add this node's `LEVEL` to an introduction, which is a MessagePack map."""
+    packed: bytes = msgpack.packb({**unpack_plain(introduction), "level": LEVEL})
+    return packed
+
+
+def is_outdated(introduction: bytes) -> bool:
+    """True unless the sender of an introduction says that it can decode all messages of this node."""
+    fields = unpack_plain(introduction)
+    level = fields.get("level") if isinstance(fields, dict) else None
+    return not isinstance(level, int) or level < LEVEL

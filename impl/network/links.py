@@ -25,7 +25,7 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial
-from typing import Any
+from typing import Any, Protocol
 
 from impl.codec import Codec, Malformed
 from impl.labels import has_same_name, name_in
@@ -33,7 +33,15 @@ from impl.monitoring.logs import Log
 from impl.monitoring.metrics import Traffic
 from impl.network.addresses import Address
 from impl.network.frames import FrameReader, FrameWriter
-from impl.network.greetings import FAREWELL, MAX_GREETING, REMOVED, Greeting, greeting
+from impl.network.greetings import (
+    FAREWELL,
+    MAX_GREETING,
+    REMOVED,
+    Greeting,
+    greeting,
+    is_outdated,
+    with_level,
+)
 from impl.network.listener import Listener, ReceiveLoop
 from impl.network.messages import Inbox, MessageSink, Outbox
 from impl.network.peers import TRUSTING, Guard, Namesake, Roster
@@ -55,6 +63,13 @@ certificate.
 REMOVED_REASON = "the peer reports that this node was removed from the cluster"
 
 
+class LinkOwner(MessageSink, Protocol):
+    """The node that the links belong to."""
+
+    outdated: set[str]
+    """The peers that it can send to and that have a lower `LEVEL`. The links keep this up to date."""
+
+
 class Links:
     """All connections of one node."""
 
@@ -65,7 +80,7 @@ class Links:
         security: Security,
         codec: Codec,
         kind: Any,
-        hearer: MessageSink,
+        hearer: LinkOwner,
         log: Log,
         guard: Guard = TRUSTING,
         for_released: Callable[[Any], Any] = lambda message: message,
@@ -193,6 +208,8 @@ class Links:
                 raise Refused(REMOVED_REASON)
             if introduction is not None:
                 await self._answer_introduction(frame_writer, name, introduction)
+                if is_outdated(introduction):
+                    self._hearer.outdated.add(name)
             self._frame_writers[name] = frame_writer
             await self._wait_closed(name, reader)
         except Malformed:
@@ -200,6 +217,7 @@ class Links:
             raise
         finally:
             self._frame_writers.pop(name, None)
+            self._hearer.outdated.discard(name)
             writer.transport.abort()
 
     async def _answer_introduction(self, frame_writer: FrameWriter, name: str, introduction: bytes) -> None:
@@ -218,7 +236,7 @@ class Links:
         frame_writer.supports_chunks = True
 
     def _introduce(self, frame_writer: FrameWriter) -> None:
-        frame_writer.introduce(self._guard.introduction(self._peers))
+        frame_writer.introduce(with_level(self._guard.introduction(self._peers)))
 
     async def _await_introduction(self, name: str, frames: FrameReader) -> bytes | None:
         """Wait for the introduction that answers this node's greeting. Returns None if the peer runs an older

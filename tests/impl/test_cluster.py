@@ -70,10 +70,20 @@ def test_the_commands_do_what_they_say(cluster: Path) -> None:
     assert run("kv", "delete", "a", cluster=cluster)[0] == 0
     assert run("counter", "add", "c", "5", cluster=cluster) == (0, "value 5\n")
     assert run("counter", "add", "c", "-2", cluster=cluster) == (0, "value 3\n")
+    assert run("counter", "list", "c", cluster=cluster) == (0, "c  value 3\n")
     code, granted = run("lock", "acquire", "l", "--owner", "me", cluster=cluster)
     assert (code, run("lock", "acquire", "l", "--owner", "you", cluster=cluster)[0]) == (0, 1)
     token = granted.split()[1]
+    assert run("lock", "get", "l", cluster=cluster)[1].split()[2:4] == ["token", token]
+    assert run("lock", "list", cluster=cluster)[1].startswith("l  owner ")
+    fenced = ("kv", "txn", "--if-lock", "l", token, "--delete", "fenced")
+    assert run(*fenced, cluster=cluster)[0] == 0
     assert run("lock", "release", "l", token, cluster=cluster) == (0, "released true\n")
+    assert run("lock", "get", "l", cluster=cluster) == (1, "the lock `l` is free\n")
+    assert run(*fenced, cluster=cluster) == (
+        1,
+        f"not done: token {token} does not hold the lock 'l', which is free\n",
+    )
     assert run("lock", "release", "l", token, cluster=cluster) == (
         1,
         "released false\nThis token does not hold the lock: the lease expired or was already released.\n",

@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 
 from checker.lang import Map, Send, SetTimer, evolve
-from impl.services.store import operations as op
 from impl.services.store.compatibility import downgrade_message
 from impl.services.store.members import members
 from impl.services.store.protocol import EMPTY, NO_OP, encode_command, with_store_log
@@ -15,6 +14,7 @@ from impl.services.store.snapshot import CompactedLog
 from specs.consensus.raft_server import AppendEntries, Entry, Node, Role, Timer
 from specs.consensus.raft_snapshots import InstallSnapshot
 from specs.consensus.raft_store import HintingServer
+from specs.store import operations as op
 from tests.impl.parts import PROTOCOL
 
 ONE, TWO, THREE = map(Node, range(1, 4))

@@ -12,14 +12,14 @@ from hypothesis import strategies as st
 
 from checker.cli.client_histories import find_violation
 from checker.cli.simulate_cluster import load_checked_subject
-from impl.services.store import machine
-from impl.services.store import operations as op
 from impl.services.store.lease_timer import LOOKAHEAD_TICKS, wait_ms
-from impl.services.store.leases import TICK_MS
 from impl.services.store.simulated import SimulatedStore
 from impl.simulation.cluster import Cluster
 from impl.simulation.faults import NONE, Faults
 from impl.simulation.schedules import play, schedule
+from specs.store import machine
+from specs.store import operations as op
+from specs.store.leases import TICK_MS
 
 
 def leased(key: str, lease_ms: int, value: bytes = b"") -> op.Transact:
@@ -133,18 +133,18 @@ def test_a_key_expires_though_nobody_writes() -> None:
 @pytest.mark.slow
 def test_clients_see_an_expired_key_that_is_read(monkeypatch: pytest.MonkeyPatch) -> None:
     """Reads of one key still find what transactions and conditions do not."""
-    right, old = machine.expire_keys, dict[str, op.Entry]()
+    right, old = machine.Machine.expire_keys, dict[str, op.Entry]()
 
-    def without_expired(state: machine.State, before_ms: int) -> machine.State:
-        after = right(state, before_ms)
+    def without_expired(rules: machine.Machine, state: machine.State, before_ms: int) -> machine.State:
+        after = right(rules, state, before_ms)
         old.update({key: entry for key, entry in state.entries.items() if key not in after.entries})
         return after
 
-    def get(state: machine.State, asked: op.Get) -> machine.Outcome:
+    def get(rules: machine.Machine, state: machine.State, asked: op.Get) -> machine.Outcome:
         return state, state.entries[asked.key] or old.get(asked.key) or op.Missing()
 
-    monkeypatch.setattr(machine, "expire_keys", without_expired)
-    monkeypatch.setitem(machine.HANDLERS, op.Get, get)
+    monkeypatch.setattr(machine.Machine, "expire_keys", without_expired)
+    monkeypatch.setattr(machine.Machine, "get", get)
     subject, _ = load_checked_subject("store")
     for seed in range(40):
         old.clear()

@@ -60,6 +60,7 @@ class Listener:
         self.heard: list[tuple[str, str, Any]] = []
         self.lines: list[dict[str, Any]] = []
         self.signs = 0
+        self.outdated: set[str] = set()
         self.free = asyncio.Event()
         self.free.set()
         self.halted = False

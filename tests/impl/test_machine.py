@@ -6,18 +6,19 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from impl.services.store import machine
-from impl.services.store import operations as op
 from impl.services.store.http import listed
 from impl.services.store.protocol import apply, encode_command
+from specs.store import machine
+from specs.store import operations as op
+from specs.store.machine import Machine
 
 
-def answers(*requests: op.Operation | op.Request) -> list[op.Answer]:
+def answers(*requests: op.Operation | op.Request, rules: Machine = machine.MACHINE) -> list[op.Answer]:
     """The answers to requests, one after the other, at time 0 if they do not say when."""
     state, found = machine.State(), []
     for asked in requests:
         request = asked if isinstance(asked, op.Request) else op.Request(asked, 0)
-        state, answer = machine.apply(state, request)
+        state, answer = rules.apply(state, request)
         found.append(answer)
     return found
 
@@ -44,34 +45,33 @@ def test_keys_are_listed_in_their_order() -> None:
 
 def test_a_store_has_only_so_much_room(monkeypatch: pytest.MonkeyPatch) -> None:
     """What is there may still be replaced by something smaller."""
-    monkeypatch.setattr(machine, "MAX_SIZE", 5)
     monkeypatch.setattr(machine, "OVERHEAD", 0)
     assert answers(
         op.Put("k", b"1234"), op.Put("j", b""), op.Put("k", b"12345"), op.Swap("k", b"1234", b"123"), op.Put("j", b""),
-        op.Delete("k"), op.Put("j", b"1234"), op.Add("c", 1),
+        op.Delete("k"), op.Put("j", b"1234"), op.Add("c", 1), rules=Machine(max_size=5),
     ) == [
         op.Written(1), op.Full(5), op.Full(5), op.Written(2), op.Written(3), op.Written(4), op.Written(5), op.Full(5),
     ]  # fmt: skip
 
 
-def test_locks_that_are_over_are_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_locks_that_are_over_are_forgotten() -> None:
     """Now and then, by whatever request comes, and their room is free again."""
-    monkeypatch.setattr(machine, "LOCK_SWEEP_MS", 30)
+    rules = Machine(lock_sweep_ms=30)
     state = machine.State()
     for number in range(10):
-        state, _ = machine.apply(state, op.Request(op.Acquire(f"l{number}", "me", 15), 10 * number))
+        state, _ = rules.apply(state, op.Request(op.Acquire(f"l{number}", "me", 15), 10 * number))
         assert len(state.locks) <= 4
-    state, _ = machine.apply(state, op.Request(op.Get("k"), 200))
+    state, _ = rules.apply(state, op.Request(op.Get("k"), 200))
     assert (len(state.locks), state.size) == (0, 0)
 
 
-def test_locks_and_sessions_take_room(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_locks_and_sessions_take_room() -> None:
     """Or whoever takes millions of them fills the memory of all nodes.  Who holds a lock keeps it, and gives it back."""
-    monkeypatch.setattr(machine, "MAX_SIZE", 2 * machine.RECORD_BYTES + 2)
-    full = op.Full(machine.MAX_SIZE)
+    rules = Machine(max_size=2 * machine.RECORD_BYTES + 2)
+    full = op.Full(rules.max_size)
     assert answers(
         op.Acquire("a", "me", 9), op.Acquire("b", "me", 9), op.Acquire("c", "me", 9), op.Open(), op.Put("k", b""),
-        op.Acquire("a", "me", 9), op.Release("a", 1), op.Open(), op.Open(),
+        op.Acquire("a", "me", 9), op.Release("a", 1), op.Open(), op.Open(), rules=rules,
     ) == [
         op.Granted(1, 9), op.Granted(2, 9), full, full, full,
         op.Granted(1, 9), op.Released(released=True), op.Opened(5), full,

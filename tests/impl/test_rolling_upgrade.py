@@ -22,6 +22,7 @@ from impl.cluster.membership import ChangeRejected, add
 from impl.cluster.status import leader
 from impl.services.store.client import StoreClient
 from impl.torture.clients import Clients
+from specs.store.operations import Fence
 
 ROOT = Path(__file__).parents[2]
 FIRST = "ae7fa3a"
@@ -30,6 +31,7 @@ LATEST = "56017d89"
 NODES = ("n1", "n2", "n3")
 ANSWERS = 60
 """Answers that clients get between two steps of an upgrade."""
+FENCED_WRITE = {"fence": [{"lock": "l", "token": 1}], "put": [{"key": "a", "value": "unfenced"}]}
 
 
 @pytest.fixture(scope="module")
@@ -155,6 +157,36 @@ def test_a_released_node_never_gets_a_transaction(tmp_path: Path, released: Path
                 assert store.put("b", b"3").is_success
             cluster.stop("n1")
             assert store.get("a").content == b"1"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("released", [LATEST], indirect=True)
+def test_a_released_node_never_gets_a_fenced_transaction(tmp_path: Path, released: Path) -> None:
+    """It greets like a current node. It lags from that entry on, stays connected, and catches up once upgraded."""
+    with mixed(tmp_path / "cluster", released) as cluster:
+        cluster.start("n1", "n2")
+        with StoreClient(cluster.folder, 60) as store:
+            assert store.put("a", b"0").is_success
+            fence = Fence("l", store.acquire("l", "me", 3_600_000).json()["token"])
+            assert store.transact([fence], put={"b": b"1"}).is_success
+            cluster.start("n3", released=True)
+            while store.status("n3").get("keys") != 1:
+                assert store.put("c", b"2").is_success
+            for number in range(ANSWERS):
+                assert store.transact(put={"c": b"%d" % number}).is_success
+            assert store.status("n3")["keys"] == 1
+            assert "connection dropped" not in (cluster.folder / "n3" / local.LOG).read_text()
+            for node in (None, "n3"):
+                with StoreClient(cluster.folder, 0.5, node) as other:
+                    with pytest.raises(Unanswered, match="upgrade n3 first") as refused:
+                        other.persist("POST", "/v1/transactions", newer=True, json=FENCED_WRITE)
+                    assert refused.value.done is False
+            cluster.stop("n3")
+            cluster.start("n3")
+            while store.status("n3").get("keys") != 3:
+                assert store.put("c", b"3").is_success
+            assert store.transact([fence], put={"b": b"2"}).is_success
+            assert store.get("a").content == b"0"
 
 
 @pytest.mark.slow

@@ -13,8 +13,6 @@ from starlette.exceptions import HTTPException
 
 from checker.cli.client_histories import find_violation
 from checker.cli.simulate_cluster import load_checked_subject
-from impl.services.store import machine
-from impl.services.store import operations as op
 from impl.services.store.json_values import condition_to_json
 from impl.services.store.protocol import REQUESTS, apply, encode_command
 from impl.services.store.roster import Roster
@@ -22,6 +20,9 @@ from impl.services.store.server import StoreNode
 from impl.services.store.transactions import parse_transaction, transaction_response
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
+from specs.store import machine
+from specs.store import operations as op
+from specs.store.machine import Machine
 
 A, B, C = (op.Write(key, key.encode()) for key in "abc")
 
@@ -69,10 +70,10 @@ def test_nothing_is_done_unless_all_conditions_hold(condition: op.Condition, rev
 def test_a_full_store_takes_all_or_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     """Writes that make room count as well, wherever they stand."""
     monkeypatch.setattr(machine, "OVERHEAD", 0)
-    monkeypatch.setattr(machine, "MAX_SIZE", 4)
+    rules = Machine(max_size=4)
     state = after(op.Put("a", b"123"))
-    assert machine.perform(state, op.Transact((), (B, C))) == (state, op.Full(4))
-    assert machine.perform(state, op.Transact((), (B, C, op.Write("a", None))))[1] == op.Committed(2, ())
+    assert rules.perform(state, op.Transact((), (B, C))) == (state, op.Full(4))
+    assert rules.perform(state, op.Transact((), (B, C, op.Write("a", None))))[1] == op.Committed(2, ())
 
 
 def test_a_repeated_transaction_has_its_effect_once() -> None:
@@ -84,7 +85,7 @@ def test_a_repeated_transaction_has_its_effect_once() -> None:
         assert (answer, state.revision) == (op.Committed(2, (None,)), 2)
 
 
-def test_what_sessions_remember_takes_room(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_what_sessions_remember_takes_room() -> None:
     """Or transactions that read long values would fill the memory of all nodes."""
     state = after(op.Open(), op.Put("a", b"x" * 5000))
     size = state.size
@@ -92,26 +93,22 @@ def test_what_sessions_remember_takes_room(monkeypatch: pytest.MonkeyPatch) -> N
     state, _ = apply(state, encode_command(read, 0, 0, 1, 1))
     with_b = state.size - 5000
     assert with_b > size
-    monkeypatch.setattr(machine, "MAX_SIZE", state.size)
-    state, answer = apply(state, encode_command(op.Put("b", b"y"), 0, 0, 1, 2))
+    state, answer = Machine(max_size=state.size).apply(state, op.Request(op.Put("b", b"y"), 0, 1, 2))
     assert (type(answer), state.size) == (op.Written, with_b)
-    monkeypatch.setattr(machine, "MAX_SIZE", state.size + 4999)
-    refused, answer = apply(state, encode_command(read, 0, 0, 1, 3))
-    assert (answer, refused.size, refused.revision) == (op.Full(machine.MAX_SIZE), with_b, state.revision)
-    monkeypatch.setattr(machine, "MAX_SIZE", 1 << 20)
-    monkeypatch.setattr(machine, "MAX_SESSIONS", 2)
+    rules = Machine(max_size=state.size + 4999)
+    refused, answer = rules.apply(state, op.Request(read, 0, 1, 3))
+    assert (answer, refused.size, refused.revision) == (op.Full(rules.max_size), with_b, state.revision)
     state, _ = apply(state, encode_command(read, 0, 0, 1, 4))
     assert state.size == with_b + 5000
     for _ in range(2):  # the first session is forgotten
-        state, _ = apply(state, encode_command(op.Open(), 0, 0))
+        state, _ = Machine(max_sessions=2).apply(state, op.Request(op.Open(), 0))
     assert (len(state.sessions), state.size) == (2, with_b + machine.RECORD_BYTES)
 
 
-def test_a_transaction_reads_only_so_much(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_transaction_reads_only_so_much() -> None:
     """Its answer would be too long; and then it writes nothing."""
-    monkeypatch.setattr(machine, "MAX_READ", 3)
     state = after(op.Put("a", b"12"), op.Put("b", b"34"))
-    assert machine.perform(state, op.Transact((), (C,), ("a", "b"))) == (state, op.TooMuch(3))
+    assert Machine(max_read=3).perform(state, op.Transact((), (C,), ("a", "b"))) == (state, op.TooMuch(3))
 
 
 def test_a_store_without_transactions_writes_what_released_versions_read() -> None:
@@ -204,27 +201,85 @@ def test_nodes_that_cannot_read_a_transaction_never_get_one() -> None:
         asyncio.run(ask())
 
 
+# -- fences --
+
+FENCED = {
+    "if": [{"key": "a", "exists": False}],
+    "fence": [{"lock": "l", "token": 1}],
+    "put": [{"key": "b", "value": "b"}],
+}
+
+
+def test_a_fenced_transaction_reports_stale_tokens_apart_from_conditions() -> None:
+    fenced = parse_transaction(FENCED)
+    assert fenced == op.Fenced((op.Fence("l", 1),), op.Transact((op.Condition("a", 0),), (B,)))
+    assert machine.perform(after(op.Acquire("l", "me", 9)), fenced)[1] == op.Committed(2, ())
+    state = after(op.Put("a", b""), op.Acquire("l", "you", 9))
+    assert machine.perform(state, fenced) == (state, unmet := op.Unmet(((0, 1), (1, 2)), ()))
+    assert json.loads(bytes(transaction_response(fenced, unmet).body)) == {
+        "error": "not done: token 1 does not hold the lock 'l', which is held with token 2",
+        "failed": [{"condition": 1, "key": "a", "revision": 1}],
+        "stale": [{"lock": "l", "token": 2}],
+        "entries": {},
+    }
+
+
+def test_a_fenced_read_goes_through_the_log() -> None:
+    """Only the log advances the clock, so a local read could accept an expired lease."""
+    assert not machine.is_read(parse_transaction({"fence": FENCED["fence"], "get": ["a"]}))
+
+
+@pytest.mark.parametrize(
+    "fence",
+    [
+        "l",
+        {"lock": "l"},
+        {"lock": "", "token": 1},
+        {"lock": "l", "token": 0},
+        {"lock": "l", "token": "1"},
+        {"lock": "l", "token": 1, "owner": "me"},
+    ],
+)
+def test_a_malformed_fence_is_rejected(fence: Any) -> None:
+    with pytest.raises(HTTPException, match="`fence` number 1"):
+        parse_transaction({**FENCED, "fence": [fence]})
+
+
+def test_no_earlier_version_gets_a_fenced_transaction() -> None:
+    host: Any = SimpleNamespace(submit=None, outdated={"n3"})
+    service: Any = SimpleNamespace(released={"n2": None})
+
+    async def ask() -> None:
+        await StoreNode(host, service, Roster({}, {})).execute(parse_transaction(FENCED), 0, 0)
+
+    with pytest.raises(HTTPException, match="upgrade n2, n3 first"):
+        asyncio.run(ask())
+
+
 # -- histories --
 
 
-def without_conditions(state: machine.State, asked: op.Transact) -> machine.Outcome:
+TRANSACT = Machine.transact
+
+
+def without_conditions(rules: Machine, state: machine.State, asked: op.Transact) -> machine.Outcome:
     """A transaction that writes although a condition does not hold."""
-    return machine.transact(state, op.Transact((), asked.writes, asked.reads))
+    return TRANSACT(rules, state, op.Transact((), asked.writes, asked.reads))
 
 
-def half_done(state: machine.State, asked: op.Transact) -> machine.Outcome:
+def half_done(rules: Machine, state: machine.State, asked: op.Transact) -> machine.Outcome:
     """A transaction that forgets its last write."""
-    after, answer = machine.transact(state, op.Transact(asked.conditions, asked.writes[:-1], asked.reads))
+    after, answer = TRANSACT(rules, state, op.Transact(asked.conditions, asked.writes[:-1], asked.reads))
     return after, answer
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("wrong", [without_conditions, half_done])
 def test_clients_see_a_wrong_transaction(
-    wrong: Callable[[machine.State, op.Transact], machine.Outcome], monkeypatch: pytest.MonkeyPatch
+    wrong: Callable[[Machine, machine.State, op.Transact], machine.Outcome], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """In simulated time, within a few schedules."""
-    monkeypatch.setitem(machine.HANDLERS, op.Transact, wrong)
+    monkeypatch.setattr(Machine, "transact", wrong)
     subject, _ = load_checked_subject("store")
     runs = (play(subject, schedule(subject, seed, Faults(), 4)) for seed in range(20))
     assert any("store" in (find_violation(run.history) or "") for run in runs)

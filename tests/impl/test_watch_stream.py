@@ -152,9 +152,9 @@ class Nodes:
             raise answer
         yield answer
 
-    def describe_reachability(self) -> str:
-        """Nobody."""
-        return "0 of 2 nodes run"
+    def unanswered(self, why: str, *, done: bool | None) -> Unanswered:
+        """No node runs."""
+        return Unanswered(why, done=done, runs="0 of 2 nodes run")
 
 
 def lines(*revisions: int, cut: str = "") -> httpx.Response:

@@ -19,7 +19,7 @@ from impl.cluster.client import Client, Endpoints, Unanswered
 from impl.cluster.per_process import PerProcess
 from impl.http.names import MAX_IN_URL, name_too_long, quote_name
 from impl.services.store.json_values import condition_to_json, value_to_json
-from impl.services.store.operations import Condition
+from specs.store.operations import Condition, Fence
 
 CHANGED = "not done: the entry has changed"
 
@@ -98,27 +98,31 @@ class StoreClient(Client):
 
     def transact(
         self,
-        conditions: Iterable[Condition] = (),
+        conditions: Iterable[Condition | Fence] = (),
         put: Mapping[str, bytes] | None = None,
         delete: Iterable[str] = (),
         get: Iterable[str] = (),
         lease_ms: int | None = None,
     ) -> httpx.Response:
-        """Atomically write and delete several keys if all conditions hold. The status is 412 if one fails.
+        """Atomically write and delete several keys if all conditions and fences hold. The status is 412 if one fails.
 
         Either way, the response has the prior values of the keys in `get`. With `lease_ms`, the written keys
         expire.
         """
         conditions, puts, delete, get = [*conditions], dict(put or {}), [*delete], [*get]
-        for key in (*(each.key for each in conditions), *puts, *delete, *get):
+        fences = [each for each in conditions if isinstance(each, Fence)]
+        compared = [each for each in conditions if not isinstance(each, Fence)]
+        for key in (*(each.key for each in compared), *(each.lock for each in fences), *puts, *delete, *get):
             quote_name(key)  # raises if the key is not valid text or is too long
         lease = {} if lease_ms is None else {"lease_ms": lease_ms}
         body = {
-            "if": [condition_to_json(each) for each in conditions],
+            "if": [condition_to_json(each) for each in compared],
             "put": [{"key": key, **value_to_json(value), **lease} for key, value in puts.items()],
             "delete": delete,
             "get": get,
         }
+        if fences:  # earlier versions reject the field, even if it is empty
+            body["fence"] = [{"lock": each.lock, "token": each.token} for each in fences]
         return self.ask("POST", "/v1/transactions", json=body, newer=True)
 
     def add(self, counter: str, amount: int) -> httpx.Response:
@@ -133,6 +137,12 @@ class StoreClient(Client):
     def release(self, lock: str, token: int) -> httpx.Response:
         """Release a lock."""
         return self.ask("DELETE", f"/v1/locks/{quote_name(lock)}", params={"token": token})
+
+    def list_page(
+        self, collection: str, prefix: str = "", after: str = "", limit: int = 1000
+    ) -> httpx.Response:
+        """List the `locks` or `counters` whose names start with `prefix` and sort after `after`."""
+        return self.persist("GET", f"/v1/{collection}?{page_query(prefix, after)}&limit={limit}", newer=True)
 
     # -- sessions --
 

@@ -1,4 +1,7 @@
-"""Compatibility with nodes of earlier versions, which cannot decode transactions, key leases or membership changes.
+"""Compatibility with nodes of earlier versions.
+
+The first release cannot decode transactions, key leases or membership changes (`downgrade_message`). Later ones
+lack only fenced transactions (`withhold_fences`), which leave nothing in a snapshot that they cannot decode.
 
 `StoreNode` rejects such requests while an old node is connected. An old node that connects later is sent no
 entry or snapshot that contains them, so it lags until it is upgraded. It still receives heartbeats; otherwise
@@ -7,21 +10,22 @@ it would keep starting elections and deposing the leader.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from itertools import takewhile
 from typing import Any, get_args
 
 from checker.lang import evolve
-from impl.services.store import operations as op
-from impl.services.store.machine import NEWER_FIELDS, State
 from impl.services.store.protocol import decode_command
 from impl.services.store.snapshot import CompactedLog
 from specs.consensus.raft_membership import Configuration
 from specs.consensus.raft_server import AppendEntries, Entry
 from specs.consensus.raft_snapshots import InstallSnapshot, Message
 from specs.consensus.raft_store import StoreMessage
+from specs.store import operations as op
+from specs.store.machine import NEWER_FIELDS, State
 
 NEW_MESSAGES = (*({*get_args(StoreMessage)} - {*get_args(Message)}),)
-NEW_OPERATIONS = op.Transact
+NEW_OPERATIONS = op.Transact | op.Fenced
 NEW_ANSWERS = op.Committed | op.Unmet | op.TooMuch
 
 
@@ -34,8 +38,7 @@ def downgrade_message(message: Any) -> Any:
     if isinstance(message, NEW_MESSAGES):
         return None
     if isinstance(message, AppendEntries):
-        supported = tuple(takewhile(is_compatible_entry, message.entries))
-        return message if len(supported) == len(message.entries) else evolve(message, entries=supported)
+        return truncate_entries(message, is_compatible_entry)
     if isinstance(message, InstallSnapshot):
         log: Any = message.snapshot
         if isinstance(log, CompactedLog) and not (
@@ -43,6 +46,23 @@ def downgrade_message(message: Any) -> Any:
         ):
             return AppendEntries(message.term, 0, 0, (), 0)
     return message
+
+
+def withhold_fences(message: Any) -> Any:
+    """Downgrade a message for a node that can decode everything but fenced transactions."""
+    return truncate_entries(message, is_unfenced) if isinstance(message, AppendEntries) else message
+
+
+def truncate_entries(message: AppendEntries, is_supported: Callable[[Entry], bool]) -> AppendEntries:
+    """Return the message with only the entries before the first unsupported one."""
+    supported = tuple(takewhile(is_supported, message.entries))
+    return message if len(supported) == len(message.entries) else evolve(message, entries=supported)
+
+
+def is_unfenced(entry: Entry) -> bool:
+    """True unless this log entry is a fenced transaction."""
+    command: Any = entry.command
+    return isinstance(command, Configuration) or not isinstance(decode_command(command).operation, op.Fenced)
 
 
 def is_compatible_entry(entry: Entry) -> bool:

@@ -14,9 +14,9 @@ import msgpack
 from attrs import frozen
 
 from impl.codec import Conversion, require_type
-from impl.services.store import machine
 from impl.services.store.snapshot import Applied
 from impl.services.store.snapshot_records import CODEC, SCALAR_FIELDS, TABLES
+from specs.store import machine
 
 SMALL_STATE_BYTES = 1 << 18
 """Largest state, in bytes of keys and values, that can be encoded without a noticeable pause. Larger states

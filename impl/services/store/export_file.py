@@ -29,9 +29,9 @@ from checker.lang.errors import CallError
 from impl.codec import Malformed
 from impl.http.requests import REPLACED
 from impl.services.store.export_lines import SCHEMA, last_line, parse_state
-from impl.services.store.machine import MAX_SIZE, State
 from impl.storage.atomic_files import atomic_writer
 from impl.storage.file_errors import explain_file_error
+from specs.store.machine import MAX_SIZE, State
 
 TRAILER_BYTES = len(last_line("0" * 64))
 """Length of the checksum line in bytes."""

@@ -25,10 +25,10 @@ from attrs import NOTHING, fields, frozen, has
 
 from checker.lang.hints import field_hints
 from impl.codec import BYTES, Codec, Malformed, Representation
-from impl.services.store import machine
 from impl.services.store.snapshot_records import HINTS, SCALAR_FIELDS, TABLES
-from impl.tables import Table
 from specs.consensus.raft_server import Command
+from specs.store import machine
+from specs.store.tables import Table
 
 SCHEMA = "quorate.export/1"
 EMPTY_STATE = machine.State()

@@ -16,10 +16,10 @@ from starlette.responses import Response, StreamingResponse
 from impl.calls import Pending
 from impl.http.application import ExactRoute
 from impl.http.requests import query_parameters
-from impl.services.store import operations as op
 from impl.services.store.export_lines import build_header, lines
-from impl.services.store.machine import State
 from impl.services.store.server import StoreNode
+from specs.store import operations as op
+from specs.store.machine import State
 
 PATH = "/v1/export"
 MEDIA_TYPE = "application/jsonl"

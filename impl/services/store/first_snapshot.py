@@ -23,7 +23,6 @@ from impl.cluster import certificates, files, lineage
 from impl.cluster.settings import Settings
 from impl.node import Batch, Changes, Step
 from impl.services.assembly import Assembly, NodeConfig
-from impl.services.store import machine
 from impl.services.store.protocol import NO_OP
 from impl.services.store.protocol import apply as apply_command
 from impl.services.store.setup import assemble
@@ -34,6 +33,7 @@ from impl.storage.disk import SQLiteDisk
 from impl.storage.integrity import Files, Owner
 from specs.consensus.raft_server import Entry, Node
 from specs.consensus.raft_store import StoreState
+from specs.store import machine
 
 FIRST_TERM = 1
 MIN_GAP = 1 << 32

@@ -12,8 +12,8 @@ from collections import Counter
 from collections.abc import Iterable
 from typing import Any
 
-from impl.services.store import operations as op
 from impl.services.store.changes import Change
+from specs.store import operations as op
 
 Event = dict[str, Any]
 

@@ -33,12 +33,12 @@ from impl.http.requests import (
     read_json_object,
     reject_http_conditions,
 )
-from impl.services.store import operations as op
 from impl.services.store.changes import Changes
-from impl.services.store.machine import MAX_COUNT
 from impl.services.store.sorted_keys import SortedKeys
 from impl.services.store.sorted_keys import listed as listed  # keeps the import path of earlier releases
 from impl.services.store.transactions import MAX_LEASE_MS, parse_transaction, transaction_response
+from specs.store import operations as op
+from specs.store.machine import MAX_COUNT
 
 Execute = Callable[[op.Operation, int, int], Awaitable[op.Answer]]
 """Executes an operation, given a session ID and a serial number."""
@@ -264,6 +264,10 @@ class Store:
               required: [key]
               properties:
                 {key: &text {type: string}, value: *text, base64: *text, revision: {type: integer}, exists: {type: boolean}}
+          fence:
+            type: array
+            description: "locks that must be held, unexpired, with these tokens; earlier versions reject this field"
+            items: {type: object, required: [lock, token], properties: {lock: *text, token: {type: integer, minimum: 1}}}
           put:
             type: array
             description: "writes; a value is a string or Base64 bytes, and `lease_ms` makes the key expire"
@@ -280,7 +284,7 @@ class Store:
             description: "committed; each key that was read has a `value` or `base64` and a `revision`, or is null"
             fields: {revision: integer, entries: object}
           412:
-            description: "nothing was written: `failed` lists each failed condition with the current revision of its key"
+            description: "nothing was written: `failed` lists each failed condition with the current revision of its key. If a fence failed, `stale` lists each such `lock` with its current `token`, 0 if it is free"
             fields: {error: string, failed: array, entries: object}
           307:
           503:

@@ -6,7 +6,7 @@ from base64 import b64decode, b64encode
 from collections.abc import Mapping
 from typing import Any
 
-from impl.services.store.operations import Condition
+from specs.store.operations import Condition
 
 
 def value_to_json(value: bytes) -> dict[str, str]:

@@ -11,7 +11,6 @@ from impl.host import Host
 from impl.monitoring.logs import Log
 from impl.monitoring.metrics import STARTS, Vitals
 from impl.node import Batch, Input
-from impl.services.store.machine import MAX_SIZE
 from impl.services.store.replicated import Replicated
 from impl.services.store.roster import Roster
 from impl.services.store.server_state import server_of
@@ -19,6 +18,7 @@ from impl.services.store.snapshot import Applied
 from specs.consensus.raft_server import Node as NodeId
 from specs.consensus.raft_server import Role
 from specs.consensus.raft_store import StoreState
+from specs.store.machine import MAX_SIZE
 
 CATCHING_UP = "this node is new and still catching up"
 

@@ -14,11 +14,11 @@ from typing import Any
 from checker.lang import Request
 from impl.host import Busy, Host
 from impl.node import Input
-from impl.services.store import operations as op
-from impl.services.store.leases import TICK_MS
-from impl.services.store.machine import State
 from impl.services.store.protocol import encode_command
 from impl.services.store.server_state import is_leader
+from specs.store import operations as op
+from specs.store.leases import TICK_MS
+from specs.store.machine import State
 
 LOOKAHEAD_TICKS = 600
 """Number of ticks (one minute) to scan for the next lease expiry."""

@@ -14,7 +14,7 @@ from starlette.responses import JSONResponse, Response
 
 from impl.http.application import ExactRoute, Resource
 from impl.http.listing import parse_page_query, select_keys, with_last_key
-from impl.services.store.machine import State
+from specs.store.machine import State
 
 
 class Listings:

@@ -15,7 +15,6 @@ from impl.calls import Caller
 from impl.node import Batch, Input, Node, Records, Service, Step
 from impl.services.store.changes import Changes
 from impl.services.store.early_entries import HEARTBEAT, early_steps
-from impl.services.store.machine import State
 from impl.services.store.members import size_of
 from impl.services.store.pending_requests import PendingRequests
 from impl.services.store.roster import Roster
@@ -46,6 +45,7 @@ from specs.consensus.raft_server import Node as NodeId
 from specs.consensus.raft_snapshots import Compaction
 from specs.consensus.raft_store import Candidacy, StoreState
 from specs.consensus.raft_transfer import Handover, Transfer
+from specs.store.machine import State
 
 
 class Replicated(Service):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Collection
 from contextlib import suppress
 from functools import partial
 from random import SystemRandom
@@ -14,9 +15,7 @@ from checker.lang import Timeout
 from impl.calls import Caller, Pending, Refused, submit
 from impl.host import Busy, Host
 from impl.node import Input
-from impl.services.store import operations as op
 from impl.services.store.lease_timer import LeaseTimer, read_clock
-from impl.services.store.machine import State, is_read, perform
 from impl.services.store.protocol import encode_command
 from impl.services.store.reads import Reads
 from impl.services.store.replicated import Replicated
@@ -24,6 +23,8 @@ from impl.services.store.roster import Roster
 from impl.services.store.server_state import is_leader, server_of
 from specs.consensus.raft_server import Role
 from specs.consensus.raft_transfer import Transfer
+from specs.store import operations as op
+from specs.store.machine import State, is_read, perform
 
 MAX_WAITING = 64 << 20
 """Maximum bytes of pending requests. This bounds the memory of a leader that cannot reach its followers."""
@@ -54,6 +55,18 @@ async def transfer_leadership(host: Host) -> None:
                 await asyncio.sleep(0.005)
 
 
+def require_upgraded(outdated: Collection[str], feature: str) -> None:
+    """Check that no connected node is too old to decode a request.
+
+    Raises:
+        HTTPException: (503) if `outdated` names any.
+    """
+    if outdated:
+        raise HTTPException(
+            503, f"not done: upgrade {', '.join(sorted(outdated))} first, which cannot read {feature}"
+        )
+
+
 class StoreNode:
     """Executes operations and reports status on behalf of the HTTP routes."""
 
@@ -77,7 +90,11 @@ class StoreNode:
             self.read(pending)
             return perform(await pending.future, operation)[1]
         if isinstance(operation, op.Transact):
-            self._check_peer_versions()
+            require_upgraded(self.service.released, "transactions or key leases")
+        if isinstance(operation, op.Fenced):
+            require_upgraded(
+                {*self.service.released, *self.host.outdated}, "transactions that depend on a lock"
+            )
         pending = Pending(self.leader)
         self.write(operation, pending, session, serial)
         answer: op.Answer = await pending.future
@@ -110,18 +127,6 @@ class StoreNode:
     def _release(self, size: int) -> None:
         """Stop counting a finished request towards the pending bytes."""
         self._waiting -= size
-
-    def _check_peer_versions(self) -> None:
-        """Check that all connected nodes support transactions and key leases.
-
-        Raises:
-            HTTPException: (503) if a node runs an earlier version that cannot decode them.
-        """
-        if self.service.released:
-            names = ", ".join(sorted(self.service.released))
-            raise HTTPException(
-                503, f"not done: upgrade {names} first, which cannot read transactions or key leases"
-            )
 
     def read(self, caller: Caller) -> None:
         """Start a linearizable read. The caller receives a state that includes every write acknowledged so far."""

@@ -10,12 +10,10 @@ from typing import Any, cast
 from checker.lang import Request, evolve
 from checker.lang.values import number_of
 from impl.node import Input
-from impl.services.store import operations as op
 from impl.services.store import simulated_changes
 from impl.services.store.changes import HistoryCompacted
 from impl.services.store.histories import completion_event, invocation_event, watch_event
 from impl.services.store.lease_timer import clock_update, wait_ms
-from impl.services.store.machine import State, is_read, perform
 from impl.services.store.protocol import encode_command
 from impl.services.store.replicated import Replicated
 from impl.services.store.simulated_changes import Change
@@ -29,6 +27,8 @@ from specs.consensus.raft_server import Role
 from specs.consensus.raft_snapshots import SnapshotServer
 from specs.consensus.raft_store import Candidacy
 from specs.consensus.raft_transfer import Transfer
+from specs.store import operations as op
+from specs.store.machine import State, is_read, perform
 
 MAX_LOG = 6
 GIVE_UP_PROBABILITY = 0.01

@@ -15,11 +15,11 @@ from typing import Any, get_args, get_origin
 from checker.lang.hints import field_hints
 from impl.codec import Codec
 from impl.node import Changes, Records
-from impl.services.store import machine
 from impl.services.store.members import COMMANDS
 from impl.services.store.snapshot import Applied, Apply
-from impl.tables import Table
 from specs.consensus.raft_server import Command, Entry
+from specs.store import machine
+from specs.store.tables import Table
 
 CODEC = Codec({}, {Command: COMMANDS})
 HINTS = field_hints(machine.State)

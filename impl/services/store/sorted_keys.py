@@ -16,9 +16,9 @@ from itertools import groupby, islice, takewhile
 from typing import Any
 
 from impl.http.listing import select_keys
-from impl.services.store import operations as op
 from impl.services.store.changes import Changes, HistoryCompacted
-from impl.tables import Table
+from specs.store import operations as op
+from specs.store.tables import Table
 
 MAX_CHANGED = 20_000
 """Number of changes after which the index is rebuilt."""

@@ -15,11 +15,11 @@ from typing import Any
 from checker.lang import evolve
 from impl.codec import Codec, Conversion, NotReady, require_type, unpack_plain
 from impl.packing import LONG_LIST, Chunks, LazyList, pack_in_chunks
-from impl.services.store import machine
 from impl.services.store.digests import SMALL_STATE_BYTES
 from impl.services.store.snapshot import Applied, Apply
 from impl.services.store.snapshot_records import HINTS, TABLES
-from impl.tables import Table
+from specs.store import machine
+from specs.store.tables import Table
 
 PLAIN = Codec({})
 

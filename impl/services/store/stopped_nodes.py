@@ -28,7 +28,6 @@ from impl.cluster.settings import FILE, Timing
 from impl.labels import name_in
 from impl.node import Records
 from impl.services.assembly import NodeConfig
-from impl.services.store.machine import State
 from impl.services.store.setup import assemble
 from impl.services.store.snapshot import Applied, log_of
 from impl.storage.archive import Archive
@@ -44,6 +43,7 @@ from impl.storage.integrity import (
 )
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_store import StoreServer, StoreState
+from specs.store.machine import State
 
 UNREADABLE_HINT = "Use the folder of another node, or restore this folder from a backup."
 

@@ -3,6 +3,8 @@
     {"if": [{"key": "stock", "value": "5"}, {"key": "order/7", "exists": false}],
      "put": [{"key": "stock", "value": "4"}, {"key": "order/7", "value": "ann"}], "delete": ["cart/ann"], "get": ["stock"]}
 
+With `"fence": [{"lock": "stock", "token": 17}]`, it commits only if that lock is held with that token.
+
 A value is a string in `value`, or arbitrary bytes in `base64`. Invariant: no part of a request is silently ignored,
 so unknown fields, duplicate writes and meaningless steps are rejected.
 """
@@ -18,21 +20,21 @@ from starlette.responses import JSONResponse, Response
 
 from checker.lang.errors import CallError
 from impl.http.names import quote_name
-from impl.services.store import operations as op
 from impl.services.store.json_values import value_from_json, value_to_json
-from impl.services.store.machine import MAX_COUNT
+from specs.store import operations as op
+from specs.store.machine import MAX_COUNT
 
 MAX_STEPS = 1000
-"""Maximum total number of conditions, writes, deletions and reads in a transaction."""
+"""Maximum total number of conditions, fences, writes, deletions and reads in a transaction."""
 MAX_LEASE_MS = 30 * 24 * 3600 * 1000
 """Maximum lease of a key or lock: 30 days."""
-SECTIONS = ("if", "put", "delete", "get")
+SECTIONS = ("if", "fence", "put", "delete", "get")
 
 T = TypeVar("T")
 Fields = Mapping[str, Any]
 
 
-def parse_transaction(body: Fields) -> op.Transact:
+def parse_transaction(body: Fields) -> op.Transact | op.Fenced:
     """Parse a request body into a transaction.
 
     Raises:
@@ -51,14 +53,15 @@ def parse_transaction(body: Fields) -> op.Transact:
     operation = op.Transact(
         _parse_list(body, "if", _parse_condition), (*puts, *deletes), _parse_list(body, "get", _parse_key)
     )
-    if not operation.writes and not operation.reads and not operation.conditions:
+    fences = _parse_list(body, "fence", _parse_fence)
+    if not (operation.writes or operation.reads or operation.conditions or fences):
         raise invalid_request("a transaction needs at least one step")
     keys = Counter(write.key for write in operation.writes)
     if duplicates := [key for key, count in keys.items() if count > 1]:
         raise invalid_request(
             f"a transaction may write each key only once, but this one writes {duplicates[0]!r} {keys[duplicates[0]]} times"
         )
-    return operation
+    return op.Fenced(fences, operation) if fences else operation
 
 
 def invalid_request(why: str) -> HTTPException:
@@ -118,6 +121,14 @@ def _parse_condition(step: Any, where: str) -> op.Condition:
     return op.Condition(key, fields.get("revision"), value)
 
 
+def _parse_fence(step: Any, where: str) -> op.Fence:
+    """Parse an item of `fence`."""
+    if not isinstance(step, dict) or step.keys() != {"lock", "token"}:
+        raise invalid_request(f"{where} must be an object with a `lock` and a `token`, and nothing else")
+    _check_number(step["token"], f"`token` in {where}", 1, MAX_COUNT)
+    return op.Fence(_parse_key(step["lock"], f"`lock` in {where}"), step["token"])
+
+
 def _check_fields(step: Any, where: str, *names: str) -> Fields:
     if not isinstance(step, dict) or "key" not in step:
         raise invalid_request(f"{where} must be an object with a `key`")
@@ -141,20 +152,35 @@ def _parse_value(fields: Fields, where: str) -> bytes | None:
         raise invalid_request(f"{where} {error}") from error
 
 
-def transaction_response(operation: op.Transact, answer: op.Committed | op.Unmet) -> Response:
+def transaction_response(request: op.Transact | op.Fenced, answer: op.Committed | op.Unmet) -> Response:
     """Convert the result of a transaction to an HTTP response."""
+    fences, operation = (
+        (request.fences, request.transaction) if isinstance(request, op.Fenced) else ((), request)
+    )
     entries = {
         key: None if entry is None else {**value_to_json(entry.value), "revision": entry.revision}
         for key, entry in zip(operation.reads, answer.found, strict=True)
     }
     if isinstance(answer, op.Committed):
         return JSONResponse({"revision": answer.revision, "entries": entries})
+    count = len(operation.conditions)
+    unmet = [(index, revision) for index, revision in answer.failed if index < count]
+    stale = [(fences[index - count], token) for index, token in answer.failed if index >= count]
     failed = [
         {"condition": index + 1, "key": operation.conditions[index].key, "revision": revision}
-        for index, revision in answer.failed
+        for index, revision in unmet
     ]
-    error = f"not done: {_describe_failures(operation.conditions, answer.failed)}"
-    return JSONResponse({"error": error, "failed": failed, "entries": entries}, 412)
+    reason = _describe_stale(*stale[0]) if stale else _describe_failures(operation.conditions, unmet)
+    content: dict[str, Any] = {"error": f"not done: {reason}", "failed": failed, "entries": entries}
+    if stale:
+        content["stale"] = [{"lock": fence.lock, "token": token} for fence, token in stale]
+    return JSONResponse(content, 412)
+
+
+def _describe_stale(fence: op.Fence, current: int) -> str:
+    """Describe a failed fence, given the lock's current token."""
+    state = f"is held with token {current}" if current else "is free"
+    return f"token {fence.token} does not hold the lock {fence.lock!r}, which {state}"
 
 
 def _describe_failures(conditions: Sequence[op.Condition], failed: Sequence[tuple[int, int]]) -> str:

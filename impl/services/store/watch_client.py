@@ -10,7 +10,7 @@ from typing import Any
 
 import httpx
 
-from impl.cluster.client import Unanswered, error_message, is_unknown_path
+from impl.cluster.client import error_message, is_unknown_path
 from impl.http.names import quote_name
 from impl.services.store.client import StoreClient
 
@@ -95,7 +95,7 @@ class Watching:
             elif self._urls[0] == url:
                 self._urls.append(self._urls.pop(0))
             time.sleep(RETRY_S)
-        raise Unanswered(last_error, done=False, runs=self._store.describe_reachability())
+        raise self._store.unanswered(last_error, done=False)
 
     def _all_urls(self) -> list[str]:
         """Return the URLs of the nodes that the client may use."""

@@ -22,12 +22,12 @@ from starlette.responses import JSONResponse, Response, StreamingResponse
 
 from impl.http.application import ExactRoute, Resource
 from impl.http.requests import parse_bounded_int, query_parameters
-from impl.services.store import operations as op
 from impl.services.store.changes import Change, HistoryCompacted
 from impl.services.store.json_values import value_to_json
-from impl.services.store.machine import MAX_COUNT
 from impl.services.store.server import StoreNode
 from impl.services.store.watching import Keys, Watcher
+from specs.store import operations as op
+from specs.store.machine import MAX_COUNT
 
 PROGRESS_S = 10.0
 """Idle seconds after which a watcher gets a progress notification."""
