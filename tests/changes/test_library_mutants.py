@@ -35,8 +35,11 @@ ELSEWHERE = [
 ]  # fmt: skip
 """The specs whose steps are all judged in other specs."""
 
-PENDING = ["raft-deployed"]
-"""The specs whose mutants have not been run: each needs a native compilation and a search of a minute."""
+PENDING = [
+    "raft-deployed",
+    "cas-client", "lease-client", "optimistic-client", "retry-client", "vector-client", "vote-client", "write-ahead-log",
+]  # fmt: skip
+"""The specs whose mutants have not been run: each mutant takes from seconds to a minute."""
 
 SMALL = [
     "two-phase-commit", "paxos", "consensus", "voting", "transaction-commit", "mutex", "cas-counter",

@@ -30,6 +30,8 @@ something is asked of every single member of their only sort that has more than 
 
 # with the default constants, no sort has two members that could be exchanged
 ALONE = {"retry", "outbox", "saga"}
+# no sort at all, whatever the constants
+WITHOUT_SORTS = {"retry-client", "vector-client", "write-ahead-log"}
 
 NEED_SYMMETRY = {"timestamp-store-own-writes-only"}
 """Specs whose counterexample takes long to find without it."""
@@ -117,6 +119,7 @@ def test_symmetry_changes_no_verdict(entry: dict[str, Any]) -> None:
     else:
         states, told_apart = result.states, entry["spec"] in TOLD_APART
         apart = told_apart or (entry["spec"] in ALONE and entry["constants"] == {})
+        apart |= entry["spec"] in WITHOUT_SORTS
         assert apart == (result.symmetry is None)
         remarked = any(note.startswith("no symmetry over") for note in result.notes)
         assert remarked == told_apart

@@ -1,0 +1,1 @@
+"""Coroutines that `quorate.connect` runs against a real store, and the models that check them."""

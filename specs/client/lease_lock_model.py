@@ -1,0 +1,151 @@
+"""A model of `LeaseLock`: clients acquire a lock, read a counter, renew, write the counter plus one, and release.
+
+Modelling decisions. Any amount of time can pass at any await, so clients can pause. Calls can time out, and with `late`
+take effect later. The clocks do not drift; `pessimistic-lock` models that. The real client renews from a thread, and
+this one between its other calls.
+"""
+
+from contextlib import suppress
+from typing import Any
+
+from checker.lang import Model, Service, Shared, Size, Sort, action, always, frozen, process, sometimes
+from specs.client.lease_lock import LeaseLock
+
+KEY = "counter"
+
+
+class Client(Sort):
+    """A client that tries once to acquire the lock."""
+
+
+class Clock(Shared):
+    """The time in ticks."""
+
+    now: int = 0
+
+    def time(self) -> int:
+        return self.now
+
+
+class Store(Service):
+    """Implements `Locks`, with one key. `writes` is a history variable."""
+
+    owner: Client | None = None
+    token: int = 0
+    left: int = 0  # ticks until the lease ends
+    value: int = 0
+    writes: int = 0
+
+    async def acquire(self, owner: Client, ttl: int) -> int:
+        if self.left == 0:
+            self.owner = owner
+            self.token += 1
+        if self.owner != owner:
+            return 0
+        self.left = ttl
+        return self.token
+
+    async def release(self, token: int) -> bool:
+        if self.left == 0 or self.token != token:
+            return False
+        self.left = 0
+        return True
+
+    async def read(self) -> int:
+        return self.value
+
+    async def put(self, value: int) -> None:
+        self.value = value
+        self.writes += 1
+
+    async def write(self, token: int, key: str, value: Any) -> bool:
+        if self.left == 0 or self.token != token:
+            return False
+        await self.put(value)
+        return True
+
+
+class State(Shared):
+    """The store, the time, and until when each client believes that it holds the lock."""
+
+    store: Store
+    clock: Clock
+    believes: dict[Client, int] = {}
+
+
+@frozen
+class LeaseClient(Model[State]):
+    """`LeaseLock` gives mutual exclusion while its lease lasts, and its fenced writes lose no update."""
+
+    clients: Size[Client] = 2
+    ttl: int = 2
+    horizon: int = 2
+    timeouts: int = 1
+    late: bool = False
+
+    @process
+    async def client(self, s: State, me: Client) -> None:
+        lock = LeaseLock(s.store, s.clock, me, self.ttl)
+        with suppress(TimeoutError):
+            if await self.acquire(s, lock):
+                s.believes[me] = lock.expires
+                value = await s.store.read()
+                await lock.renew()
+                s.believes[me] = 0 if lock.is_lost() else lock.expires
+                await self.write(s, lock, value + 1)
+                del s.believes[me]
+                await lock.release()
+
+    async def acquire(self, s: State, lock: LeaseLock) -> bool:
+        return await lock.try_acquire()
+
+    async def write(self, s: State, lock: LeaseLock, value: int) -> None:
+        await lock.write(KEY, value)
+
+    @action
+    def tick(self, s: State) -> None:
+        if s.clock.now < self.horizon:
+            s.clock.now += 1
+            s.store.left = max(0, s.store.left - 1)
+
+    @always
+    def a_believer_holds_the_lock(self, s: State) -> bool:
+        """A client whose lease is not lost is the holder. So at most one client believes that it is."""
+        return all(
+            s.store.owner == client and s.store.left > 0
+            for client, expires in s.believes.items()
+            if s.clock.now < expires
+        )
+
+    @always
+    def no_update_is_lost(self, s: State) -> bool:
+        """No write is based on a value that another holder has overwritten."""
+        return s.store.value == s.store.writes
+
+    @sometimes
+    def every_client_writes(self, s: State) -> bool:
+        """The lock can pass from one client to the next."""
+        return s.store.value == self.clients
+
+
+# -- broken variants ------------------------------------------------------------------------------
+
+
+@frozen
+class LeaseClientWithoutFencing(LeaseClient):
+    """Broken: the client checks its lease and then writes without the token, but it can pause in between."""
+
+    async def write(self, s: State, lock: LeaseLock, value: int) -> None:
+        if not lock.is_lost():
+            await s.store.put(value)
+
+
+@frozen
+class LeaseClientCountsFromReply(LeaseClient):
+    """Broken: the client counts its lease from the arrival of the grant, so it outlasts the store's."""
+
+    async def acquire(self, s: State, lock: LeaseLock) -> bool:
+        token = await s.store.acquire(lock.owner, self.ttl)
+        lock.token = token
+        lock.expires = s.clock.now + self.ttl
+        return token != 0
