@@ -42,6 +42,8 @@ from impl.client.store import Commit as Commit
 from impl.client.store import Holder as Holder
 from impl.client.store import Store as Store
 from impl.client.store import connect as connect
+from impl.client.voting import majority as majority
+from impl.client.voting import majority_async as majority_async
 from impl.node import Batch as Batch
 from impl.node import Environment as Environment
 from impl.node import Event as _NodeEvent
@@ -52,6 +54,9 @@ from impl.node import Step as _NodeStep
 from impl.node import run as _run_node
 from impl.services.store.operations import Condition as Condition
 from impl.services.store.operations import Entry as Entry
+from impl.storage.command_log import WriteAheadLog as WriteAheadLog
+from specs.client.vote import NoMajority as NoMajority
+from specs.fault_tolerance.write_ahead_log import CorruptLog as CorruptLog
 from specs.services.clock import Clock as Clock
 from specs.services.key_value_store import KeyValueStore as KeyValueStore
 from specs.services.message_queue import Delivery as Delivery

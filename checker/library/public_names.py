@@ -25,8 +25,13 @@ CLIENT = {
     "StoreError": "impl.client.errors:StoreError",
     "StoreUnavailable": "impl.client.errors:StoreUnavailable",
     "WatchCompacted": "impl.client.errors:WatchCompacted",
+    "majority": "impl.client.voting:majority",
+    "majority_async": "impl.client.voting:majority_async",
+    "NoMajority": "specs.client.vote:NoMajority",
+    "WriteAheadLog": "impl.storage.command_log:WriteAheadLog",
+    "CorruptLog": "specs.fault_tolerance.write_ahead_log:CorruptLog",
 }
-"""The names of the store's client, which need the `cluster` extra."""
+"""The names of the store's client and the write-ahead log, which need the `cluster` extra or a POSIX system."""
 
 SOURCES = {
     **{name: f"checker.lang:{name}" for name in lang.__all__},

@@ -1,0 +1,174 @@
+"""`quorate.WriteAheadLog`: runs the rules of `specs.fault_tolerance.write_ahead_log` on the files of a folder.
+
+A record is `[CHECKSUM NUMBER SYNCED BASE64]` and a newline, where the checksum is the CRC-32 of the other fields.
+Brackets never occur inside one, so intact records can be found after any damage, and no command can imitate one.
+The checkpoint file holds a single record.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import re
+import threading
+import zlib
+from base64 import b64decode, b64encode
+from collections.abc import Callable, Coroutine
+from pathlib import Path
+from typing import Any, Self, TypeVar
+
+from impl import system
+from impl.coroutines import run_blocking
+from impl.storage.atomic_files import sync_path, write_atomically
+from specs.fault_tolerance.write_ahead_log import Checkpoint, CorruptLog, Log, Record
+
+T = TypeVar("T")
+
+MAX_BYTES = 64 << 20
+"""Maximum size of a command or a checkpoint. Recovery reads whole files into memory."""
+RECORD = re.compile(rb"\[([0-9a-f]{8}) ((\d{1,20}) (\d{1,20}) ([A-Za-z0-9+/=]*))\]\n?")
+
+
+class WriteAheadLog:
+    """A durable log of commands with checkpoints. Opening it creates the folder, or recovers its contents.
+
+    `state` is the last checkpoint at the time of opening, or `b""`, and `commands` are those appended after it.
+    Threads can share a log, but a forked child cannot use it. After an I/O error it is closed: open it again.
+
+    Raises:
+        CorruptLog: if data that had been synced is damaged. The files are left as they are.
+        BlockingIOError: if the log is already open, in this process or another.
+    """
+
+    def __init__(self, folder: str | os.PathLike[str]) -> None:
+        self._pid = os.getpid()
+        self._mutex = threading.Lock()
+        self._files = _Files(Path(folder))
+        self._log = Log(self._files)
+        self.state: bytes
+        self.commands: list[bytes]
+        try:
+            self.state, self.commands = self._run(self._log.recover)
+        except CorruptLog as error:
+            raise CorruptLog(f"{folder}: {error}; restore the folder from a backup") from None
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Close the log without syncing it, so that it can be opened again."""
+        if os.getpid() == self._pid:
+            with self._mutex:
+                self._files.close()
+
+    def append(self, command: bytes, *, sync: bool = True) -> int:
+        """Append a command and return its sequence number, from 1. With `sync`, it is durable on return."""
+        _require_payload(command)
+        number = self._run(lambda: self._log.append(command))
+        if sync:
+            self.sync()
+        return number
+
+    def sync(self) -> None:
+        """Make all appended commands durable."""
+        self._run(self._log.sync)
+
+    def checkpoint(self, state: bytes) -> None:
+        """Durably replace all commands with `state`, which must reflect every one that has been appended."""
+        _require_payload(state)
+        self._run(lambda: self._log.checkpoint(state))
+
+    def _run(self, operation: Callable[[], Coroutine[Any, Any, T]]) -> T:
+        if os.getpid() != self._pid:
+            raise ValueError("the log belongs to the parent process: open it after the fork")
+        with self._mutex:
+            if self._files.log.closed:
+                raise ValueError("the log is closed: open it again")
+            try:
+                return run_blocking(operation())
+            except BaseException:
+                # A write may be incomplete, and a second fsync can succeed although the first has lost data.
+                self._files.close()
+                raise
+
+
+class _Files:
+    """Implements `Disk`. The methods block, and never suspend."""
+
+    def __init__(self, folder: Path) -> None:
+        folder.mkdir(exist_ok=True)
+        self._folder = folder.resolve()
+        self._checkpoint, self._draft = self._folder / "checkpoint", self._folder / "draft"
+        self._ends = [0]  # the size of the file with each number of the records that were read
+        self.log = (folder / "log").open("a+b", buffering=0)
+        try:
+            fcntl.flock(self.log, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            sync_path(self._folder.parent)
+            if not self._checkpoint.exists() and self.log.seek(0, os.SEEK_END) == 0:
+                write_atomically(self._checkpoint, _encode(Record(0, 0, b"")))
+        except OSError as error:
+            self.log.close()
+            if isinstance(error, BlockingIOError):
+                error.strerror = f"the log in {folder} is already open, and allows only one writer"
+            raise
+
+    def close(self) -> None:
+        if not self.log.closed:
+            fcntl.flock(self.log, fcntl.LOCK_UN)  # a forked child's descriptor would keep the lock
+            self.log.close()
+
+    async def read_log(self) -> list[Record | None]:
+        self.log.seek(0)
+        matches = [*RECORD.finditer(self.log.read())]
+        self._ends = [0, *(match.end() for match in matches)]
+        return [_decode(match) for match in matches]
+
+    async def append_log(self, record: Record) -> None:
+        data = memoryview(_encode(record))
+        while data:
+            data = data[self.log.write(data) :]
+
+    async def truncate_log(self, length: int) -> None:
+        self.log.truncate(self._ends[length])
+
+    async def sync_log(self) -> None:
+        system.full_fsync(self.log.fileno())
+
+    async def read_checkpoint(self) -> Checkpoint | None:
+        record = (
+            _decode(RECORD.fullmatch(self._checkpoint.read_bytes())) if self._checkpoint.exists() else None
+        )
+        return None if record is None else Checkpoint(record.number, record.command)
+
+    async def write_draft(self, checkpoint: Checkpoint) -> None:
+        self._draft.write_bytes(_encode(Record(checkpoint.number, checkpoint.number, checkpoint.state)))
+
+    async def sync_draft(self) -> None:
+        sync_path(self._draft)
+
+    async def rename_draft(self) -> None:
+        self._draft.replace(self._checkpoint)
+
+    async def sync_directory(self) -> None:
+        sync_path(self._folder)
+
+
+def _require_payload(data: object) -> None:
+    if not isinstance(data, bytes):
+        raise TypeError(f"the log stores bytes, not {type(data).__name__}: serialise it first")
+    if len(data) > MAX_BYTES:
+        raise ValueError(f"{len(data)} bytes exceed the limit of {MAX_BYTES} for a command or a checkpoint")
+
+
+def _encode(record: Record) -> bytes:
+    fields = b"%d %d %s" % (record.number, record.synced, b64encode(record.command))
+    return b"[%08x %s]\n" % (zlib.crc32(fields), fields)
+
+
+def _decode(match: re.Match[bytes] | None) -> Record | None:
+    if match is None or int(match[1], 16) != zlib.crc32(match[2]):
+        return None
+    return Record(int(match[3]), int(match[4]), b64decode(match[5]))
