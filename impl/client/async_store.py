@@ -3,15 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-import threading
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Iterator
-from concurrent.futures import Future
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine
 from contextlib import asynccontextmanager
 from functools import wraps
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar
 
 from impl.client.lease import Lease
 from impl.client.store import Change, Location, Store, connect
+from impl.client.voting import start_thread
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -60,6 +59,13 @@ class AsyncStore:
     add = _in_thread(Store.add)
     counter = _in_thread(Store.counter)
     counters = _in_thread(Store.counters)
+    update = _in_thread(Store.update)
+    update_once = _in_thread(Store.update_once)
+    increment = _in_thread(Store.increment)
+    vector = _in_thread(Store.vector)
+    increment_vector = _in_thread(Store.increment_vector)
+    merge_vector = _in_thread(Store.merge_vector)
+    put_fenced = _in_thread(Store.put_fenced)
     holder = _in_thread(Store.holder)
     locks = _in_thread(Store.locks)
 
@@ -69,7 +75,8 @@ class AsyncStore:
         """Like `Store.watch`. Without `after`, it starts at the first iteration."""
         batches = await asyncio.to_thread(self._store.watch_batches, key, prefix=prefix, after=after)
         while True:
-            for change in await _next_in_daemon_thread(batches):
+            # In the loop's executor, idle watches would use up the threads and delay the end of `asyncio.run`.
+            for change in await asyncio.wrap_future(start_thread(lambda: next(batches))):
                 yield change
 
     @asynccontextmanager
@@ -87,21 +94,3 @@ class AsyncStore:
         finally:
             lease.stop_renewing()
             await asyncio.to_thread(lease.release, report_loss=completed)
-
-
-async def _next_in_daemon_thread(items: Iterator[T]) -> T:
-    """Wait for the next item of an endless iterator.
-
-    In the loop's executor, idle watches would use up the threads and delay the end of `asyncio.run`.
-    """
-    future = Future[T]()
-
-    def run() -> None:
-        if future.set_running_or_notify_cancel():
-            try:
-                future.set_result(next(items))
-            except Exception as error:
-                future.set_exception(error)
-
-    threading.Thread(target=run, name="watch", daemon=True).start()
-    return await asyncio.wrap_future(future)

@@ -17,7 +17,7 @@ class StoreError(Exception):
     """The base class of the client's exceptions. Raised itself if a request is rejected and has no effect."""
 
 
-class StoreUnavailable(StoreError):
+class StoreUnavailable(StoreError, TimeoutError):
     """No node answered in time. If `outcome_unknown` is True, the write may or may not take effect."""
 
     def __init__(self, message: str, outcome_unknown: bool = True) -> None:

@@ -1,8 +1,4 @@
-"""A lock's lease, renewed by a background thread.
-
-Invariant: the client counts a lease from the moment it sent the request, so its estimate ends no later than the
-lease does on the store.
-"""
+"""A lock's lease: runs `specs.client.lease_lock.LeaseLock` on the store, and renews it from a background thread."""
 
 from __future__ import annotations
 
@@ -16,8 +12,13 @@ import time
 from collections.abc import Iterator
 from contextlib import suppress
 
+from attrs import frozen
+
 from impl.client.errors import LeaseLost, LockTimeout, StoreError, require_success, translate_errors
+from impl.coroutines import run_blocking
 from impl.services.store.client import StoreClient
+from specs.client.lease_lock import LeaseLock
+from specs.store.operations import Fence
 
 MIN_TTL_S = 0.1
 """The shortest lease in seconds. A shorter one could end before the store's reply arrives."""
@@ -28,6 +29,31 @@ MAX_PAUSE_S = 0.25
 """Bounds of the exponential backoff between attempts to acquire a lock."""
 
 
+@frozen
+class _StoreLock:
+    """Implements `Locks` and `Clock`. The methods block, and never suspend."""
+
+    client: StoreClient
+    name: str
+
+    def time(self) -> float:
+        return time.monotonic()
+
+    async def acquire(self, owner: str, ttl: float) -> int:
+        with translate_errors():
+            response = self.client.acquire(self.name, owner, math.ceil(ttl * 1000))
+        return 0 if response.status_code == 409 else int(require_success(response).json()["token"])
+
+    async def release(self, token: int) -> bool:
+        with translate_errors():
+            return bool(require_success(self.client.release(self.name, token)).json()["released"])
+
+    async def write(self, token: int, key: str, value: bytes) -> bool:
+        with translate_errors():
+            response = self.client.transact([Fence(self.name, token)], {key: value})
+        return response.status_code != 412 and require_success(response).is_success
+
+
 class Lease:
     """The hold on a lock. `token` is its fencing token, which is higher than that of any earlier holder."""
 
@@ -35,30 +61,31 @@ class Lease:
         if not ttl >= MIN_TTL_S:
             raise ValueError(f"the ttl of a lock must be at least {MIN_TTL_S} seconds, not {ttl}")
         self.name = name
-        self.token = 0
         self._pid = os.getpid()
         # The store lets an owner acquire its lock again, so no two leases may have the same owner.
         self.owner = f"{socket.gethostname()}:{self._pid}:{secrets.token_hex(8)}"
         self._client = client
-        self._ttl = ttl
-        self._expires = 0.0
-        self._is_lost = False
+        store = _StoreLock(client, name)
+        self._lock = LeaseLock(store, store, self.owner, ttl)
         self._stopping = threading.Event()
         self._renewer = threading.Thread(target=self._renew, name=f"lease of {name}", daemon=True)
 
     @property
+    def token(self) -> int:
+        """The fencing token."""
+        return self._lock.token
+
+    @property
     def lost(self) -> bool:
         """True once another client may hold the lock. It never becomes False again."""
-        if time.monotonic() >= self._expires:
-            self._is_lost = True
-        return self._is_lost
+        return self._lock.is_lost()
 
     def check(self) -> None:
         """Raise `LeaseLost` if the lease is lost."""
         if self.lost:
             raise self._lost_error()
 
-    # -- the steps of `Store.lock` and `AsyncStore.lock`; only `try_acquire` and `release` block --
+    # -- the steps of `lock` and `put_fenced`; only `try_acquire`, `write` and `release` block --
 
     def pauses(self, timeout: float | None) -> Iterator[float]:
         """Yield the seconds to sleep before each attempt to acquire the lock.
@@ -75,14 +102,15 @@ class Lease:
         raise LockTimeout(f"could not acquire the lock {self.name!r} within {timeout} s")
 
     def try_acquire(self) -> bool:
-        """Request the lock once. A grant that arrives too late to be renewed is given back."""
-        sent = time.monotonic()
-        self.token, self._expires = self._request_token(), sent + self._ttl
-        if self.token and time.monotonic() >= sent + self._ttl / 2:
-            with suppress(StoreError):  # the lease expires anyway
-                self._release_token(self.token)
-            return False
-        return bool(self.token)
+        """Request the lock once."""
+        return run_blocking(self._lock.try_acquire())
+
+    def write(self, client: StoreClient, key: str, value: bytes) -> None:
+        """Set a key, or raise `LeaseLost` if the store no longer has this lease."""
+        if client is not self._client:
+            raise ValueError(f"the lease of {self.name!r} belongs to another client: write through that one")
+        if not run_blocking(self._lock.write(key, value)):
+            raise self._lost_error()
 
     def start_renewing(self) -> None:
         """Renew the lease in the background until `stop_renewing` is called."""
@@ -101,39 +129,21 @@ class Lease:
         """
         if os.getpid() != self._pid:
             return
-        was_lost = self.lost
+        held = not self.lost  # the lease may run out while a renewal hangs, but the block has already ended
         self._renewer.join()  # a renewal that arrived after the release would acquire the lock again
         with suppress(StoreError):  # the lease expires anyway
-            was_lost |= not self._release_token(self.token)
-        self._is_lost = True
-        if was_lost and report_loss:
+            held &= run_blocking(self._lock.release())
+        if not held and report_loss:
             raise self._lost_error()
 
     def _renew(self) -> None:
         """Keep extending the lease until it is stopped or lost."""
-        reserve = (1 - RENEW_AFTER) * self._ttl
-        while not self._stopping.wait(max(FIRST_PAUSE_S, self._expires - reserve - time.monotonic())):
+        reserve = (1 - RENEW_AFTER) * self._lock.ttl
+        while not self._stopping.wait(max(FIRST_PAUSE_S, self._lock.expires - reserve - time.monotonic())):
             if self.lost:
                 return
             with suppress(StoreError):  # retry until the lease runs out
-                sent = time.monotonic()
-                token = self._request_token()
-                if token != self.token:
-                    self._is_lost = True
-                    if token:  # the lease had ended, and the request began a new one
-                        self._release_token(token)
-                elif not self.lost:
-                    self._expires = sent + self._ttl
-
-    def _request_token(self) -> int:
-        """Acquire or extend the lock, and return its token, or 0 if another owner holds it."""
-        with translate_errors():
-            response = self._client.acquire(self.name, self.owner, math.ceil(self._ttl * 1000))
-        return 0 if response.status_code == 409 else int(require_success(response).json()["token"])
-
-    def _release_token(self, token: int) -> bool:
-        with translate_errors():
-            return bool(require_success(self._client.release(self.name, token)).json()["released"])
+                run_blocking(self._lock.renew())
 
     def _lost_error(self) -> LeaseLost:
         return LeaseLost(

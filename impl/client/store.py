@@ -4,24 +4,41 @@ from __future__ import annotations
 
 import builtins
 import math
+import operator
 import os
 import ssl
 import time
-from collections.abc import Generator, Iterable, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Self
 
 from attrs import evolve, frozen
 
-from impl.client.errors import ConditionFailed, StoreError, require_success, translate_errors
+from impl.client.errors import (
+    ConditionFailed,
+    StoreError,
+    StoreUnavailable,
+    require_success,
+    translate_errors,
+)
+from impl.client.keys import (
+    StoreKeys,
+    decode_integer,
+    decode_vector,
+    encode_integer,
+    encode_vector,
+    require_vector,
+)
 from impl.client.lease import Lease
 from impl.cluster.client import Endpoints, error_message, is_unknown_path
+from impl.coroutines import run_blocking
 from impl.http.names import quote_name
 from impl.services.store.client import StoreClient, page_query
 from impl.services.store.json_values import value_from_json
 from impl.services.store.operations import Condition, Entry
 from impl.services.store.watch_client import Watching
+from specs.client import updates
 
 Value = bytes | str
 """A value to write. A string is stored as UTF-8."""
@@ -94,6 +111,9 @@ class Store:
 
     def __init__(self, client: StoreClient) -> None:
         self._client = client
+        self._bytes = StoreKeys[bytes](self, bytes, bytes)
+        self._integers = StoreKeys(self, encode_integer, decode_integer)
+        self._vectors = StoreKeys(self, encode_vector, decode_vector)
 
     def __enter__(self) -> Self:
         return self
@@ -220,6 +240,54 @@ class Store:
             )
         return _read_batches(watching)
 
+    # -- read-modify-write, by the checked coroutines of `specs.client.updates` --
+
+    def update(self, key: str, function: Callable[[bytes | None], Value]) -> bytes:
+        """Store and return `function(value)`. If another client writes the key meanwhile, `function` runs again.
+
+        An exception from `function` cancels the update.
+        """
+        return run_blocking(updates.update(self._bytes, key, lambda old: _to_bytes(function(old))))
+
+    def update_once(
+        self, key: str, function: Callable[[bytes | None], Value], *, receipt: str, attempts: int = 3
+    ) -> bytes:
+        """Like `update`, but take effect only once for each idempotency key `receipt`, whichever client calls it.
+
+        The result is also stored under `receipt`, and later calls return it for as long as that key exists.
+
+        Raises:
+            StoreUnavailable: after `attempts` timeouts. The outcome is unknown, and calling again is safe.
+        """
+        if receipt == key:
+            raise ValueError(f"the receipt needs a key of its own, not {key!r}: name it after the request")
+        try:
+            return run_blocking(
+                updates.update_once(self._bytes, key, lambda old: _to_bytes(function(old)), receipt, attempts)
+            )
+        except StoreUnavailable as error:
+            error.outcome_unknown = (
+                True  # the last request may have been a read, after a write that timed out
+            )
+            raise
+
+    def increment(self, key: str, amount: int = 1) -> int:
+        """Add to the decimal integer in a key by compare-and-swap, and return the sum. An absent key counts as 0."""
+        return run_blocking(updates.increment(self._integers, key, operator.index(amount)))
+
+    def vector(self, key: str) -> dict[str, int]:
+        """Return the version vector of a versioned counter: its increments by site. Its value is their sum."""
+        return run_blocking(self._vectors.read(key))[0] or {}
+
+    def increment_vector(self, key: str, site: str) -> dict[str, int]:
+        """Add one to a versioned counter, and return its vector. Each copy of the counter needs its own `site`."""
+        require_vector({site: 1})
+        return run_blocking(updates.increment_vector(self._vectors, key, site))
+
+    def merge_vector(self, key: str, other: Mapping[str, int]) -> dict[str, int]:
+        """Merge the vector of another copy into a versioned counter, and return the result. Safe to repeat."""
+        return run_blocking(updates.merge_vector(self._vectors, key, require_vector(other)))
+
     # -- counters --
 
     @translate_errors()
@@ -274,6 +342,14 @@ class Store:
         finally:
             lease.stop_renewing()
             lease.release(report_loss=completed)
+
+    def put_fenced(self, lease: Lease, key: str, value: Value) -> None:
+        """Set a key only if `lease`, which this client has acquired, still holds its lock when the write is applied.
+
+        Raises:
+            LeaseLost: if it does not. Nothing was written.
+        """
+        lease.write(self._client, key, _to_bytes(value))
 
     def _read_pages(self, path: str, field: str, prefix: str) -> dict[str, Any]:
         """Collect a field of all pages of a listing."""

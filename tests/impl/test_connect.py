@@ -5,10 +5,12 @@ from __future__ import annotations
 import asyncio
 import inspect
 import itertools
+import json
 import pickle
 import subprocess
 import sys
 import time
+from collections import defaultdict
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -16,7 +18,19 @@ from types import SimpleNamespace
 
 import pytest
 import quorate
-from quorate import Change, Condition, ConditionFailed, Entry, LeaseLost, LockTimeout, Store, StoreError
+from attrs import evolve
+from quorate import (
+    Change,
+    Condition,
+    ConditionFailed,
+    Entry,
+    LeaseLost,
+    LockTimeout,
+    Operation,
+    Store,
+    StoreError,
+    check_history,
+)
 
 from impl.cluster import local, settings
 from impl.cluster.client import Unanswered
@@ -25,32 +39,6 @@ from impl.services.store.client import StoreClient
 
 NODES = ("n1", "n2", "n3")
 DEADLINE_S = 120
-
-WORKERS = """
-import itertools, multiprocessing, os, signal, sys
-from pathlib import Path
-import quorate
-from impl.cluster import local
-
-folder = Path(sys.argv[1])
-store = quorate.connect(folder, timeout=120)
-store.put("total", "0")
-
-def work(_):
-    with store.lock("total", ttl=600) as lease:
-        total = int(store.get("total"))
-        if total == 5:
-            leader = next(name for name in itertools.cycle(store._client.urls) if store._client.status(name)["role"] == "leader")
-            os.kill(local.running(folder, leader), signal.SIGKILL)
-        store.put("total", str(total + 1))
-    return total, lease.token, store.add("rounds")
-
-with multiprocessing.get_context("fork").Pool(3) as pool:
-    totals, tokens, rounds = zip(*sorted(pool.map(work, range(12), chunksize=1)))
-assert totals == tuple(range(12)), totals
-assert list(tokens) == sorted(set(tokens)), tokens
-assert sorted(rounds) == list(range(1, 13)), rounds
-"""
 
 
 @pytest.fixture(scope="module")
@@ -212,8 +200,8 @@ def test_a_lease_is_renewed_until_it_is_released(store: Store, monkeypatch: pyte
     """The renewals are brought forward, so that a slow machine cannot make the lease expire."""
     monkeypatch.setattr("impl.client.lease.RENEW_AFTER", 0)
     with store.lock("renewed", ttl=600) as lease:
-        expires, revision = lease._expires, store.revision()
-        wait_until(lambda: lease._expires > expires and store.revision() > revision + 2)
+        expires, revision = lease._lock.expires, store.revision()
+        wait_until(lambda: lease._lock.expires > expires and store.revision() > revision + 2)
     with store.lock("renewed", ttl=600, timeout=0):
         pass
 
@@ -272,15 +260,136 @@ def test_waiting_tasks_do_not_use_up_the_executor(cluster: Path) -> None:
 
 
 @pytest.mark.slow
-def test_forked_workers_share_a_lock_and_a_counter_while_the_leader_is_killed(cluster: Path) -> None:
+def test_a_fenced_write_needs_the_lock(store: Store, cluster: Path) -> None:
+    with pytest.raises(LeaseLost), store.lock("fence", ttl=600) as lease:  # noqa: PT012
+        store.put_fenced(lease, "fenced", "1")
+        with quorate.connect(cluster) as other, pytest.raises(ValueError, match="another client"):
+            other.put_fenced(lease, "fenced", "2")
+        store._client.release("fence", lease.token)
+        with pytest.raises(LeaseLost):
+            store.put_fenced(lease, "fenced", "3")
+    assert store.get("fenced") == b"1"
+
+
+@pytest.mark.slow
+def test_an_update_starts_over_after_a_conflict(store: Store) -> None:
+    def append(old: bytes | None) -> bytes:
+        if old is None:
+            store.put("conflict", "a")
+        return (old or b"") + b"b"
+
+    assert store.update("conflict", append) == b"ab"
+    with pytest.raises(ZeroDivisionError):
+        store.update("conflict", lambda _: 1 / 0)
+    assert store.get("conflict") == b"ab"
+
+
+@pytest.mark.slow
+def test_only_a_receipt_resolves_a_lost_reply(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    transact = store._client.transact
+
+    def lose_reply(*arguments: object) -> None:
+        transact(*arguments)
+        raise Unanswered("the reply was lost")
+
+    def append(old: bytes | None) -> bytes:
+        return (old or b"") + b"x"
+
+    monkeypatch.setattr(store._client, "transact", lose_reply)
+    for write in (
+        lambda: store.update("lost/text", append),
+        lambda: store.increment("lost/number"),
+        lambda: store.increment_vector("lost/vector", "east"),
+        lambda: store.update_once("lost/text", append, receipt="lost/1", attempts=1),
+    ):
+        with pytest.raises(quorate.StoreUnavailable) as failure:
+            write()
+        assert pickle.loads(pickle.dumps(failure.value)).outcome_unknown
+    assert (store.get("lost/number"), store.vector("lost/vector")) == (b"1", {"east": 1})
+    results = [store.update_once("lost/text", append, receipt=f"lost/{number}") for number in (2, 1, 2)]
+    assert (results, store.get("lost/text")) == ([b"xxx", b"xx", b"xxx"], b"xxx")
+
+
+@pytest.mark.slow
+def test_updates_refuse_values_of_another_type(store: Store) -> None:
+    for value in (b"007", b"", b"\xff", b'{"east": -1}'):
+        store.put("mistyped", value)
+        for write in (lambda: store.increment("mistyped"), lambda: store.merge_vector("mistyped", {})):
+            with pytest.raises(StoreError, match="holds"):
+                write()
+    with pytest.raises(TypeError):
+        store.increment("absent", 0.5)
+    with pytest.raises(ValueError, match="vector"):
+        store.merge_vector("absent", {"east": "1"})
+    with pytest.raises(ValueError, match="receipt"):
+        store.update_once("absent", bytes, receipt="absent")
+
+
+@pytest.fixture(scope="module")
+def histories(cluster: Path) -> dict[str, list[Operation]]:
+    """The operations of forked workers by recipe, from one run in which the leader is killed."""
     try:
-        done = subprocess.run(
-            [sys.executable, "-c", WORKERS, cluster], capture_output=True, text=True, timeout=300
-        )
+        script = Path(__file__).with_name("forked_workers.py")
+        done = subprocess.run([sys.executable, script, cluster], capture_output=True, text=True, timeout=300)
         assert done.returncode == 0, done.stderr
         assert sum(local.running(cluster, name) is None for name in NODES) == 1
     finally:
         local.start(cluster, settings.read(cluster), NODES)
+    histories = defaultdict(list)
+    for recipe, fields in json.loads(done.stdout):
+        histories[recipe].append(Operation(**fields))
+    return dict(histories)
+
+
+@pytest.mark.slow
+def test_forked_workers_share_a_lock_and_a_counter_while_the_leader_is_killed(
+    histories: dict[str, list[Operation]], store: Store
+) -> None:
+    assert check_history(histories["lock"], object="lock").holds
+    for recipe in ("fenced", "add"):
+        assert check_history(histories[recipe], object="counter").holds
+    assert (store.get("workers/fenced"), store.counter("workers")) == (b"12", 12)
+
+
+@pytest.mark.slow
+def test_optimistic_updates_and_cas_increments_are_linearizable_across_the_kill(
+    histories: dict[str, list[Operation]], store: Store
+) -> None:
+    for recipe in ("optimistic", "cas"):
+        assert check_history(histories[recipe], object="counter").holds
+        assert store.get(f"workers/{recipe}") == b"12"
+
+
+@pytest.mark.slow
+def test_votes_outvote_a_wrong_reader_across_the_kill(histories: dict[str, list[Operation]]) -> None:
+    assert check_history(histories["add"] + histories["vote"], object="counter").holds
+
+
+@pytest.mark.slow
+def test_a_request_of_two_workers_takes_effect_once_across_the_kill(
+    histories: dict[str, list[Operation]], store: Store
+) -> None:
+    """Both calls together are one increment, which takes effect before either returns."""
+    requests = []
+    for number in range(6):
+        first, second = sorted(histories[f"retry/{number}"], key=lambda call: call.called)
+        assert first.result == second.result
+        requests.append(evolve(first, returned=min(first.returned, second.returned)))
+    assert check_history(requests, object="counter").holds
+    assert store.get("workers/retry") == b"6"
+
+
+@pytest.mark.slow
+def test_versioned_counters_converge_across_the_kill(
+    histories: dict[str, list[Operation]], store: Store
+) -> None:
+    """Each site's own entry is a linearizable counter, which concurrent merges do not disturb."""
+    for site, other in itertools.permutations(("east", "west")):
+        assert check_history(histories[site], object="counter").holds
+        assert store.merge_vector(f"workers/{site}", store.vector(f"workers/{other}")) == {
+            "east": 6,
+            "west": 6,
+        }
 
 
 def test_both_clients_have_the_same_methods() -> None:
