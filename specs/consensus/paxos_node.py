@@ -9,7 +9,7 @@ messages.
 from __future__ import annotations
 
 from enum import Enum
-from typing import Annotated
+from typing import Annotated, Generic, Never
 
 from checker.lang import (
     Between,
@@ -20,6 +20,7 @@ from checker.lang import (
     SetTimer,
     Size,
     Step,
+    TypeVar,
     Volatile,
     evolve,
     frozen,
@@ -90,12 +91,18 @@ class Local:
     learned: Volatile[Value | None]
 
 
+S = TypeVar("S", bound=Local)
+M = TypeVar("M")
+C = TypeVar("C")
+R = TypeVar("R")
+
+RuleStep = Step[S, Acceptor, Message | M, Timer, R]
 Next = Step[Local, Acceptor, Message, Timer]
 
 
 @frozen
-class PaxosNode(NodeProtocol[Acceptor, Local, Message, Timer, Value]):
-    """The protocol of one node, which acts as proposer, acceptor and learner."""
+class PaxosRules(NodeProtocol[Acceptor, S, Message | M, Timer, C, R], Generic[S, M, C, R]):
+    """The rules for one node, which acts as proposer, acceptor and learner."""
 
     acceptors: Size[Acceptor] = 3
     values: Size[Value] = 2
@@ -114,7 +121,7 @@ class PaxosNode(NodeProtocol[Acceptor, Local, Message, Timer, Value]):
             learned=None,
         )
 
-    def receive(self, me: Acceptor, local: Local, sender: Acceptor, message: Message) -> Next:
+    def handle(self, local: S, sender: Acceptor, message: Message) -> RuleStep[S, M, R]:
         match message:
             case Prepare():
                 return self.on_prepare(local, sender, message)
@@ -127,29 +134,23 @@ class PaxosNode(NodeProtocol[Acceptor, Local, Message, Timer, Value]):
 
     # proposers
 
-    def request(self, me: Acceptor, local: Local, command: Value) -> Next | None:
-        """Start a ballot for a client's value, unless one is in progress or none is left."""
-        if local.wants is not None or local.learned is not None or len(self.ballots_left(local)) == 0:
-            return None
-        return self.start_ballot(evolve(local, wants=command))
-
-    def timeout(self, me: Acceptor, local: Local, timer: Timer) -> Next:
+    def timeout(self, me: Acceptor, local: S, timer: Timer) -> RuleStep[S, M, R]:
         """Retry in the proposer's next ballot."""
         if len(self.ballots_left(local)) == 0:
             return local, ()
         return self.start_ballot(local)
 
-    def ballots_left(self, local: Local) -> frozenset[int]:
+    def ballots_left(self, local: S) -> frozenset[int]:
         """The node's own ballots that it has not started yet; none is used twice."""
         return frozenset(b for b in local.mine if b > local.tried)
 
-    def start_ballot(self, local: Local) -> Next:
+    def start_ballot(self, local: S) -> RuleStep[S, M, R]:
         """Phase 1a: start the next ballot and send Prepare to all acceptors."""
         bal = min(self.ballots_left(local))
         asking = evolve(local, tried=bal, last=None, proposed=None, heard=frozenset())
         return asking, (*self.to_all(Prepare(bal)), SetTimer(Timer.RETRY))
 
-    def on_promise(self, local: Local, sender: Acceptor, m: Promise) -> Next:
+    def on_promise(self, local: S, sender: Acceptor, m: Promise) -> RuleStep[S, M, R]:
         """Phase 2a: once a majority has promised, propose."""
         if local.wants is None or m.bal != local.tried or local.proposed is not None:
             return local, ()
@@ -171,7 +172,7 @@ class PaxosNode(NodeProtocol[Acceptor, Local, Message, Timer, Value]):
         """The value of the highest vote reported, or the client's value if none was reported."""
         return wanted if last is None else last.val
 
-    def on_accepted(self, local: Local, sender: Acceptor, m: Accepted) -> Next:
+    def on_accepted(self, local: S, sender: Acceptor, m: Accepted) -> RuleStep[S, M, R]:
         """Count a vote, and learn the value once a majority has voted for it."""
         if local.proposed is None or m.bal != local.tried:
             return local, ()
@@ -183,13 +184,13 @@ class PaxosNode(NodeProtocol[Acceptor, Local, Message, Timer, Value]):
 
     # acceptors
 
-    def on_prepare(self, local: Local, sender: Acceptor, m: Prepare) -> Next:
+    def on_prepare(self, local: S, sender: Acceptor, m: Prepare) -> RuleStep[S, M, R]:
         """Phase 1b: promise, and report the last vote."""
         if m.bal <= local.promised:
             return local, ()
         return evolve(local, promised=m.bal), (Send(sender, Promise(m.bal, local.voted)),)
 
-    def on_accept(self, local: Local, sender: Acceptor, m: Accept) -> Next:
+    def on_accept(self, local: S, sender: Acceptor, m: Accept) -> RuleStep[S, M, R]:
         """Phase 2b: vote, unless the acceptor has promised a higher ballot."""
         if m.bal < local.promised:
             return local, ()
@@ -203,3 +204,17 @@ class PaxosNode(NodeProtocol[Acceptor, Local, Message, Timer, Value]):
 
     def to_all(self, message: Message) -> tuple[Send[Acceptor, Message], ...]:
         return tuple(Send(node, message) for node in self.every(Acceptor))
+
+
+@frozen
+class PaxosNode(PaxosRules[Local, Never, Value, Never]):
+    """The protocol of one node, whose clients submit values and get no reply."""
+
+    def receive(self, me: Acceptor, local: Local, sender: Acceptor, message: Message) -> Next:
+        return self.handle(local, sender, message)
+
+    def request(self, me: Acceptor, local: Local, command: Value) -> Next | None:
+        """Start a ballot for a client's value, unless one is in progress or none is left."""
+        if local.wants is not None or local.learned is not None or len(self.ballots_left(local)) == 0:
+            return None
+        return self.start_ballot(evolve(local, wants=command))

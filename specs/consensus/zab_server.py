@@ -11,7 +11,7 @@ See `specs.consensus.zab` for the modelling decisions.
 from __future__ import annotations
 
 from enum import Enum
-from typing import Annotated
+from typing import Annotated, Generic, Never, cast
 
 from checker.lang import (
     Between,
@@ -22,6 +22,7 @@ from checker.lang import (
     SetTimer,
     Size,
     Step,
+    TypeVar,
     Volatile,
     evolve,
     frozen,
@@ -83,12 +84,19 @@ class Server:
     stored: Volatile[Map[Node, Count]]  # the length of the leader's history that each follower has stored
 
 
+S = TypeVar("S", bound=Server)
+M = TypeVar("M")
+T = TypeVar("T")
+C = TypeVar("C")
+R = TypeVar("R")
+
+RuleStep = Step[S, Node, Message | M, T, R]
 Next = Step[Server, Node, Message, Oracle]
 
 
 @frozen
-class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
-    """Phases 0 to 3, of a follower and of a leader. A leader follows itself, without messages."""
+class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, R]):
+    """Phases 1 to 3, of a follower and of a leader. A leader follows itself, without messages."""
 
     nodes: Size[Node] = 3
     values: Size[Value] = 1
@@ -110,18 +118,14 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
             stored=Map.fill(self.every(Node), 0),
         )
 
-    def start(self, me: Node, server: Server) -> Next:
-        return server, tuple(SetTimer(Oracle(n)) for n in self.every(Node))
+    def begin_iteration(self, me: Node, server: S, leader: Node) -> RuleStep[S, M, T, R]:
+        """Start a new iteration with the given leader (step f.1.1)."""
+        looking = evolve(self.looking(me, server), phase=Phase.DISCOVERY, leader=leader)
+        if leader != me:
+            return looking, (Send(leader, CEpoch(server.accepted_epoch)),)
+        return evolve(looking, followers=frozenset({me}), highest=server.accepted_epoch), ()
 
-    def timeout(self, me: Node, server: Server, timer: Oracle) -> Next:
-        """Start a new iteration with the leader that the oracle names (step f.1.1)."""
-        looking = evolve(self.looking(me, server), phase=Phase.DISCOVERY, leader=timer.leader)
-        if timer.leader != me:
-            return looking, (Send(timer.leader, CEpoch(server.accepted_epoch)), SetTimer(timer))
-        leader = evolve(looking, followers=frozenset({me}), highest=server.accepted_epoch)
-        return leader, (SetTimer(timer),)
-
-    def receive(self, me: Node, server: Server, sender: Node, message: Message) -> Next:
+    def receive(self, me: Node, server: S, sender: Node, message: Message | M) -> RuleStep[S, M, T, R]:
         """Handle a message: a leader accepts those of followers, a follower only those of its leader."""
         if server.leader == me:
             return self.as_leader(me, server, sender, message)
@@ -129,7 +133,7 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
             return self.as_follower(server, sender, message)
         return server, ()
 
-    def as_leader(self, me: Node, server: Server, sender: Node, message: Message) -> Next:
+    def as_leader(self, me: Node, server: S, sender: Node, message: Message | M) -> RuleStep[S, M, T, R]:
         match message:
             case CEpoch():
                 return self.on_cepoch(me, server, sender, message)
@@ -142,7 +146,7 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
             case _:
                 return server, ()
 
-    def as_follower(self, server: Server, sender: Node, message: Message) -> Next:
+    def as_follower(self, server: S, sender: Node, message: Message | M) -> RuleStep[S, M, T, R]:
         match message:
             case NewEpoch():
                 return self.on_new_epoch(server, sender, message)
@@ -157,7 +161,7 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
 
     # phase 1, discovery
 
-    def on_cepoch(self, me: Node, leader: Server, sender: Node, m: CEpoch) -> Next:
+    def on_cepoch(self, me: Node, leader: S, sender: Node, m: CEpoch) -> RuleStep[S, M, T, R]:
         """On a quorum, propose a later epoch than any reported (l.1.2); bring a late follower up to date (l.3.5)."""
         if leader.phase is Phase.BROADCAST:
             joined = evolve(
@@ -184,14 +188,14 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
         )
         return proposing, self.to_followers(me, proposing, NewEpoch(proposing.accepted_epoch))
 
-    def on_new_epoch(self, follower: Server, sender: Node, m: NewEpoch) -> Next:
+    def on_new_epoch(self, follower: S, sender: Node, m: NewEpoch) -> RuleStep[S, M, T, R]:
         """Promise a later epoch, and report the current epoch and the history (f.1.3)."""
         if follower.phase is not Phase.DISCOVERY or m.epoch <= follower.accepted_epoch:
             return follower, ()
         promised = evolve(follower, accepted_epoch=m.epoch)
         return promised, (Send(sender, AckEpoch(promised.current_epoch, promised.history)),)
 
-    def on_ack_epoch(self, me: Node, leader: Server, sender: Node, m: AckEpoch) -> Next:
+    def on_ack_epoch(self, me: Node, leader: S, sender: Node, m: AckEpoch) -> RuleStep[S, M, T, R]:
         """Once all followers have promised, choose the best history as the initial one (l.1.4, l.2.1)."""
         if leader.phase is not Phase.DISCOVERY or sender not in leader.followers:
             return leader, ()
@@ -218,18 +222,18 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
 
     # phase 2, synchronisation
 
-    def on_new_leader(self, follower: Server, sender: Node, m: NewLeader) -> Next:
+    def on_new_leader(self, follower: S, sender: Node, m: NewLeader) -> RuleStep[S, M, T, R]:
         """Adopt the epoch and the history atomically, if this is the promised epoch (f.2.2)."""
         if not self.is_promised(follower, m):
             return follower, ()
         synchronized = evolve(follower, current_epoch=m.epoch, history=m.history, phase=Phase.SYNCHRONIZATION)
         return synchronized, (Send(sender, AckNewLeader(m.epoch, len(m.history))),)
 
-    def is_promised(self, follower: Server, m: NewLeader) -> bool:
+    def is_promised(self, follower: S, m: NewLeader) -> bool:
         """True if the follower has promised the message's epoch in this iteration."""
         return follower.phase is Phase.DISCOVERY and follower.accepted_epoch == m.epoch
 
-    def on_ack_new_leader(self, me: Node, leader: Server, sender: Node, m: AckNewLeader) -> Next:
+    def on_ack_new_leader(self, me: Node, leader: S, sender: Node, m: AckNewLeader) -> RuleStep[S, M, T, R]:
         """Establish the epoch on a quorum (l.2.3); tell late followers what is committed (l.3.6)."""
         if m.epoch != leader.current_epoch or sender not in leader.followers:
             return leader, ()
@@ -247,7 +251,7 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
 
     # phase 3, broadcast
 
-    def request(self, me: Node, server: Server, command: Value) -> Next | None:
+    def broadcast(self, me: Node, server: S, command: Value) -> RuleStep[S, M, T, R] | None:
         """The primary appends a transaction to its history and proposes it to the followers (l.3.1)."""
         if server.leader != me or not self.may_broadcast(server):
             return None
@@ -257,23 +261,23 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
         leader = evolve(server, history=(*server.history, transaction))
         return leader, self.to_followers(me, leader, Propose(epoch, transaction))
 
-    def may_broadcast(self, leader: Server) -> bool:
+    def may_broadcast(self, leader: S) -> bool:
         """True if the leader's epoch is established (l.2.3)."""
         return leader.phase is Phase.BROADCAST
 
-    def on_propose(self, follower: Server, sender: Node, m: Propose) -> Next:
+    def on_propose(self, follower: S, sender: Node, m: Propose) -> RuleStep[S, M, T, R]:
         """Store the transaction and acknowledge it (f.3.2)."""
         if not self.takes_part(follower, m.epoch):
             return follower, ()
         appended = evolve(follower, history=(*follower.history, m.transaction))
         return appended, (Send(sender, Ack(m.epoch, len(appended.history))),)
 
-    def on_ack(self, me: Node, leader: Server, sender: Node, m: Ack) -> Next:
+    def on_ack(self, me: Node, leader: S, sender: Node, m: Ack) -> RuleStep[S, M, T, R]:
         if leader.phase is not Phase.BROADCAST or m.epoch != leader.current_epoch:
             return leader, ()
         return self.advance(me, evolve(leader, stored=leader.stored.set(sender, m.length)))
 
-    def advance(self, me: Node, leader: Server) -> Next:
+    def advance(self, me: Node, leader: S) -> RuleStep[S, M, T, R]:
         """Commit what a quorum has stored, and deliver it (l.3.3)."""
         length = max(
             [n for n in range(leader.delivered, len(leader.history) + 1) if self.is_stored(leader, n)],
@@ -284,11 +288,11 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
         committed = evolve(leader, delivered=length)
         return committed, self.to_followers(me, committed, Commit(leader.current_epoch, length))
 
-    def is_stored(self, leader: Server, length: int) -> bool:
+    def is_stored(self, leader: S, length: int) -> bool:
         """True if a quorum, the leader included, has stored the first `length` transactions."""
         return 2 * (len([n for n in leader.stored if leader.stored[n] >= length > 0]) + 1) > self.nodes
 
-    def on_commit(self, follower: Server, m: Commit) -> Next:
+    def on_commit(self, follower: S, m: Commit) -> RuleStep[S, M, T, R]:
         """Deliver the committed transactions in history order (f.2.4, f.3.4)."""
         if not self.takes_part(follower, m.epoch):
             return follower, ()
@@ -296,14 +300,14 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
 
     # helpers
 
-    def takes_part(self, follower: Server, epoch: int) -> bool:
+    def takes_part(self, follower: S, epoch: int) -> bool:
         """True if the follower has adopted the history of this epoch in this iteration."""
         return follower.phase in {Phase.SYNCHRONIZATION, Phase.BROADCAST} and follower.current_epoch == epoch
 
-    def looking(self, me: Node, server: Server) -> Server:
+    def looking(self, me: Node, server: S) -> S:
         """The server reset for a new iteration, keeping its durable state and its delivered count."""
         return evolve(
-            self.boot(me),
+            cast(S, self.boot(me)),
             accepted_epoch=server.accepted_epoch,
             current_epoch=server.current_epoch,
             history=server.history,
@@ -317,5 +321,21 @@ class ZabServer(NodeProtocol[Node, Server, Message, Oracle, Value]):
     def is_quorum(self, nodes: frozenset[Node]) -> bool:
         return 2 * len(nodes) > self.nodes
 
-    def to_followers(self, me: Node, leader: Server, message: Message) -> tuple[Send[Node, Message], ...]:
+    def to_followers(self, me: Node, leader: S, message: Message) -> tuple[Send[Node, Message], ...]:
         return tuple(Send(n, message) for n in leader.followers if n != me)
+
+
+@frozen
+class ZabServer(ZabRules[Server, Never, Oracle, Value, Never]):
+    """The rules, with an oracle that may name any leader (phase 0), and clients that broadcast values."""
+
+    def start(self, me: Node, server: Server) -> Next:
+        return server, tuple(SetTimer(Oracle(n)) for n in self.every(Node))
+
+    def timeout(self, me: Node, server: Server, timer: Oracle) -> Next:
+        """Start a new iteration with the leader that the oracle names."""
+        looking, effects = self.begin_iteration(me, server, timer.leader)
+        return looking, (*effects, SetTimer(timer))
+
+    def request(self, me: Node, server: Server, command: Value) -> Next | None:
+        return self.broadcast(me, server, command)
