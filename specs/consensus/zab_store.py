@@ -1,0 +1,94 @@
+"""A key-value store on Zab, on a network that loses and reorders messages.
+
+Sources: those of `specs.consensus.zab_store_server`, which has the protocol of one server.
+
+A server forwards each request to the primary, which broadcasts it. All servers execute the requests in the
+order of delivery, and the server that got a request replies to it. Reads are ordered like writes, so the store
+is linearizable. This depends on Zab's durable state, on a durable iteration number, and on unique request ids.
+
+Modelling decisions.
+
+- A server that hears no primary asks all others to follow it, and they do. Random timeouts make it likely that
+  only one asks at a time. Safety does not depend on that.
+- Proposals are not retransmitted. A follower that lacks one begins a new iteration and gets the whole history,
+  as it would after a broken connection.
+- The history is never truncated.
+"""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from checker.lang import Between, World, always, frozen, sometimes
+from specs.consensus.zab_messages import Node, Propose, Value
+from specs.consensus.zab_store_server import (
+    Command,
+    Envelope,
+    Message,
+    Next,
+    StoreServer,
+    Timer,
+    ZabStoreServer,
+)
+from specs.consistency.clients import StoreCalls, StoreClients
+from specs.consistency.requests import Answer
+
+State = World[Node, StoreServer, Message, Timer, Answer[Value], StoreCalls[Node, Value]]
+
+
+@frozen(slots=False)
+class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value]):
+    """The properties of any store on Zab, however it serves reads."""
+
+    @always
+    def one_order(self, w: State) -> bool:
+        """All servers execute prefixes of one sequence."""
+        return all(
+            a.history[: a.applied] == b.history[: a.applied]
+            for a in w.nodes.values()
+            for b in w.nodes.values()
+            if a.applied <= b.applied
+        )
+
+    @always
+    def requests_are_ordered_once(self, w: State) -> bool:
+        """No history has a request twice, although servers forward requests repeatedly."""
+        return all(len(frozenset(t.value for t in s.history)) == len(s.history) for s in w.nodes.values())
+
+    @sometimes
+    def a_write_is_read_elsewhere(self, w: State) -> bool:
+        """A read has returned a value that was written through another server."""
+        return self.has_remote_read(w)
+
+
+@frozen
+class ZabStore(ZabStoreServer, ZabClients):
+    """A linearizable store on Zab servers, on a lossy network."""
+
+    crashes: Annotated[int, Between(0, 9)] = 0
+
+    @always
+    def linearizable(self, w: State) -> bool:
+        """Each request takes effect at one moment between its invocation and its reply."""
+        return self.is_explained(w, in_time=True)
+
+
+# -- broken variants ------------------------------------------------------------------------------
+
+
+@frozen
+class ZabStoreNoDeduplication(ZabStore):
+    """Broken: the primary proposes a request each time that it is forwarded, so it is executed twice."""
+
+    max_in_flight: Annotated[int, Between(1, 64)] = 2
+
+    def propose(self, me: Node, server: StoreServer, command: Command) -> Next:
+        return self.broadcast(me, self.learn(server, frozenset({command})), command.id) or (server, ())
+
+
+@frozen
+class ZabStoreIgnoresGaps(ZabStore):
+    """Broken: a follower appends a proposal although the one before was lost, as if the network were TCP."""
+
+    def is_in_order(self, me: Node, server: StoreServer, m: Envelope) -> bool:
+        return isinstance(m.message, Propose) or super().is_in_order(me, server, m)

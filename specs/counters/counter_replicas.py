@@ -1,0 +1,87 @@
+"""The PN-Counter on a lossy network: replicas count on both sides of a partition, and converge afterwards.
+
+Source: that of `specs.counters.plus_minus_counter`. The protocol of one replica is in
+`specs.counters.counter_replica`.
+
+A replica that has the latest entries of all replicas returns the sum of all accepted amounts, and one message
+from each is enough to get them. This depends on entries that only grow, and on durable state.
+
+Modelling decisions.
+
+- A replica does not remember request ids: a client that repeats an addition adds twice.
+- Entries are sent periodically and not after each addition, so one timer also covers message loss.
+"""
+
+from __future__ import annotations
+
+from checker.lang import Send, World, always, evolve, frozen, sometimes
+from specs.consistency.clients import Calls, Clients
+from specs.counters.counter_replica import Add, Answer, Command, CounterReplica, Local, Next, Timer
+from specs.counters.plus_minus_counter import Counts
+from specs.counters.state_based import Replica
+
+State = World[Replica, Local, Counts, Timer, Answer, Calls[Replica, Command, Answer]]
+
+
+@frozen
+class CounterReplicas(CounterReplica, Clients[Replica, Local, Counts, Timer, Command, Answer]):
+    """PN-Counter replicas that crash and restart on a lossy network."""
+
+    @always
+    def one_round_counts_everything(self, w: State) -> bool:
+        """After one more message from each other replica, a replica's value is the sum of all amounts."""
+        total = sum(call.command.amount for call in w.history.calls if isinstance(call.command, Add))
+        return all(self.value(self.after_round(w, n).counts) == total for n in w.nodes)
+
+    def after_round(self, w: State, n: Replica) -> Local:
+        """The state of a replica if all gossip timers fired now and no message to it were lost."""
+        local = w.nodes[n]
+        for peer in w.nodes:
+            for effect in self.timeout(peer, w.nodes[peer], Timer.GOSSIP)[1]:
+                if isinstance(effect, Send) and effect.to == n:
+                    local = self.receive(n, local, peer, effect.message)[0]
+        return local
+
+    @always
+    def gossip_goes_on(self, w: State) -> bool:
+        """The gossip timer of a running replica is always set."""
+        return all(Timer.GOSSIP in w.timers[n] for n in w.nodes if n not in w.down)
+
+    @always
+    def replies_have_the_local_value(self, before: State, after: State) -> bool:
+        """A reply has the value of the replica that got the request."""
+        return all(
+            answer.value == self.value(after.nodes[call.node].counts)
+            for answer in after.replies - before.replies
+            for call in after.history.calls
+            if call.command.id == answer.id
+        )
+
+    @sometimes
+    def a_remote_decrement_is_read(self, w: State) -> bool:
+        """A read has returned a negative value at a replica that made no decrement."""
+        return any(
+            answer.id == call.command.id and answer.value < 0
+            for answer in w.replies
+            for call in w.history.calls
+            if w.nodes[call.node].counts.downs[call.node] == 0
+        )
+
+
+# -- broken variants ------------------------------------------------------------------------------
+
+
+@frozen
+class CounterReplicasInMemory(CounterReplicas):
+    """Broken: entries are not persisted, so a crash loses the additions that no other replica has."""
+
+    def recover(self, me: Replica, node: Local) -> Local:
+        return self.boot(me)
+
+
+@frozen
+class CounterReplicasOverwrite(CounterReplicas):
+    """Broken: received entries replace the replica's own instead of being merged, which loses additions."""
+
+    def receive(self, me: Replica, local: Local, sender: Replica, message: Counts) -> Next:
+        return evolve(local, counts=message), ()
