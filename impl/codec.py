@@ -5,6 +5,7 @@
     member of a sort its name in this cluster, unless `values` overrides it
     sequence, set    […]; a set in canonical order
     Map              [[key, value], …]
+    Bag              […], with each member repeated
     X | None         the data of X, or null
     other unions     {"Vote": …}
 
@@ -14,12 +15,12 @@ apply: a term can grow without limit. Decoding raises `Malformed` if the data do
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cached_property, partial
 from operator import eq
 from threading import get_ident
 from types import NoneType, UnionType
-from typing import Any, Generic, TypeVar, Union, get_args, get_origin
+from typing import Annotated, Any, Generic, Literal, TypeVar, Union, get_args, get_origin
 
 import attrs
 import cattrs
@@ -27,8 +28,10 @@ import msgpack
 from attrs import frozen
 from cattrs.gen import make_dict_structure_fn_from_attrs, make_dict_unstructure_fn_from_attrs
 
-from checker.lang import Map, Sort
+from checker.lang import Bag, Map, Sort
 from checker.lang.hints import Place, evaluate_hint, field_hints_of, own_arguments
+from checker.lang.introspection import is_named_tuple
+from checker.lang.plain import build
 from checker.lang.values import order
 from impl.packing import pack_in_chunks
 from impl.tables import Table
@@ -125,7 +128,10 @@ class Codec:
         names: Names,
         values: Mapping[Any, Conversion[Any]] | None = None,
         forms: Mapping[type[Any], Representation[Any]] | None = None,
+        field_types: Callable[[Any], dict[str, Any]] = field_hints_of,
     ) -> None:
+        """`field_types` returns the types of a record's fields, which a protocol may have extended."""
+        self.field_types = field_types
         self._names = names
         self._members = {(type(member), name): member for member, name in names.items()}
         self._values = {_evaluate(type_): conversion for type_, conversion in (values or {}).items()}
@@ -206,6 +212,10 @@ class Codec:
         converter = cattrs.Converter(forbid_extra_keys=True, detailed_validation=False)
         converter.register_unstructure_hook_factory(is_record, self._record_to_data)
         converter.register_structure_hook_factory(is_record, self._record_from_data)
+        converter.register_unstructure_hook_factory(is_plain_record, self._plain_record_to_data)
+        converter.register_structure_hook_factory(is_plain_record, self._plain_record_from_data)
+        converter.register_unstructure_hook_factory(is_bag, self._bag_to_data)
+        converter.register_structure_hook_factory(is_bag, self._bag_from_data)
         converter.register_unstructure_hook_factory(is_sort, lambda type_: self._names.__getitem__)
         converter.register_structure_hook_factory(is_sort, self._member_from_name)
         converter.register_unstructure_hook_factory(is_map, self._map_to_data)
@@ -244,9 +254,35 @@ class Codec:
                 for variable, argument in own_arguments(type_).items()
                 if argument is not variable
             }
-            return make(typed_fields(type_), get_origin(type_) or type_, self._converter, names)
+            return make(
+                typed_fields(type_, self.field_types(type_)),
+                get_origin(type_) or type_,
+                self._converter,
+                names,
+            )
         finally:
             self._generating.discard(key)
+
+    def _plain_record_to_data(self, type_: Any) -> Callable[[Any], Any]:
+        fields = self.field_types(type_)
+        return lambda value: {name: self.plain(getattr(value, name), hint) for name, hint in fields.items()}
+
+    def _plain_record_from_data(self, type_: Any) -> Callable[[Any, Any], Any]:
+        cls, fields = get_origin(type_) or type_, self.field_types(type_)
+
+        def from_data(data: Any, _: Any) -> Any:
+            if require_type(dict, data).keys() != fields.keys():
+                raise ValueError(f"expected the fields {', '.join(fields)}")
+            return build(cls, {name: self.value(data[name], hint) for name, hint in fields.items()})
+
+        return from_data
+
+    def _bag_to_data(self, type_: Any) -> Callable[[Bag[Any]], Any]:
+        to_data = self._set_to_data(type_)
+        return lambda bag: to_data(bag.elements())
+
+    def _bag_from_data(self, type_: Any) -> Callable[[Any, Any], Bag[Any]]:
+        return lambda data, _: Bag(self.value(item, get_args(type_)[0]) for item in require_type(list, data))
 
     def _form_to_data(self, form: Representation[Any], value: Any) -> Any:
         return self._converter.unstructure(form.to_record(value), unstructure_as=form.record)
@@ -281,23 +317,25 @@ class Codec:
 
         return from_data
 
-    def _set_to_data(self, type_: Any) -> Callable[[frozenset[Any]], Any]:
+    def _set_to_data(self, type_: Any) -> Callable[[Iterable[Any]], Any]:
         member = self._converter.get_unstructure_hook(get_args(type_)[0])
         return lambda members: [member(item) for item in sorted(members, key=order)]
 
     def _union_to_data(self, type_: Any) -> Callable[[Any], Any]:
         hooks = {
-            get_origin(option) or option: self._converter.get_unstructure_hook(option)
-            for option in alternatives(type_)
+            class_of(option): self._converter.get_unstructure_hook(option) for option in alternatives(type_)
         }
+        # A sort may run as another class, such as bytes.
+        converted = next((option for option in alternatives(type_) if option in self._values), None)
 
         def to_data(value: Any) -> Any:
-            return None if value is None else {type(value).__name__: hooks[type(value)](value)}
+            cls = type(value) if type(value) in hooks or converted is None else converted
+            return None if value is None else {cls.__name__: hooks[cls](value)}
 
         return to_data
 
     def _union_from_data(self, type_: Any) -> Callable[[Any, Any], Any]:
-        by_name = {option.__name__: option for option in alternatives(type_)}
+        by_name = {class_of(option).__name__: option for option in alternatives(type_)}
         optional = NoneType in get_args(type_)
 
         def from_data(data: Any, _: Any) -> Any:
@@ -344,10 +382,39 @@ def is_record(type_: Any) -> bool:
     return isinstance(cls, type) and attrs.has(cls)
 
 
-def typed_fields(type_: Any) -> list[Any]:
-    """Return the fields of a record, with their types evaluated and type arguments substituted."""
+def is_plain_record(type_: Any) -> bool:
+    """True if the type is a frozen dataclass or a named tuple."""
     cls = get_origin(type_) or type_
-    hints = field_hints_of(type_)
+    is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
+    return isinstance(cls, type) and (is_frozen or is_named_tuple(cls))
+
+
+def is_frozen_record(type_: Any) -> bool:
+    """True if the type is any immutable record that a spec can use."""
+    return is_record(type_) or is_plain_record(type_)
+
+
+def is_bag(type_: Any) -> bool:
+    """True if the type is a parameterised `Bag`."""
+    return get_origin(type_) is Bag
+
+
+def plain_type(hint: Any) -> Any:
+    """Strip `Annotated` from a type."""
+    while get_origin(hint) is Annotated:
+        hint = hint.__origin__
+    return hint
+
+
+def class_of(type_: Any) -> Any:
+    """Return the class of a type's values."""
+    type_ = plain_type(type_)
+    return type(get_args(type_)[0]) if get_origin(type_) is Literal else get_origin(type_) or type_
+
+
+def typed_fields(type_: Any, hints: Mapping[str, Any]) -> list[Any]:
+    """Return the fields of a record, with the types in `hints`."""
+    cls = get_origin(type_) or type_
     return [field.evolve(type=hints.get(field.name, field.type)) for field in attrs.fields(cls)]
 
 

@@ -8,11 +8,12 @@ from typing import Any, NoReturn
 import click
 from click.core import ParameterSource
 
-from checker.cli import simulate_cluster, torture
+from checker.cli import options, simulate_cluster, torture
 from checker.cli.cluster_certify import certify
 from checker.cli.cluster_deployment import containerfile, health, unit
 from checker.cli.cluster_export import export, make_from
 from checker.cli.cluster_members import add, remove, replace
+from checker.cli.cluster_specs import request, resolve_service, state
 from checker.cli.streams import Command, reports
 
 DEFAULT = "cluster"
@@ -48,17 +49,28 @@ def command() -> None:
 @click.option(
     "--node", "places", multiple=True, metavar="NAME=HOST", help="A node and its host. Repeat for each node."
 )
-@click.option("--service", default="store", show_default=True, help="The service that the nodes run.")
+@click.option(
+    "--service",
+    default="store",
+    show_default=True,
+    help="What the nodes run: a built-in service, or a node protocol as a library id or file.py[:Class].",
+)
+@options.constants
 @click.option(
     "--from", "source", metavar="FILE", help="Import the data in FILE, written by `quorate cluster export`."
 )
 @click.pass_context
 def init(
-    ctx: click.Context, folder: Path, count: int, places: tuple[str, ...], service: str, source: str | None
+    ctx: click.Context,
+    folder: Path,
+    count: int,
+    places: tuple[str, ...],
+    service: str,
+    constants: tuple[str, ...],
+    source: str | None,
 ) -> None:
     """Create a cluster, with its certificates and token."""
     from impl.cluster.creation import make
-    from impl.services.registry import check_service
 
     if places and ctx.get_parameter_source("count") is not ParameterSource.DEFAULT:
         _refuse_both(count)
@@ -66,9 +78,9 @@ def init(
     if len(hosts) < len(places):
         raise click.UsageError("node names must be unique")
     nodes = [*hosts] or [f"n{number}" for number in range(1, count + 1)]
-    check_service(service, len(nodes))
+    service, install = resolve_service(service, constants, nodes, folder)
     if source is None:
-        make(folder, nodes, service, hosts)
+        make(folder, nodes, service, hosts, install)
         _say(f"made {folder} with the nodes {', '.join(nodes)}")
         return
     summary = make_from(source, folder, nodes, service, hosts)
@@ -217,6 +229,8 @@ def _say(text: str) -> None:
     click.echo(text, file=reports())
 
 
+command.add_command(folder(request))
+command.add_command(folder(names(state)))
 command.add_command(folder(export))
 command.add_command(folder(names(certify)))
 command.add_command(folder(unit))

@@ -43,6 +43,7 @@ class _Journals:
     digest: Any
     logs: dict[Any, list[JournalEntry]]
     sources: dict[Any, tuple[Path, str]]
+    runs_spec: bool
 
 
 def write_shiviz(journals: Sequence[Path], spec: type[Any] | None, file: str) -> int:
@@ -55,10 +56,24 @@ def write_shiviz(journals: Sequence[Path], spec: type[Any] | None, file: str) ->
     return sum(isinstance(entry, Stepped) for log in read.logs.values() for entry in log)
 
 
-def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]:
-    """Check that journals are a behaviour of a protocol. Returns the report and the exit code.
+@frozen
+class JournalReport:
+    """The result of checking journals. `failure` summarises a violation for the verdict line."""
 
-    `spec` is the protocol, or None for the one that the cluster runs.
+    text: str
+    failure: str | None = None
+
+
+def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]:
+    """Like `check_journals`, but return the report's text and the exit code."""
+    report = check_journals(journals, spec)
+    return report.text, int(report.failure is not None)
+
+
+def check_journals(journals: Sequence[Path], spec: type[Any] | None) -> JournalReport:
+    """Check that journals are a behaviour of a protocol and, if the nodes run a spec, satisfy its invariants.
+
+    `spec` is the protocol, or None for the one of a built-in service.
     """
     from checker.traces.nodes import Unexplained, validate
 
@@ -72,16 +87,49 @@ def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]
         if isinstance(entry, Started) and entry.missing
     )
     if isinstance(result, Unexplained):
-        return _format_mismatch(result, *sources[result.node]) + gaps, 1
+        return JournalReport(
+            _format_mismatch(result, *sources[result.node]) + gaps, "the journals do not match the protocol"
+        )
     unseen = f"; {result.unseen:,} messages have no send event in any journal" if result.unseen else ""
-    return f"the journals match the protocol: {result.steps:,} steps{unseen}{gaps}", 0
+    summary = f"the journals match the protocol: {result.steps:,} steps{unseen}"
+    if not read.runs_spec:
+        return JournalReport(summary + gaps)
+    text, violated = _check_invariants(read, result.order)
+    if violated:
+        return JournalReport(text + gaps, f"the journals match the protocol, and violate {violated}")
+    return JournalReport(f"{summary}; {text}{gaps}")
+
+
+def _check_invariants(read: _Journals, order: Any) -> tuple[str, str | None]:
+    """Check a spec's invariants on the global states of a real run, in which messages and nodes may be lost.
+
+    Returns the report, and the name of a violated invariant.
+    """
+    from checker.cli.cluster_specs import format_violation
+    from checker.library.node_specs import list_assumptions
+    from checker.traces.worlds import check_invariants, first_world, invariants_of, with_faults
+
+    model = read.parts.node.protocol
+    if not (invariants := invariants_of(model)):
+        return "the spec has no invariants", None
+    if len(read.logs) < len(read.parts.names) or not order:
+        return "invariants were not checked, which needs steps from the journals of all nodes", None
+    check = check_invariants(
+        with_faults(model, lossy=True, crashes=True), order, read.digest, first_world(model)
+    )
+    if check.violated:
+        notes = [f"note: the model assumes that {each}" for each in list_assumptions(model)]
+        return "\n".join([format_violation(check), *notes]), check.violated
+    rest = f", and later ones were not checked: {escape(check.stopped)}" if check.stopped else ""
+    return f"{', '.join(invariants)} held in {check.states:,} global states{rest}", None
 
 
 def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
     """Read the journals of one cluster, checking that its protocol matches `spec`."""
-    from impl.cluster.settings import Timing
+    from checker.lang import NodeProtocol
+    from impl.cluster.settings import SpecSettings, Timing
     from impl.services.assembly import NodeConfig
-    from impl.services.registry import assemble
+    from impl.services.registry import SPEC, assemble
     from impl.storage import journal_reader
 
     for path in journals:
@@ -102,10 +150,24 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
     logs, sources = {}, {}
     for path, heading in zip(journals, headings, strict=True):
         place = NodeConfig(
-            heading.node, heading.nodes, dict.fromkeys(heading.nodes, ""), Timing(), "", heading.version
+            heading.node,
+            heading.nodes,
+            dict.fromkeys(heading.nodes, ""),
+            Timing(),
+            "",
+            heading.version,
+            spec=SpecSettings("", heading.constants),
         )
-        default = assemble(heading.service, place)
-        if spec is not None and not issubclass(spec, protocol_of(default)):
+        if heading.service == SPEC:
+            if spec is None or not issubclass(spec, NodeProtocol):
+                raise CallError(
+                    "journal/other-spec",
+                    "these nodes ran a node protocol, and this spec is not one",
+                    instead="Take the spec that `[spec]` in their cluster.toml names.",
+                )
+        elif spec is not None and not issubclass(
+            spec, protocol_of(default := assemble(heading.service, place))
+        ):
             raise CallError(
                 "journal/other-spec",
                 f"these nodes ran a `{heading.service}`, and not this spec",
@@ -115,7 +177,7 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
         script = parts.script()
         logs[parts.node.me] = journal_reader.read(path, script)
         sources[parts.node.me] = (path, heading.node)
-    return _Journals(parts, script.digest, logs, sources)
+    return _Journals(parts, script.digest, logs, sources, headings[0].service == SPEC)
 
 
 def _check_file(path: Path) -> None:

@@ -1,23 +1,26 @@
 """`quorate cluster simulate`: deterministic simulation of a cluster under faults.
 
 Each run is checked twice: the nodes' journals against the protocol, and the client history against the
-consistency model.
+consistency model or, for a spec, the global states against its invariants.
 """
 
 from __future__ import annotations
 
 import os
+import shlex
 import time
+from collections import Counter
 from typing import TYPE_CHECKING, Any
 
 import click
+from attrs import frozen
 
 from checker.cli import options
 from checker.cli.client_histories import exit_with_verdict, find_violation
 from checker.cli.streams import Command, reports
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from impl.simulation.faults import Faults
     from impl.simulation.schedules import Run, Subject
@@ -28,6 +31,7 @@ SHOWN = 14
 
 @click.command("sim", cls=Command, short_help="Test a cluster under faults, in simulated time.")
 @click.argument("subject", default="store")
+@options.constants
 @click.option("--runs", type=options.POSITIVE, default=1000, show_default=True, help="The number of runs.")
 @click.option(
     "--seed",
@@ -66,16 +70,24 @@ SHOWN = 14
 @click.option("--drift", type=options.Finite(0, 0.9), help="The maximum clock drift, as a fraction.")
 @click.pass_context
 def command(
-    ctx: click.Context, /, subject: str, runs: int, seed: int, jobs: int | None, seconds: float, **faults: Any
+    ctx: click.Context,
+    /,
+    subject: str,
+    constants: tuple[str, ...],
+    runs: int,
+    seed: int,
+    jobs: int | None,
+    seconds: float,
+    **faults: Any,
 ) -> None:
     """Test a cluster under faults, in simulated time.
 
-    SUBJECT is a service (`store`, `causal-store`, `failover`, `two-phase-bank`, `three-phase-bank`), or any
-    node spec in `quorate list`.
+    SUBJECT is a service (`store`, `causal-store`, `failover`, `two-phase-bank`, `three-phase-bank`), any
+    node spec in `quorate list`, or file.py[:Class].
 
     For a service, the command checks the nodes' steps and the client history. For a spec, it checks that the
-    nodes follow the spec, or for a broken variant the correct spec. Use `quorate check` to check a spec's
-    properties.
+    nodes follow the spec, or for a broken variant in the library the correct spec, and that its invariants
+    hold. By default it injects only the faults that the spec's constants allow.
 
     The seed determines a run completely. Some runs omit a type of fault, because one fault can mask another.
     The first failing run is shrunk and shown.
@@ -89,66 +101,115 @@ def command(
 
     from checker.lang.errors import counted
     from checker.surveys.processes import side_by_side
-    from impl.simulation.faults import Faults
     from impl.simulation.services import ServiceSubject
 
-    chosen = evolve(Faults(), **{name: value for name, value in faults.items() if value is not None})
-    target, _ = load_checked_subject(
-        subject
+    target = load_target(
+        subject, constants
     )  # raises an error for an unknown subject before any process starts
-    began, steps, operations, served = time.monotonic(), 0, 0, 0
+    given = {name: value for name, value in faults.items() if value is not None}
+    chosen = evolve(target.faults, **given)
+    began, total = time.monotonic(), Counter[str]()
     batches = [
         range(first, min(first + BATCH_SIZE, seed + runs)) for first in range(seed, seed + runs, BATCH_SIZE)
     ]
     workers = min(jobs or os.cpu_count() or 1, len(batches))
-    done = 0
-    for batch, (taken, completed, finished, failed) in zip(
-        batches, side_by_side(partial(run_batch, subject, chosen, seconds), batches, workers), strict=False
-    ):
+    play_batch = partial(run_batch, subject, constants, chosen, seconds)
+    for counts, failed in side_by_side(play_batch, batches, workers):
         if failed is not None:
-            click.echo(_format_failure(subject, chosen, failed, seconds), file=reports())
+            click.echo(_format_failure(subject, constants, target, chosen, failed, seconds), file=reports())
             tried = counted(failed - seed + 1, "schedule")
             exit_with_verdict(ctx, 1, f"{tried}, violation with seed {failed}")
-        steps, operations = steps + taken, operations + completed
-        done, served = done + len(batch), served + finished
+        total += counts
     spent = time.monotonic() - began
-    schedules = counted(done, "schedule")
+    schedules, steps = counted(total["runs"], "schedule"), total["steps"]
     click.echo(f"{subject}: {schedules} from seed {seed}, {steps:,} steps; {spent:.1f} s", file=reports())
-    if not isinstance(target, ServiceSubject):
-        click.echo(
-            f"this does not check the properties of the protocol: `quorate check {subject}` does",
-            file=reports(),
-        )
-        exit_with_verdict(ctx, 0, f"{schedules}, {counted(steps, 'step')}, all nodes followed the protocol")
-    evidence = f"{schedules}, {counted(operations, 'operation')}"
-    if not served:
+    if not isinstance(target.subject, ServiceSubject):
+        evidence = f"{schedules}, {counted(steps, 'step')}, all nodes followed the protocol"
+        if not target.invariants:
+            exit_with_verdict(ctx, 0, f"{evidence}; no invariant was checked")
+        click.echo(f"invariants: {', '.join(target.invariants)}", file=reports())
+        if total["stopped"]:
+            click.echo(
+                f"{counted(total['stopped'], 'run')} left the model's assumptions, and invariants were checked only up to that point",
+                file=reports(),
+            )
+        if total["states"] <= total["runs"]:
+            exit_with_verdict(ctx, 3, f"{evidence}, but invariants were checked only in the initial state")
+        exit_with_verdict(ctx, 0, f"{evidence}, invariants held in {counted(total['states'], 'state')}")
+    evidence = f"{schedules}, {counted(total['operations'], 'operation')}"
+    if not total["finished"]:
         exit_with_verdict(ctx, 3, f"{evidence}, but no run answered all requests of its clients")
-    exit_with_verdict(ctx, 0, f"{evidence}, {target.model}")
+    exit_with_verdict(ctx, 0, f"{evidence}, {target.subject.model}")
 
 
 BATCH_SIZE = 50
 """Number of runs in each batch that is given to a worker process."""
 
 
+@frozen
+class Target:
+    """A service or spec to simulate, and what its runs are checked against."""
+
+    subject: Subject
+    protocol: Any  # what the nodes must follow
+    faults: Faults  # the defaults
+    consistency: str = "linearizable"
+    model: Any = None  # a `Cluster` whose invariants must hold
+    invariants: tuple[str, ...] = ()
+    first_world: Any = None
+
+    def check(self, run: Run, counts: Counter[str] | None = None) -> str | None:
+        """Describe a run's violation, or return None. Adds to `counts` how far the invariants were checked."""
+        from checker.cli.cluster_specs import format_violation
+        from checker.traces.nodes import Unexplained, validate
+        from checker.traces.worlds import check_invariants, with_faults
+
+        if run.failed is not None:
+            return run.failed
+        result = validate(self.protocol, run.notes.logs)
+        if isinstance(result, Unexplained):
+            return result.why
+        if not self.invariants:
+            return find_violation(run.history, self.consistency)
+        faults = run.schedule.faults
+        model = with_faults(
+            self.model,
+            lossy=bool(faults.lossy or faults.partitions),
+            crashes=bool(faults.crashes),
+            duplicating=bool(faults.duplicating),
+        )
+        check = check_invariants(model, result.order, world=self.first_world)
+        if counts is not None:
+            counts.update(states=check.states, stopped=check.stopped is not None)
+        return format_violation(check) if check.violated else None
+
+
 def run_batch(
-    subject: str, faults: Faults, seconds: float, seeds: range, stopped: Callable[[], bool]
-) -> tuple[int, int, int, int | None]:
-    """Run a batch of seeds. Returns the numbers of steps, completed operations and finished runs, and the first failing seed."""
+    subject: str,
+    constants: Sequence[str],
+    faults: Faults,
+    seconds: float,
+    seeds: range,
+    stopped: Callable[[], bool],
+) -> tuple[Counter[str], int | None]:
+    """Run a batch of seeds. Returns the numbers of runs, steps and so on, and the first failing seed."""
     from impl.services.store.histories import WATCH
     from impl.simulation.schedules import play, schedule
 
-    of, wrong = load_checked_subject(subject)
-    steps = operations = finished = 0
+    target, counts = load_target(subject, constants), Counter[str]()
     for seed in seeds:
         if stopped():
             break
-        run = play(of, schedule(of, seed, faults, seconds))
-        steps += sum(map(len, run.notes.logs.values()))
-        operations += sum(event["type"] == "ok" and event["f"] != WATCH for event in run.history)
-        finished += run.finished
-        if wrong(run) is not None:
-            return steps, operations, finished, seed
-    return steps, operations, finished, None
+        run = play(target.subject, schedule(target.subject, seed, faults, seconds))
+        counts.update(
+            runs=1,
+            steps=sum(map(len, run.notes.logs.values())),
+            operations=sum(event["type"] == "ok" and event["f"] != WATCH for event in run.history),
+            finished=run.finished,
+        )
+        if target.check(run, counts) is not None:
+            return counts, seed
+    return counts, None
 
 
 def load_checked_subject(name: str) -> tuple[Subject, Callable[[Run], str | None]]:
@@ -156,33 +217,24 @@ def load_checked_subject(name: str) -> tuple[Subject, Callable[[Run], str | None
 
     The function returns a description of the violation, or None.
     """
-    from checker.traces.nodes import Unexplained, validate
-
-    subject, protocol, model = _subject(name)
-
-    def wrong(run: Run) -> str | None:
-        if run.failed is not None:
-            return run.failed
-        result = validate(protocol, run.notes.logs)
-        return result.why if isinstance(result, Unexplained) else find_violation(run.history, model)
-
-    return subject, wrong
+    target = load_target(name, ())
+    return target.subject, target.check
 
 
-def _subject(name: str) -> tuple[Subject, Any, str]:
-    """Return the named service or spec to simulate, the protocol that its nodes must follow, and its
-    consistency model.
-    """
+def load_target(name: str, constants: Sequence[str]) -> Target:
+    """Load the named service or spec. `constants` are the assignments from -c."""
+    from impl.simulation.faults import Faults
     from impl.simulation.subjects import SUBJECTS, WITHOUT_CLIENTS, load_subject
 
     if name in SUBJECTS:
+        if constants:
+            raise click.UsageError(f"-c sets a constant of a spec, and `{name}` is a built-in service")
         service = load_subject(name)
-        return service, service.protocol, service.model
+        return Target(service, service.protocol, Faults(), service.model)
     from checker.lang import NodeProtocol
     from checker.lang.errors import CallError, suggestion
-    from checker.lang.hints import type_arguments
-    from checker.library.discovery import find, library, variant_of
-    from impl.simulation.protocols import ProtocolSubject, with_constants_of, with_large_bounds
+    from checker.library.discovery import library
+    from checker.library.node_specs import find_protocol
 
     if name in WITHOUT_CLIENTS:
         raise CallError(
@@ -192,7 +244,7 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
             instead=f"Simulate the protocol of its nodes instead: quorate cluster simulate {WITHOUT_CLIENTS[name]}",
         )
     try:
-        cls = find(name)
+        cls = find_protocol(name)
     except CallError as error:
         if error.problem.code != "call/unknown-spec":
             raise
@@ -206,24 +258,50 @@ def _subject(name: str) -> tuple[Subject, Any, str]:
             instead=suggestion(name, [*SUBJECTS, *protocols]),
             at=error.problem.at,
         ) from error
-    if not issubclass(cls, NodeProtocol):
-        raise CallError(
-            "sim/no-nodes",
-            f"`{name}` is a model of a whole system, not of nodes that can run separately",
-            instead=f"Use a service ({', '.join(SUBJECTS)}), or a spec whose class derives from a NodeProtocol, like raft.",
-        )
-    protocol = with_large_bounds(cls)
-    original = variant_of(cls) or cls
+    return _load_spec(name, cls, constants)
+
+
+def _load_spec(name: str, cls: type[Any], constants: Sequence[str]) -> Target:
+    from attrs import evolve
+
+    from checker.lang import Cluster, NodeProtocol
+    from checker.lang.errors import CallError
+    from checker.lang.hints import type_arguments
+    from checker.library.constants import instantiate, name_in
+    from checker.library.discovery import is_path, variant_of
+    from checker.traces.worlds import first_world, invariants_of, seed_states
+    from impl.simulation.faults import Faults, allowed_by
+    from impl.simulation.protocols import ProtocolSubject, with_constants_of, with_large_bounds
+
+    given = instantiate(cls, constants)
+    protocol = evolve(
+        with_large_bounds(cls), **{each: getattr(given, each) for each in map(name_in, constants)}
+    )
+    # A variant in the library must follow the correct spec. A user's subclass may well be meant to differ.
+    original = cls if is_path(name) else variant_of(cls) or cls
     if type_arguments(original, NodeProtocol) != type_arguments(cls, NodeProtocol):
         original = cls  # which extends a protocol, and so does more
-    return ProtocolSubject(protocol), with_constants_of(original, protocol), "linearizable"
+    followed = with_constants_of(original, protocol)
+    if not isinstance(protocol, Cluster):
+        return Target(ProtocolSubject(protocol), followed, Faults())
+    try:
+        seeds = seed_states(protocol)
+    except CallError:  # nodes cannot start where the model does, so its invariants do not apply
+        return Target(ProtocolSubject(protocol), followed, allowed_by(protocol))
+    return Target(
+        ProtocolSubject(protocol, seeds),
+        followed,
+        allowed_by(protocol),
+        model=protocol,
+        invariants=tuple(invariants_of(protocol)),
+        first_world=first_world(protocol),
+    )
 
 
-def _format_options(faults: Faults) -> str:
+def _format_options(faults: Faults, defaults: Faults) -> str:
     """Return the command-line options that reproduce these fault limits."""
     from attrs import fields
 
-    defaults = type(faults)()
     names = [
         field.name
         for field in fields(type(faults))
@@ -235,22 +313,24 @@ def _format_options(faults: Faults) -> str:
     )
 
 
-def _format_failure(subject: str, faults: Faults, seed: int, seconds: float) -> str:
+def _format_failure(
+    subject: str, constants: Sequence[str], target: Target, faults: Faults, seed: int, seconds: float
+) -> str:
     """Shrink a failing run and format its report."""
     from checker.lang.errors import counted
     from impl.simulation.schedules import TRIES, play, schedule, shrink
 
-    target, find_failure = load_checked_subject(subject)
-    first = schedule(target, seed, faults, seconds)
-    small, is_minimal = shrink(first, lambda other: find_failure(play(target, other)) is not None)
+    first = schedule(target.subject, seed, faults, seconds)
+    small, is_minimal = shrink(first, lambda other: target.check(play(target.subject, other)) is not None)
     extent = "as far as possible" if is_minimal else f"in {TRIES} attempts"
+    assignments = "".join(f" -c {shlex.quote(text)}" for text in constants)
     events = [f"  {event}" for event in (*small.strikes, *small.work)]
     return "\n".join(
         [
-            f"{subject}: seed {seed} failed: {find_failure(play(target, small))}",
+            f"{subject}: seed {seed} failed: {target.check(play(target.subject, small))}",
             f"the run, reduced {extent}: {counted(len(small.strikes), 'fault')}, {counted(len(small.work), 'request')}",
             *events[:SHOWN],
             *([f"  and {len(events) - SHOWN} more"] if len(events) > SHOWN else []),
-            f"to repeat the run: quorate cluster simulate {subject} --seed {seed} --runs 1 --seconds {seconds:g}{_format_options(faults)}",
+            f"to repeat the run: quorate cluster simulate {subject}{assignments} --seed {seed} --runs 1 --seconds {seconds:g}{_format_options(faults, target.faults)}",
         ]
     )

@@ -13,6 +13,7 @@ import click
 
 from checker.cli import options
 from checker.cli.client_histories import check_client_history, exit_with_verdict
+from checker.cli.cluster_specs import resolve_service
 from checker.cli.streams import Command, reports
 
 LISTED = 30
@@ -23,6 +24,10 @@ NOTHING = "no operation completed"
 
 
 @click.command("torture", cls=Command, short_help="Test a cluster of real processes under faults.")
+@click.option(
+    "--service", default="store", show_default=True, help="What the nodes run, as for `quorate cluster init`."
+)
+@options.constants
 @click.option(
     "--seconds",
     type=options.POSITIVE_REAL,
@@ -51,12 +56,17 @@ NOTHING = "no operation completed"
 )
 @click.option("--wipe", is_flag=True, help="Also wipe disks, and check that the wiped nodes are refused.")
 @click.pass_context
-def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
+def command(
+    ctx: click.Context, /, folder: Path, service: str, constants: tuple[str, ...], **given: Any
+) -> None:
     """Test a cluster of real processes under injected faults.
 
     Clients run while nodes are killed, paused, partitioned, slowed down and given full disks. The command
     then checks the client history and the nodes' journals. With --wipe, half of the faults are lost disks:
     the node restarts on an empty disk, must be refused, and gets its disk back.
+
+    For any other service than the store, clients send random requests. The command checks the journals, the
+    invariants of a spec, and that no handler failed, but not the replies.
 
     The folder keeps the journals, and the history for `quorate history check`. Ctrl-C ends the run early and
     checks the results so far.
@@ -74,9 +84,21 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
     from impl.torture.run import count_completed, torture
 
     folder = unused_folder(folder)
+    if service != "store" and given["members"]:
+        raise click.UsageError("--members needs the store: other services have fixed members")
+    nodes = [f"n{number}" for number in range(1, given["nodes"] + 1)]
+    service, install = resolve_service(service, constants, nodes, folder)
+    is_store = service == "store"
     with listening() as watch:
-        run = torture(folder, watch.stopped, report=partial(click.echo, err=True), **given)
-    for name, events in group_by_object(run.history).items():
+        run = torture(
+            folder,
+            watch.stopped,
+            report=partial(click.echo, err=True),
+            service=service,
+            install=install,
+            **given,
+        )
+    for name, events in (group_by_object(run.history) if is_store else {"requests": run.history}).items():
         kept = "kv" if name == "store" else name  # the same keys, with transactions
         (folder / f"{kept}.jsonl").write_text(
             "".join(json.dumps(event) + "\n" for event in events), encoding="utf-8"
@@ -86,19 +108,25 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
     click.echo(f"{counted(len(run.strikes), 'fault')}: {format_faults(run.strikes)}", file=reports())
     problems: dict[int, str] = {}  # the first reason for each exit code
 
-    problem, code = (
-        check_client_history(run.history, "linearizable", CHECK_EXTRA_S + given["seconds"])
-        if done
-        else (NOTHING, 1)
-    )
-    click.echo(problem or f"the client history is linearizable; it is in {folder}", file=reports())
-    if code:
-        violation = "the client history has a violation" if done else NOTHING
-        problems[code] = violation if code == 1 else "the check of the client history did not finish"
-    text, code = explain([*run.journals], None)
+    if not done:
+        click.echo(NOTHING, file=reports())
+        problems[1] = NOTHING
+    elif is_store:
+        problem, code = check_client_history(run.history, "linearizable", CHECK_EXTRA_S + given["seconds"])
+        click.echo(problem or f"the client history is linearizable; it is in {folder}", file=reports())
+        if code:
+            unfinished = "the check of the client history did not finish"
+            problems[code] = "the client history has a violation" if code == 1 else unfinished
+    if not is_store and (failure := find_failed_step(folder)):
+        click.echo(failure, file=reports())
+        problems.setdefault(1, "a step of the protocol failed")
+    text, code = explain([*run.journals], None if is_store else load_spec(folder))
     click.echo(text, file=reports())
     if code:
-        problems.setdefault(code, "a node did not follow the protocol")
+        problems.setdefault(
+            code, "a node did not follow the protocol" if is_store else "the journals violate the spec"
+        )
+    checked = "linearizable" if is_store else f"{text.splitlines()[0]}; replies were not checked"
     if given["wipe"]:
         wiped = len(run.noticed) + len(run.unnoticed)
         click.echo(f"{len(run.noticed)} of {counted(wiped, 'wiped node')} refused", file=reports())
@@ -114,7 +142,33 @@ def command(ctx: click.Context, /, folder: Path, **given: Any) -> None:
         problems.setdefault(3, "the cluster did not recover")
     code = min(problems, default=0)  # a failure outranks an inconclusive check
     evidence = f"{counted(len(run.strikes), 'fault')}, {counted(done, 'operation')}"
-    exit_with_verdict(ctx, code, f"{evidence}, {problems.get(code, 'linearizable')}")
+    exit_with_verdict(ctx, code, f"{evidence}, {problems.get(code, checked)}")
+
+
+def load_spec(folder: Path) -> type[Any] | None:
+    """Return the spec that a cluster runs, or None if it runs a built-in service."""
+    from impl.cluster import settings
+    from impl.services.generic.from_spec import load_protocol
+
+    name = settings.read(folder).spec.name
+    return load_protocol(folder, name) if name else None
+
+
+def find_failed_step(folder: Path) -> str | None:
+    """Describe the first step that a node has logged as failed, or return None."""
+    import json
+    from contextlib import suppress
+
+    from checker.display.escaping import escape
+    from impl.cluster.log_file import FILE
+    from impl.services.generic.node import STEP_FAILED
+
+    for log in sorted(folder.glob(f"*/{FILE}*")):
+        for line in log.read_text(encoding="utf-8", errors="replace").splitlines():
+            with suppress(ValueError):  # a full disk cuts lines short
+                if (entry := json.loads(line)).get("event") == STEP_FAILED:
+                    return escape(f"{entry['node']} failed on {entry['on']}: {entry['why']}")
+    return None
 
 
 def format_faults(strikes: Sequence[str]) -> str:

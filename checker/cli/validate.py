@@ -83,6 +83,7 @@ def run(
     from checker.cli.watch import listening, read_in_time, watching
     from checker.explore.budget import Budget, Meter
     from checker.library.discovery import find
+    from checker.library.node_specs import find_class
     from checker.report.validation import render, render_json
     from checker.traces.log_reader import read_log, split_by_container
     from checker.traces.mapped import validate_mapped as judge_mapped
@@ -91,10 +92,11 @@ def run(
 
     destination = Destination(trace_file=trace_file)
     destination.prepare()
-    cls = find(spec)
+    has_journals = mapping is None and any(map(is_journal, logs))
+    cls = find_class(spec) if has_journals else find(spec)
     if mapping is not None and (trace_file or constants or skip is not None or shiviz):
         raise click.UsageError("--from cannot be combined with --save-trace, --shiviz, --skip or -c")
-    if mapping is None and any(map(is_journal, logs)):
+    if has_journals:
         if form == "json" or trace_file or constants or skip is not None:
             raise click.UsageError("--format, --save-trace, --skip and -c do not apply to node journals")
         with listening() as watch:
@@ -126,7 +128,7 @@ def _validate_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str |
     """Validate node journals, and return the report and the exit code. Also write the ShiViz file, if one is named."""
     from pathlib import Path
 
-    from checker.cli.journals import explain, write_shiviz
+    from checker.cli.journals import check_journals, write_shiviz
     from checker.cli.report_files import check_writable
     from checker.report.verdict_line import format_verdict_line
 
@@ -135,11 +137,12 @@ def _validate_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str |
         check_writable("--shiviz", shiviz)
         steps = write_shiviz(journals, cls, shiviz)
         click.echo(f"{steps:,} steps are in {shiviz}", err=True)
-    text, code = explain(journals, cls)
-    if code == 0:
-        evidence, *details = text.splitlines()  # a summary, then any gaps in the journals
+    report = check_journals(journals, cls)
+    code = int(report.failure is not None)
+    if report.failure is None:
+        evidence, *details = report.text.splitlines()  # a summary, then any gaps in the journals
     else:
-        evidence, details = "the journals do not match the protocol", [text]
+        evidence, details = report.failure, [report.text]
     return "\n".join([*details, format_verdict_line(code, evidence), ""]), code
 
 

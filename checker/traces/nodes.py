@@ -16,14 +16,17 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from typing import Any
 
-from attrs import define, field, fields, frozen
+from attrs import define, field, frozen
 
 from checker.files.journal import JournalEntry, Started, Stepped
 from checker.lang import CancelTimer, NodeProtocol, Receive, Send, SetTimer, Start, Timeout
+from checker.lang.plain import field_names
 
 Digest = Callable[[Any], Any]
 """A function that gives the digest that a journal records in place of a state."""
 Protocol = NodeProtocol[Any, Any, Any, Any, Any, Any]
+Order = Sequence[tuple[Any, Stepped | None]]
+"""The steps of all nodes in a causal order, each with its node. None marks a gap in that node's journal."""
 TIMING = (SetTimer, CancelTimer)
 
 
@@ -35,6 +38,7 @@ class Explained:
 
     steps: int
     unseen: int
+    order: Order = field(default=(), eq=False, repr=False)
 
 
 @frozen
@@ -214,7 +218,7 @@ class NodeReplayer:
 
 def diff_fields(before: Any, after: Any) -> dict[str, Any]:
     """Return the fields of `after` that differ from `before`."""
-    names = [attribute.name for attribute in fields(type(after))]
+    names = field_names(type(after))
     return {name: getattr(after, name) for name in names if getattr(after, name) != getattr(before, name)}
 
 
@@ -223,6 +227,7 @@ def check_causal_order(followers: Mapping[Any, NodeReplayer]) -> Explained | Une
     remaining = {node: [*reversed(follower.turns)] for node, follower in followers.items()}
     complete = {*followers}  # nodes whose journals have no gap so far
     sent: set[tuple[Any, Any, str, Any]] = set()
+    order: list[tuple[Any, Stepped | None]] = []
     steps = unseen = 0
     while any(remaining.values()):
         ready = [
@@ -236,15 +241,17 @@ def check_causal_order(followers: Mapping[Any, NodeReplayer]) -> Explained | Une
             turn = remaining[node].pop()
             if not turn:
                 complete.discard(node)
+                order.append((node, None))
             steps += len(turn)
             for _, entry in turn:
+                order.append((node, entry))
                 unseen += isinstance(entry.event, Receive) and message_key(node, entry) not in sent
                 sent.update(
                     (node, out.to, entry.instance, out.message)
                     for out in entry.effects
                     if isinstance(out, Send)
                 )
-    return Explained(steps, unseen)
+    return Explained(steps, unseen, order)
 
 
 def message_key(node: Any, entry: Stepped) -> tuple[Any, Any, str, Any]:

@@ -20,6 +20,9 @@ def build_node_config(folder: Path, cluster: Settings, label: str) -> NodeConfig
         timing=cluster.timing,
         token=files.read_token(folder),
         cluster=identity_of(folder),
+        folder=folder,
+        spec=cluster.spec,
+        timers=cluster.timers,
     )
 
 

@@ -19,7 +19,7 @@ from typing import Any
 import uvloop
 from attrs import evolve, frozen
 
-from checker.lang.errors import CallError
+from checker.lang.errors import CallError, SpecError
 from impl.cluster import certificates, files, lineage, settings
 from impl.cluster.files import LISTENS, PID, REFUSED
 from impl.cluster.introductions import create_guard
@@ -28,6 +28,7 @@ from impl.cluster.maintenance import HealthLogger, Maintenance
 from impl.cluster.node_config import build_node_config
 from impl.cluster.ports import explain_bind_errors
 from impl.cluster.renewal import Renewal
+from impl.cluster.schema_guard import SchemaGuard, check_database
 from impl.cluster.settings import Settings
 from impl.cluster.supervisor import notify
 from impl.gc_tuning import SHORT_PAUSES
@@ -105,6 +106,14 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     # Write the pid only after locking the disk: another process might be running this node.
     write_atomically(folder / name / PID, f"{os.getpid()}\n")
     lineage.record_lineage(folder / name, cluster)
+    if parts.schema:
+        check_database(disk, parts.schema)
+
+    def send(to: str, instance: str, message: Any) -> None:
+        if to != label:
+            links.send(to, instance, message)
+        elif host.has_room():
+            host.deliver(label, instance, message, 0)
 
     host = Host(
         parts.node,
@@ -113,12 +122,14 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
         disk,
         parts.delays,
         parts.names,
-        lambda to, instance, message: links.send(to, instance, message),
+        send,
         open_journal(folder / name, cluster, label, parts, log),
         parts.deferrable_timers,
         parts.heartbeat,
     )
-    guard = TRUSTING if parts.tolerates_disk_loss else create_guard(host, disk, owner, log)
+    guard: Guard = TRUSTING if parts.tolerates_disk_loss else create_guard(host, disk, owner, log)
+    if parts.schema:
+        guard = SchemaGuard(guard, parts.schema, label)
     links = await open_links(cluster, label, parts, host, secure, guard, log)
 
     with explain_bind_errors(name, "clients", own.clients):
@@ -153,6 +164,7 @@ async def open_links(
     own, routes = cluster.nodes[name].peers, cluster.routes.get(name, {})
     peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
     links = Links(label, peers, secure, parts.codec, parts.message, host, log, guard, parts.downgrade)
+    links.is_ordered = parts.schema is not None
     parts.service.released = links.released
     with explain_bind_errors(name, "peers", own):
         await links.open(own)
@@ -173,7 +185,17 @@ def open_journal(
         return NullJournal(folder)
     max_bytes = cluster.logs.journal * MEGABYTE
     nodes = lineage.initial_nodes(cluster)
-    return Journal(folder, parts.script(), cluster.service, label, nodes, max_bytes, cluster.logs.files, log)
+    return Journal(
+        folder,
+        parts.script(),
+        cluster.service,
+        label,
+        nodes,
+        max_bytes,
+        cluster.logs.files,
+        log,
+        cluster.spec.constants,
+    )
 
 
 def reload_certificate(server: Server, stem: Path) -> None:
@@ -234,6 +256,9 @@ async def announce_ready(links: Links, folder: Path, host: Host) -> None:
     host.resume()
     if host.halted:
         write_atomically(folder / REFUSED, " ".join(links.identity_status().get("refused", {}).values()))
+    elif not links.connected() and (mismatched := links.identity_status().get("mismatched")):
+        peer = min(mismatched)
+        write_atomically(folder / REFUSED, f"does not match its peers: {peer} {mismatched[peer]}")
     else:
         (folder / REFUSED).unlink(missing_ok=True)
     write_atomically(folder / LISTENS, str(os.getpid()))
@@ -270,7 +295,7 @@ def main(folder: Path, name: str, parent: int | None = None) -> int:
             return 1
         log("cannot run", level="error", why=str(error))
         return 2
-    except CallError as error:
+    except (CallError, SpecError) as error:
         log("cannot run", level="error", why=str(error))
         return 2
     return 0

@@ -59,6 +59,14 @@ class Logs:
 
 
 @frozen
+class SpecSettings:
+    """The spec that the service `spec` runs: a library id, or `file.py:Class` relative to the cluster's folder."""
+
+    name: str = ""
+    constants: tuple[str, ...] = ()  # NAME=VALUE, as for -c
+
+
+@frozen
 class Settings:
     """The contents of `cluster.toml`."""
 
@@ -70,6 +78,8 @@ class Settings:
     journal: bool = False  # record every step, for `quorate validate`
     logs: Logs = Factory(Logs)
     began_with: list[str] = Factory(list)  # the initial nodes, if the membership has changed
+    spec: SpecSettings = Factory(SpecSettings)
+    timers: dict[str, tuple[float, float]] = Factory(dict)  # timeout ranges in seconds, by timer name
 
 
 def read(folder: Path) -> Settings:
@@ -92,6 +102,8 @@ def read(folder: Path) -> Settings:
         check_names(plain)
         cluster = from_toml(text)
         check_nodes(cluster.nodes)
+        for low, high in cluster.timers.values():
+            _check_range(low, high)
         return cluster
     except (ValueError, RecursionError, cattrs.BaseValidationError) as error:
         reasons = _reasons(error)
@@ -115,6 +127,7 @@ def check_names(plain: dict[str, Any]) -> None:
         ("cluster", plain, Settings),
         ("cluster.timing", plain.get("timing"), Timing),
         ("cluster.logs", plain.get("logs"), Logs),
+        ("cluster.spec", plain.get("spec"), SpecSettings),
     ]
     if isinstance(nodes, dict):
         tables += [(f"cluster.nodes[{name!r}]", node, NodeSettings) for name, node in nodes.items()]
@@ -210,11 +223,15 @@ def _parse_bool(value: Any, _: Any) -> bool:
     return value
 
 
+def _check_range(low: float, high: float) -> None:
+    if not 0 < low <= high:
+        raise ValueError(f"[{low}, {high}] is not a valid range of seconds: write the shorter one first")
+
+
 def _parse_timing(given: Any, _: Any) -> Timing:
     timing: Timing = _PLAIN.structure(given, Timing)
     for low, high in (timing.heartbeat, timing.patience):
-        if not 0 < low <= high:
-            raise ValueError(f"[{low}, {high}] is not a valid range of seconds: write the shorter one first")
+        _check_range(low, high)
     if timing.patience[0] < 2 * timing.heartbeat[1]:
         raise ValueError(
             f"an election timeout (`patience`) of {timing.patience[0]} s is less than two heartbeats, so followers would keep timing out"

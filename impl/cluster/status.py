@@ -10,8 +10,8 @@ from typing import Any
 from impl.cluster import local
 from impl.cluster.client import ABSENT_S, SILENT, Client
 
-PROBLEM_PREFIXES = {"refused": "", "unguarded": "unguarded: "}
-"""The status keys that report data loss (`impl.cluster.identity`), and the prefix of each one's message."""
+PROBLEM_PREFIXES = {"refused": "", "mismatched": "", "unguarded": "unguarded: "}
+"""The status keys that report data loss or a peer with other types, and the prefix of each one's message."""
 
 
 def collect_status(folder: Path) -> list[dict[str, Any]]:

@@ -106,6 +106,8 @@ class Links:
         self._tasks: set[asyncio.Task[None]] = set()
         self._outgoing: dict[str, tuple[Reconnection, asyncio.Task[None]]] = {}  # outgoing connections
         self._incoming: dict[str, asyncio.StreamWriter] = {}  # the latest incoming connection from each peer
+        self._greeted: dict[str, asyncio.StreamWriter] = {}  # the last connection that each peer has opened
+        self.is_ordered = False  # True if a peer's new connection ends its old one, whose messages are older
         self.roster: Roster | None = None
         self.removed = asyncio.Event()  # this node was removed
 
@@ -300,6 +302,7 @@ class Links:
         name = self._accept_greeting(await frames.greeting(MAX_GREETING), writer)
         if self._is_former(name):
             return self._dismiss(writer)
+        self._greeted[name] = writer
         if name in self._outgoing:
             self._outgoing[name][0].try_now()
         if self.released.get(name) is writer:
@@ -317,7 +320,12 @@ class Links:
         # Count only a stable connection: a new node may mistake this one for a removed node and hang up.
         stable_timer = asyncio.get_running_loop().call_later(LASTS_S, self._end_rest, name, time.monotonic())
         try:
-            await self._inbox.listen(name, frames, released=introduction is None)
+            await self._inbox.listen(
+                name,
+                frames,
+                released=introduction is None,
+                is_stale=lambda: self.is_ordered and self._greeted[name] is not writer,
+            )
         finally:
             stable_timer.cancel()
             if self._incoming.get(name) is writer:

@@ -59,8 +59,10 @@ class Inbox:
         self._check = check
         self._meet = meet
 
-    async def listen(self, name: str, frames: FrameReader, *, released: bool) -> None:
-        """Deliver a peer's messages until its connection closes.
+    async def listen(
+        self, name: str, frames: FrameReader, *, released: bool, is_stale: Callable[[], bool] = lambda: False
+    ) -> None:
+        """Deliver a peer's messages until its connection closes or is stale.
 
         Raises:
             Malformed: if the peer sends anything but messages and introductions.
@@ -76,6 +78,8 @@ class Inbox:
             instance, message = await self._decode(frame)
             if not INSTANCE.fullmatch(instance):
                 raise Malformed(f"{instance!r:.40} is not a valid instance name")
+            if is_stale():
+                return
             self._check(name)
             self._traffic.received += 1
             self._hearer.deliver(name, instance, message, len(frame))

@@ -3,21 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Coroutine, Mapping
+from pathlib import Path
 from typing import Any, TypeVar
 
-from attrs import frozen
+from attrs import Factory, frozen
 
 from checker.lang import NodeProtocol, Sort
 from checker.lang.errors import CallError
 from checker.lang.hints import type_arguments
 from checker.lang.protocol import M
-from impl.cluster.settings import Timing
+from impl.cluster.settings import SpecSettings, Timing
 from impl.codec import Codec
 from impl.host import Host
 from impl.labels import number_in
 from impl.monitoring.logs import Log, null_log
 from impl.network.peers import Roster
 from impl.node import Node, Service
+from impl.schema import Schema
 from impl.storage.journal import VERSION, JournalCodec, ProtocolTypes
 from impl.timers import Delays
 
@@ -37,6 +39,9 @@ class NodeConfig:
     journal: int = VERSION  # journal version; an older one selects the protocol of its release
     cluster: str = ""  # cluster ID
     log: Log = null_log
+    folder: Path = Path()  # of the cluster
+    spec: SpecSettings = Factory(SpecSettings)
+    timers: Mapping[str, tuple[float, float]] = Factory(dict)
 
     def members(self, sort: type[Sort]) -> dict[Sort, str]:
         """Map the members of a sort to the names of the initial nodes that they represent."""
@@ -67,6 +72,8 @@ class Assembly:
     tolerates_disk_loss: bool = False  # True if no state must be durable, so a node may lose its disk
     runs: type[Any] | None = None  # the most general protocol supported, if not the default
     roster: Roster | None = None  # the membership, if it can change
+    # What peers and the database must agree on. Links between nodes that have a schema also keep messages in order.
+    schema: Schema | None = None
 
     @property
     def message(self) -> Any:

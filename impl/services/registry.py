@@ -17,6 +17,9 @@ SERVICES = {
     "failure-detector": "impl.services.replicas.detector:assemble",
 }
 """Maps each service name in `cluster.toml` to the function that builds its `Assembly` from a `NodeConfig`."""
+SPEC = "spec"
+"""The service that runs the protocol named under `[spec]` in `cluster.toml`."""
+BUILDERS = {**SERVICES, SPEC: "impl.services.generic.from_spec:assemble"}
 
 
 def check_service(service: str, nodes: int) -> None:
@@ -25,7 +28,7 @@ def check_service(service: str, nodes: int) -> None:
     Raises:
         CallError: if the service is unknown or needs more nodes.
     """
-    if service not in SERVICES:
+    if service not in BUILDERS:
         raise CallError(
             "cluster/no-service",
             f"there is no service `{service}`",
@@ -48,6 +51,6 @@ def assemble(service: str, config: NodeConfig, spec: type[Any] | None = None) ->
         CallError: if the service does not exist, or cannot run on this protocol.
     """
     check_service(service, len(config.nodes))
-    module, _, function = SERVICES[service].partition(":")
+    module, _, function = BUILDERS[service].partition(":")
     assembly: Assembly = getattr(import_module(module), function)(config, spec)
     return assembly

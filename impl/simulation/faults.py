@@ -10,6 +10,7 @@ Faults of individual messages are drawn as the messages are sent.
 from __future__ import annotations
 
 from random import Random
+from typing import Any
 
 from attrs import evolve, frozen
 
@@ -33,6 +34,18 @@ class Faults:
 
 NONE = Faults(lossy=0, duplicating=0, delay=(0.0005, 0.01), crashes=0, pauses=0, partitions=0, drift=0)
 """No faults, only message latency."""
+
+
+def allowed_by(model: Any) -> Faults:
+    """Return the default limits, without the faults that the constants of a `Cluster` model rule out."""
+    faults = Faults(fifo=model.fifo)
+    return evolve(
+        faults,
+        lossy=faults.lossy * model.lossy,
+        partitions=faults.partitions * model.lossy,
+        duplicating=faults.duplicating * model.duplicating,
+        crashes=min(faults.crashes, model.crashes) * model.restarts,  # a simulated node always restarts
+    )
 
 
 def draw_limits(faults: Faults, rng: Random) -> Faults:

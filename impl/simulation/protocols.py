@@ -6,20 +6,20 @@ differently from the original (`checker.traces.nodes`).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from random import Random
-from typing import Annotated, Any, Never, cast, get_origin
+from typing import Annotated, Any, Never, get_origin
 
 import attrs
 from attrs import frozen
 
 from checker.lang import Between, NodeProtocol, Request
-from checker.lang.hints import all_type_arguments, field_hints, sort_sizes
+from checker.lang.hints import all_type_arguments, field_hints
 from checker.lang.protocol import C, N, T
 from checker.lang.values import order
-from impl.codec import Codec
 from impl.node import Input, Node, Service
+from impl.services.generic.types import Types
 from impl.simulation.cluster import Cluster, Parts
 from impl.storage.archive import Archive
 from impl.timers import Delays
@@ -84,14 +84,17 @@ class ProtocolSubject:
     needed because a broken protocol may rely on fields that it has not declared durable.
     """
 
-    def __init__(self, protocol: NodeProtocol[Any, Any, Any, Any, Any, Any]) -> None:
+    def __init__(
+        self, protocol: NodeProtocol[Any, Any, Any, Any, Any, Any], seeds: Mapping[Any, Any] | None = None
+    ) -> None:
+        """`seeds` are the states that nodes start in, if not those from `boot`."""
         self.protocol = protocol
+        self._seeds = seeds or {}
         kinds = all_type_arguments(type(protocol))
         self.nodes = self._members(kinds[N])
         self._timers = self._members(kinds[T])
         self._commands = self._members(kinds[C])
-        sorts = sort_sizes(type(protocol), attrs.asdict(cast(Any, protocol), recurse=False))
-        self._codec = Codec({member: repr(member) for sort in sorts for member in protocol.every(sort)})
+        self._codec = Types(protocol, {}, {}).codec
 
     def _members(self, kind: Any) -> list[Any]:
         """Return all values of a type in a deterministic order, or none if the protocol does not use the type."""
@@ -100,7 +103,10 @@ class ProtocolSubject:
     def parts(self, me: Any) -> Parts:
         """Build a node without a service."""
         archive = Archive(self.protocol, me, self._codec, whole=True)
-        return Parts(Node(self.protocol, me), Service(), archive)
+        node = Node(self.protocol, me)
+        if me in self._seeds:
+            node.states[""] = self._seeds[me]  # until the disk has a later state
+        return Parts(node, Service(), archive)
 
     def pace(self, rng: Random) -> Delays:
         """Draw the timeout ranges, making some timers slow and others fast."""

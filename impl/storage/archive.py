@@ -15,12 +15,12 @@ from __future__ import annotations
 
 from functools import cache
 from itertools import groupby
-from typing import Annotated, Any, get_args, get_origin
+from typing import Any, get_args, get_origin
 
 from checker.lang import NodeProtocol, evolve
-from checker.lang.hints import durability, field_hints
+from checker.lang.hints import durability, members
 from checker.lang.shared_tuple import SharedTuple
-from impl.codec import Codec, Splitter
+from impl.codec import Codec, Splitter, plain_type
 from impl.node import Batch, Changes, Instance, Records
 from impl.tables import Table
 
@@ -48,9 +48,12 @@ class Archive:
         booted = protocol.boot(me)
         self._form = codec.form(type(booted))
         self._fresh = self._form.to_record(booted)
-        self._kept = [*_stored_fields(type(booted), whole=whole)]
-        self._fields = _stored_fields(self._form.record, whole=whole)
+        self._kept = [*_stored_fields(type(booted), codec, whole=whole)]
+        self._fields = _stored_fields(self._form.record, codec, whole=whole)
         fields = self._fields
+        self._sequences = {
+            name for name, hint in fields.items() if is_itemised(hint, getattr(self._fresh, name))
+        }
         self._item_type = cache(lambda name: item_type(fields[name]))
         self._written: dict[Instance, Any] = {}
         self._first: dict[tuple[Instance, str], int] = {}
@@ -143,7 +146,7 @@ class Archive:
 
     def _field(self, instance: Instance, name: str, old: Any, new: Any) -> Changes:
         key = f"{PREFIX}{instance}/{name}"
-        if isinstance(old, SEQUENCES) and isinstance(new, SEQUENCES):
+        if name in self._sequences and isinstance(old, SEQUENCES) and isinstance(new, SEQUENCES):
             return self._items((instance, name), key, old, new)
         if isinstance(old, Table) and isinstance(new, Table):
             return self._entries(name, key, old, new)
@@ -183,10 +186,12 @@ def latest_states(batch: Batch) -> dict[Instance, Any]:
     return {step.instance: step.after for step in batch.steps if step.instance not in batch.forgotten}
 
 
-def _stored_fields(record: type[Any], *, whole: bool) -> dict[str, Any]:
+def _stored_fields(record: type[Any], codec: Codec, *, whole: bool) -> dict[str, Any]:
     """Return the types of a record's durable fields by name, or of all fields with `whole`."""
     durable = durability(record)
-    return {name: hint for name, hint in field_hints(record).items() if whole or durable.get(name, False)}
+    return {
+        name: hint for name, hint in codec.field_types(record).items() if whole or durable.get(name, False)
+    }
 
 
 def item_type(hint: Any) -> Any:
@@ -194,11 +199,14 @@ def item_type(hint: Any) -> Any:
     return get_args(plain_type(hint))[0]
 
 
-def plain_type(hint: Any) -> Any:
-    """Strip `Annotated` from a type."""
-    while get_origin(hint) is Annotated:
-        hint = hint.__origin__
-    return hint
+def is_itemised(hint: Any, booted: Any) -> bool:
+    """True if a field is stored as one record per item: a sequence of any length that starts empty.
+
+    Items that `boot` supplies are never written, and a tuple of fixed length has no single item type.
+    """
+    is_fixed = get_origin(plain_type(hint)) is tuple and ... not in get_args(plain_type(hint))
+    is_union = len(members(plain_type(hint))) > 1
+    return isinstance(booted, SEQUENCES) and not booted and not is_fixed and not is_union
 
 
 def count_removed_prefix(old: Items, new: Items) -> int:

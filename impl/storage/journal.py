@@ -15,7 +15,7 @@ import json
 import os
 import re
 import shutil
-from base64 import b64encode
+from base64 import b64decode, b64encode
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from hashlib import blake2b
@@ -78,7 +78,7 @@ class ProtocolTypes:
             _specialise((Start, Receive, Timeout, Request), given),
             _specialise((Send, SetTimer, CancelTimer, Reply), given),
         )
-        return cls(state, Union[events], tuple[(Union[effects], ...)])  # type: ignore[valid-type]  # noqa: UP007 - computed types
+        return cls(state, Union[events], tuple[(Union[effects or (None,)], ...)])  # type: ignore[misc]  # noqa: UP007 - computed types
 
 
 def _specialise(generics: Iterable[Any], bindings: Mapping[Any, Any]) -> tuple[Any, ...]:
@@ -134,8 +134,11 @@ class Journal:
         most: int = 0,
         keeps: int = 0,
         log: Log = null_log,
+        constants: Sequence[str] = (),
     ) -> None:
-        """`most` is the size limit in bytes, or 0 for none. `keeps` is the number of rotated journals to keep."""
+        """`most` is the size limit in bytes, or 0 for none. `keeps` is the number of rotated journals to keep.
+        `constants` are those that were set for a spec.
+        """
         self._script = script
         self._heading = {
             "format": FORMAT,
@@ -143,6 +146,7 @@ class Journal:
             "service": service,
             "node": node,
             "nodes": [*nodes],
+            **({"constants": [*constants]} if constants else {}),
         }
         self._last = repair_tail(folder / FILE)
         rename_if_outdated(folder / FILE)
@@ -199,7 +203,7 @@ class Journal:
         for line in lines:
             self._last += 1
             numbered = {**line, "line": self._last}
-            texts.append(json.dumps(numbered, default=_encode_bytes, separators=(",", ":")) + "\n")
+            texts.append(json.dumps(numbered, default=encode_bytes, separators=(",", ":")) + "\n")
         content, offset = "".join(texts).encode(), self._file.tell()
         why = self._stop_reason(offset + len(content))
         try:
@@ -287,5 +291,11 @@ def end_of_last_line(content: bytes | mmap) -> int:
     return content.rfind(b"\n", 0, len(content) if zeros < 0 else zeros) + 1
 
 
-def _encode_bytes(value: Any) -> dict[str, str]:
+def encode_bytes(value: Any) -> dict[str, str]:
+    """Return the JSON form of bytes."""
     return {"#bytes": b64encode(value).decode()}
+
+
+def decode_bytes(value: dict[str, Any]) -> Any:
+    """Return the bytes that a JSON object stands for, or else the object itself."""
+    return b64decode(value["#bytes"]) if [*value] == ["#bytes"] else value

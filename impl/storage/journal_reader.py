@@ -8,7 +8,6 @@ line endings.
 from __future__ import annotations
 
 import json
-from base64 import b64decode
 from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
@@ -20,8 +19,16 @@ from checker.files.text import read_text
 from checker.lang.errors import CallError, Location
 from impl.codec import Codec, Malformed, require_type
 from impl.labels import JOINED_LABEL
-from impl.services.registry import SERVICES
-from impl.storage.journal import EARLIER, FORMAT, VERSION, VERSIONS, JournalCodec, end_of_last_line
+from impl.services.registry import BUILDERS
+from impl.storage.journal import (
+    EARLIER,
+    FORMAT,
+    VERSION,
+    VERSIONS,
+    JournalCodec,
+    decode_bytes,
+    end_of_last_line,
+)
 
 PLAIN = Codec({})
 NAME_IT = "Pass the path of a node's journal.jsonl."
@@ -37,6 +44,7 @@ class Heading:
     node: str
     nodes: tuple[str, ...]
     line: int
+    constants: tuple[str, ...] = ()
 
 
 def read_heading(path: Path) -> Heading:
@@ -56,7 +64,7 @@ def read_heading(path: Path) -> Heading:
         parsed: Heading = PLAIN.value(first, Heading)
     except Malformed as error:
         raise _unreadable_error(path, 1, f"invalid journal line: {error}", NAME_IT) from error
-    if parsed.service not in SERVICES or not (
+    if parsed.service not in BUILDERS or not (
         parsed.node in parsed.nodes or JOINED_LABEL.fullmatch(parsed.node)
     ):
         raise _unreadable_error(path, 1, f"there is no node `{parsed.node}` of a `{parsed.service}`", NAME_IT)
@@ -66,7 +74,7 @@ def read_heading(path: Path) -> Heading:
 def same_cluster(headings: Iterable[Heading]) -> bool:
     """True if the journals come from distinct nodes of one cluster."""
     parsed = [*headings]
-    return len({(each.service, each.nodes) for each in parsed}) == 1 and len(
+    return len({(each.service, each.nodes, each.constants) for each in parsed}) == 1 and len(
         {each.node for each in parsed}
     ) == len(parsed)
 
@@ -120,7 +128,7 @@ def _lines(path: Path) -> Iterator[dict[str, Any]]:
         end = len(content)
     for position, line in enumerate(content[:end].splitlines(), 1):
         try:
-            parsed = json.loads(line, object_hook=_decode_bytes)
+            parsed = json.loads(line, object_hook=decode_bytes)
         except (ValueError, TypeError, RecursionError) as error:
             raise _unreadable_error(
                 path, position, f"invalid journal line: malformed JSON: {error}"
@@ -147,10 +155,6 @@ def _is_object(line: bytes) -> bool:
         return isinstance(json.loads(line), dict)
     except (ValueError, RecursionError):
         return False
-
-
-def _decode_bytes(value: dict[str, Any]) -> Any:
-    return b64decode(value["#bytes"]) if [*value] == ["#bytes"] else value
 
 
 def _number(path: Path, position: int, line: Mapping[str, Any]) -> int:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from random import Random
 
@@ -13,7 +13,7 @@ import httpx
 from impl.cluster.client import Unanswered
 from impl.services.store import operations as op
 from impl.services.store.client import StoreClient
-from impl.services.store.histories import Event, completion_event, invocation_event
+from impl.services.store.histories import WATCH, Event, completion_event, invocation_event
 
 KEYS = 5
 LEASE_MS = 500
@@ -53,6 +53,10 @@ class Clients:
         if self._failed:
             raise self._failed[0]
 
+    def count_answers(self) -> int:
+        """Count the requests that the cluster has answered."""
+        return count_completed(self.history)
+
     def _work(self, process: int, rng: Random) -> None:
         try:
             self._send_request(process, rng)
@@ -83,6 +87,11 @@ class Clients:
         """Add an event to the history."""
         with self._lock:
             self.history.append({**event, "time": time.monotonic()})
+
+
+def count_completed(history: Sequence[Event]) -> int:
+    """Count the client operations that completed successfully."""
+    return sum(event["type"] == "ok" and event["f"] != WATCH for event in history)
 
 
 def draw_operation(rng: Random, value: str) -> op.Operation:

@@ -16,14 +16,18 @@ from impl.cluster import local, settings
 from impl.cluster.client import Unanswered
 from impl.cluster.creation import LOCAL, free_ports, make
 from impl.cluster.membership import ChangeRejected
+from impl.cluster.settings import Settings
 from impl.network.addresses import Address
-from impl.services.store.histories import WATCH, Event
+from impl.services.store.histories import Event
 from impl.storage.journal import FILE
-from impl.torture.clients import Clients, draw_with_transactions
+from impl.torture.clients import Clients, count_completed, draw_with_transactions
 from impl.torture.nemesis import Nemesis
+from impl.torture.protocol_clients import ProtocolClients
 from impl.torture.proxies import Proxies, ProxyLink
 from impl.torture.recovery import NoRecovery, check_all_running, wait_for_progress
 from impl.torture.watcher import Watcher
+
+__all__ = ["TortureResult", "count_completed", "create_links", "torture"]
 
 CALM_S = 2.0
 """Seconds for which clients keep running after the last fault."""
@@ -54,11 +58,14 @@ def torture(
     members: bool = False,
     wipe: bool = False,
     report: Callable[[str], None] = lambda text: None,
+    service: str = "store",
+    install: Callable[[Settings], None] = lambda cluster: None,
 ) -> TortureResult:
     """Run a torture test: create a cluster in a new folder, and inject faults while clients send requests.
 
     The test lasts `seconds`, or until `stopped` returns True. With `members`, nodes are also replaced, added
-    and removed. With `wipe`, nodes also lose their disks. `report` gets a line of progress each minute.
+    and removed. With `wipe`, nodes also lose their disks. `report` gets a line of progress each minute. `install` adds the
+    service's files to the new cluster.
 
     Raises:
         CallError: on any system but Linux.
@@ -71,31 +78,38 @@ def torture(
             instead="Run it on Linux, for example in a container. `quorate cluster simulate store` injects faults in simulated time on every system.",
         )
     names = [f"n{number}" for number in range(1, nodes + 1)]
-    make(folder, names, "store")
+    make(folder, names, service, begin=install)
     cluster = settings.read(folder)
     everyone = [*names, f"n{nodes + 1}"] if members else names
     links = create_links(folder, everyone)
     routes = {a: {b: links[a, b].listens for b in everyone if a != b} for a in everyone}
     cluster = evolve(cluster, journal=True, routes=routes)
     settings.write(folder, cluster)
-    proxies, work = Proxies(links), Clients(folder, clients, seed, draw_with_transactions)
-    watcher = Watcher(folder, work.note)
+    is_store, proxies = service == "store", Proxies(links)
+    work = (
+        Clients(folder, clients, seed, draw_with_transactions)
+        if is_store
+        else ProtocolClients(folder, clients, seed)
+    )
+    watcher = Watcher(folder, work.note) if is_store else None
     nemesis = Nemesis(folder, proxies, Random(seed), members=members, wipe=wipe)
     failure: str | None = None
     proxies.start()
     try:
         local.start(folder, cluster, names, tied=True)
         work.start()
-        watcher.start()
+        if watcher:
+            watcher.start()
         try:
             _inject_faults(seconds, nemesis, folder, work.history, stopped, report)
-            wait_for_progress(partial(count_completed, work.history), clients)
+            wait_for_progress(work.count_answers, clients)
             time.sleep(CALM_S)
         except (CallError, Unanswered, ChangeRejected, NoRecovery) as error:  # the history is still checked
             failure = error.problem.what if isinstance(error, CallError) else str(error)
     finally:
         work.stop()
-        watcher.stop()
+        if watcher:
+            watcher.stop()
         local.stop(folder, [*settings.read(folder).nodes])
         proxies.stop()
     journals = tuple(sorted(folder.glob(f"*/{FILE}")))
@@ -119,11 +133,6 @@ def _inject_faults(
             report(f"{now - began:.0f} of {seconds:.0f} s: {done}")
         nemesis.strike()
         check_all_running(folder)
-
-
-def count_completed(history: Sequence[Event]) -> int:
-    """Count the client operations that completed successfully."""
-    return sum(event["type"] == "ok" and event["f"] != WATCH for event in history)
 
 
 def create_links(folder: Path, names: Sequence[str]) -> dict[tuple[str, str], ProxyLink]:

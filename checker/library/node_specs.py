@@ -1,0 +1,155 @@
+"""Finds and instantiates a node protocol that is to run on nodes, with or without a `Cluster` model."""
+
+from __future__ import annotations
+
+import ast
+import inspect
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any
+
+from checker.frontend.checks.node_protocols import check_node_protocol, check_types
+from checker.frontend.marks import marked_methods
+from checker.lang import Cluster, NodeProtocol, Sort
+from checker.lang.bounds import SizeOf
+from checker.lang.errors import CallError
+from checker.lang.hints import field_hints, type_arguments
+from checker.lang.protocol import N
+from checker.library.constants import instantiate, name_in
+from checker.library.discovery import (
+    concrete_models,
+    file_and_name,
+    find,
+    is_path,
+    load_file,
+    model_in,
+    on_command_line,
+)
+
+OWN_PACKAGES = ("checker", "impl", "quorate", "specs")
+
+
+def find_protocol(spec: str) -> type[Any]:
+    """Return the node protocol for a library id or a path. A file's model is preferred to its bare protocol.
+
+    Raises:
+        CallError, SpecError: if there is no such protocol, or it is malformed.
+    """
+    cls = find_class(spec)
+    if not issubclass(cls, NodeProtocol):
+        raise CallError(
+            "sim/no-nodes",
+            f"`{spec}` is a model of a whole system, not of nodes that can run separately",
+            instead="Use a service, such as `store`, or a spec whose class derives from NodeProtocol, like `raft`.",
+        )
+    check_types(cls)
+    check_node_protocol(cls)
+    return cls
+
+
+def find_class(spec: str) -> type[Any]:
+    """Return the model for a library id or a path, like `find`, or the bare node protocol in a file."""
+    if not is_path(spec):
+        return find(spec)
+    file, name = file_and_name(spec)
+    module = load_file(Path(file), spec)
+    protocols = {
+        key: value
+        for key, value in vars(module).items()
+        if isinstance(value, type) and issubclass(value, NodeProtocol)
+    }
+    if name in protocols:
+        return protocols[name]
+    own = [cls for cls in protocols.values() if cls.__module__ == module.__name__]
+    if name or not own or concrete_models(module):
+        return model_in(module, spec)
+    if len(own) > 1:
+        raise CallError(
+            "call/which-model",
+            f"`{file}` holds {len(own)} node protocols",
+            instead="Say which: " + ", ".join(f"{file}:{cls.__name__}" for cls in own),
+            at=on_command_line(spec),
+        )
+    return own[0]
+
+
+def instantiate_protocol(cls: type[Any], assignments: Sequence[str], nodes: int) -> Any:
+    """Create a protocol for a cluster of this many nodes, from `NAME=VALUE` assignments.
+
+    Raises:
+        CallError: if a constant is invalid, or contradicts the number of nodes.
+    """
+    sort = type_arguments(cls, NodeProtocol)[N]
+    sizes = [
+        name for name, hint in field_hints(cls).items() if SizeOf(sort) in getattr(hint, "__metadata__", ())
+    ]
+    if not (isinstance(sort, type) and issubclass(sort, Sort) and sizes):
+        raise CallError(
+            "cluster/cannot-run",
+            f"the nodes of `{cls.__name__}` are not a sort with a size",
+            why="Each node of the cluster runs as one member of that sort.",
+            instead="Write class Node(Sort), pass it as the first type argument, and add nodes: Size[Node] = 3.",
+        )
+    size = sizes[0]
+    given = [text for text in assignments if name_in(text) == size]
+    protocol = instantiate(cls, assignments if given else [*assignments, f"{size}={nodes}"])
+    if getattr(protocol, size) != nodes:
+        raise CallError(
+            "call/contradiction",
+            f"`{size}` is set to {getattr(protocol, size)}, but the number of nodes is {nodes}",
+            why=f"The size of `{sort.__name__}` follows the number of nodes.",
+            instead=f"Leave out -c {given[-1]}, and set the number with --nodes.",
+        )
+    return protocol
+
+
+def has_own_initial_states(cls: type[Any]) -> bool:
+    """True if a model chooses its initial states itself, instead of only booting each node."""
+    return any(
+        role.kind == "initial" and (name != "boots" or cls.boots is not Cluster.boots)
+        for name, (_, role) in marked_methods(cls).items()
+    )
+
+
+def list_assumptions(protocol: Any) -> list[str]:
+    """Return what a model assumes about its environment, and real nodes do not guarantee."""
+    if not isinstance(protocol, Cluster):
+        return []
+    hooks = ("crashed", "taken_off", "deliverable", "network_delivers", "timer_fires", "client_requests")
+    assumptions = {
+        "no message is lost (check it with -c lossy=True)": not protocol.lossy,
+        "no node crashes (check it with -c crashes=1)": not protocol.crashes,
+        "a crashed node stays down (check it with -c restarts=True)": not protocol.restarts,
+        "timers fire only when `may_fire` allows it": _overrides(protocol, "may_fire"),
+        **{f"the environment follows its own `{hook}`": _overrides(protocol, hook) for hook in hooks},
+    }
+    return [text for text, is_assumed in assumptions.items() if is_assumed]
+
+
+def _overrides(protocol: Any, name: str) -> bool:
+    return inspect.getattr_static(type(protocol), name) is not inspect.getattr_static(Cluster, name)
+
+
+def find_local_files(file: Path) -> list[Path]:
+    """Return a spec file and the modules in its folder that it imports, directly or not."""
+    root, files = file.parent, [file]
+    for current in files:  # grows during the loop
+        package = current.parent.relative_to(root).parts
+        for node in ast.walk(ast.parse(current.read_bytes())):
+            for parts in _imported_modules(node, package):
+                stems = [root.joinpath(*parts[:length]) for length in range(1, len(parts) + 1)]
+                paths = [path for stem in stems for path in (stem.with_suffix(".py"), stem / "__init__.py")]
+                if parts[0] not in OWN_PACKAGES:
+                    files += [path for path in paths if path.is_file() and path not in files]
+    return files
+
+
+def _imported_modules(node: ast.AST, package: Sequence[str]) -> list[list[str]]:
+    """Return the dotted names that a statement may import, split at the dots."""
+    if isinstance(node, ast.Import):
+        return [alias.name.split(".") for alias in node.names]
+    if isinstance(node, ast.ImportFrom):
+        base = package[: len(package) - node.level + 1] if node.level else ()
+        module = node.module.split(".") if node.module else []
+        return [[*base, *module, alias.name] for alias in node.names]
+    return []

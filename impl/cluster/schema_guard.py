@@ -1,0 +1,72 @@
+"""Refuses a database or a peer whose types or constants differ from this node's (`impl.schema`)."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Any
+
+from impl.codec import Codec, Malformed, unpack_plain
+from impl.network.peers import Guard
+from impl.schema import Schema, find_difference
+from impl.storage import archive
+from impl.storage.disk import DiskError, SQLiteDisk
+
+KEY = "schema"
+"""The key of the schema, both in the database and in an introduction."""
+CODEC = Codec({})
+FACTS = dict[str, str]
+
+
+def check_database(disk: SQLiteDisk, schema: Schema) -> None:
+    """Check that the stored states were written with this schema. A database without states adopts it.
+
+    Raises:
+        DiskError: if not.
+    """
+    packed = disk.find(KEY).get(KEY)
+    written = {} if packed is None else CODEC.unpack(packed, FACTS)
+    if difference := find_difference(schema.stored, written, "in the spec", "in the database"):
+        if disk.find(archive.PREFIX):
+            raise DiskError(
+                f"{disk.path} was written with other types or constants: {difference}. "
+                "Restore the spec, or create a new cluster."
+            )
+        disk.write({KEY: CODEC.pack(schema.stored, FACTS)})
+
+
+class SchemaGuard:
+    """A `Guard` that compares schemas before it passes an introduction to another guard."""
+
+    def __init__(self, inner: Guard, schema: Schema, me: str) -> None:
+        self._inner = inner
+        self._facts = schema.shared
+        self._me = me
+        self._mismatches: dict[str, str] = {}
+
+    def introduction(self, nodes: Collection[str]) -> bytes:
+        """Return the other guard's introduction, with the schema added."""
+        return CODEC.pack({**unpack_plain(self._inner.introduction(nodes)), KEY: self._facts}, Any)
+
+    async def meet(self, name: str, introduction: bytes) -> bool:
+        """Check a peer's introduction. Returns True if it contained anything new.
+
+        Raises:
+            Malformed: if the peer must be refused.
+        """
+        data = unpack_plain(introduction)
+        facts = CODEC.value(data.get(KEY, {}) if isinstance(data, dict) else {}, FACTS)
+        if difference := find_difference(facts, self._facts, f"on {name}", f"on {self._me}"):
+            self._mismatches[name] = f"runs another spec than {self._me}: {difference}"
+            raise Malformed(f"{name} {self._mismatches[name]}")
+        self._mismatches.pop(name, None)
+        return await self._inner.meet(name, introduction)
+
+    def status(self, nodes: Collection[str]) -> dict[str, Any]:
+        """Return the other guard's status, and under `mismatched` the peers that have another schema."""
+        return self._inner.status(nodes) | (
+            {"mismatched": dict(self._mismatches)} if self._mismatches else {}
+        )
+
+    def check(self, name: str) -> None:
+        """Check that a peer's messages may still be accepted."""
+        self._inner.check(name)

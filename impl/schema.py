@@ -1,0 +1,31 @@
+"""The types and constants that a node shares with its peers and with its own database."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+from attrs import frozen
+
+
+@frozen
+class Schema:
+    """Maps each fact, such as "the type of `Replica.live`", to its value as text."""
+
+    stored: dict[str, str]  # what the data on disk depends on
+    sent: dict[str, str]  # what only messages depend on
+
+    @property
+    def shared(self) -> dict[str, str]:
+        """The facts that peers must agree on."""
+        return self.stored | self.sent
+
+
+def find_difference(own: Mapping[str, str], other: Mapping[str, str], here: str, there: str) -> str | None:
+    """Describe the first difference between two sets of facts, or return None. `here` and `there` name their
+    owners, with a preposition.
+    """
+    differing = [key for key in {**own, **other} if own.get(key) != other.get(key)]
+    if not differing:
+        return None
+    key = next((key for key in differing if key in own and key in other), differing[0])
+    return f"{key} is {own.get(key, 'absent')} {here}, but {other.get(key, 'absent')} {there}"

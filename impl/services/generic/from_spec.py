@@ -1,0 +1,112 @@
+"""The service that runs the spec named in `cluster.toml`, and what `quorate cluster init` prepares for it."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Mapping, Sequence
+from contextlib import closing
+from pathlib import Path
+from typing import Any, cast
+
+from attrs import evolve, frozen
+
+from checker.lang import Start
+from checker.lang.errors import CallError, QuorateError
+from checker.library.discovery import file_and_name, is_path
+from checker.library.node_specs import (
+    find_local_files,
+    find_protocol,
+    instantiate_protocol,
+)
+from impl.cluster import settings
+from impl.cluster.node_config import identity_of
+from impl.cluster.schema_guard import check_database
+from impl.cluster.settings import Settings, SpecSettings, Timing
+from impl.node import Batch, Step
+from impl.services.assembly import Assembly, NodeConfig
+from impl.services.generic.node import CheckedNode
+from impl.services.generic.setup import assemble_protocol, timer_name
+from impl.storage.archive import Archive
+from impl.storage.disk import SQLiteDisk
+from impl.storage.integrity import Owner
+
+FOLDER = "spec"
+"""The subfolder of a cluster that holds its copy of the spec."""
+
+
+def load_protocol(folder: Path, name: str) -> type[Any]:
+    """Return the protocol that the `cluster.toml` in `folder` names."""
+    return find_protocol(str(folder / name) if is_path(name) else name)
+
+
+def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
+    """Build a node for the cluster's spec, or for the class `spec` with the cluster's constants.
+
+    Raises:
+        CallError, SpecError: if the spec cannot be loaded, or cannot run.
+    """
+    spec = spec or load_protocol(config.folder, config.spec.name)
+    return assemble_protocol(instantiate_protocol(spec, config.spec.constants, len(config.nodes)), config)
+
+
+@frozen
+class Plan:
+    """A spec that is ready to run on a new cluster."""
+
+    source: str  # as the user named it
+    constants: tuple[str, ...]
+    assembly: Assembly
+
+    def install(self, folder: Path, seeds: Mapping[Any, Any], cluster: Settings) -> None:
+        """Copy the spec into a new cluster's folder, and add it and its timers to `cluster.toml`.
+
+        `seeds` are the states that nodes start in, if not those from `boot`.
+        """
+        name = self.source
+        if is_path(name):
+            file = Path(file_and_name(name)[0]).resolve()
+            for source in find_local_files(file):
+                target = folder / FOLDER / source.relative_to(file.parent)
+                target.parent.mkdir(parents=True, exist_ok=True)
+                shutil.copyfile(source, target)
+            name = f"{FOLDER}/{file.name}:{type(self.assembly.node.protocol).__name__}"
+        timers = {timer_name(timer): delay for timer, delay in self.assembly.delays.items()}
+        settings.write(folder, evolve(cluster, spec=SpecSettings(name, self.constants), timers=timers))
+        for me, state in seeds.items():
+            self._store(folder, me, state)
+
+    def _store(self, folder: Path, me: Any, state: Any) -> None:
+        parts, name = self.assembly, self.assembly.names[me]
+        assert parts.schema is not None
+        batch = Batch([Step("", Start(), None, state, state, ())])
+        with closing(SQLiteDisk(folder / name, Owner(name, identity_of(folder)))) as disk:
+            check_database(disk, parts.schema)
+            disk.write(Archive(parts.node.protocol, me, parts.codec).changes(batch))
+
+
+def prepare(source: str, constants: Sequence[str], nodes: Sequence[str]) -> Plan:
+    """Load a spec and try out each node's first step, so that mistakes show before a cluster exists.
+
+    Raises:
+        CallError, SpecError: if the spec cannot run on these nodes.
+    """
+    cls = find_protocol(source)
+    for name in nodes:
+        config = NodeConfig(name, tuple(nodes), {}, Timing(), "", spec=SpecSettings(source, tuple(constants)))
+        try:
+            assembly = assemble(config, cls)
+            node = cast(CheckedNode, assembly.node)
+            booted = node.protocol.boot(node.me)
+            node.check_state(booted)
+            node.apply(booted, Start())
+            node.apply(node.protocol.recover(node.me, booted), Start())
+        except QuorateError:
+            raise
+        except Exception as error:
+            raise CallError(
+                "cluster/cannot-run",
+                f"`{cls.__name__}` cannot start on {name}",
+                why=f"{type(error).__name__}: {error}",
+                instead="Fix `boot`, `start` or `recover`. `quorate check` explains mistakes in more detail.",
+            ) from error
+    return Plan(source, tuple(constants), assembly)

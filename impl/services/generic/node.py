@@ -1,0 +1,98 @@
+"""A node that survives mistakes in its protocol.
+
+Invariant: a step takes effect only if its handler returns, and its state and effects can be read back after
+encoding. Any other step is dropped whole and logged, like a lost message or a timer that never fires.
+"""
+
+from __future__ import annotations
+
+import traceback
+from typing import Any
+
+from attrs import frozen
+
+from checker.lang import Start
+from checker.lang.errors import CallError
+from impl.codec import Malformed
+from impl.monitoring.logs import Log, RepeatFilter
+from impl.node import Batch, Event, Input, Node
+from impl.services.generic.notation import format_value
+from impl.services.generic.types import Types
+
+STEP_FAILED = "a step of the protocol failed"
+"""The log event for a dropped step."""
+
+
+@frozen
+class Failed:
+    """The answer to a request whose step was dropped."""
+
+    why: str
+
+
+class StepError(Exception):
+    """A handler raised an exception, or returned something that its types do not allow."""
+
+
+class CheckedNode(Node):
+    """A node that drops and logs the steps that fail."""
+
+    def __init__(self, types: Types, me: Any, log: Log, *, reads_back: bool = True) -> None:
+        super().__init__(types.protocol, me)
+        self.failures = 0
+        self._types = types
+        self._fields = types.fields(types.state)
+        self._log = log
+        self._repeats = RepeatFilter()
+        self._reads_back = reads_back
+
+    def _step(self, batch: Batch, input_: Input) -> None:
+        try:
+            super()._step(batch, input_)
+        except StepError as error:
+            if isinstance(input_.event, Start):
+                raise CallError(
+                    "cluster/cannot-run", f"the protocol fails to start: {error}", instead="Fix the spec."
+                ) from error
+            self.failures += 1
+            if self._repeats.is_new(type(input_.event).__name__, str(error)):
+                self._log(STEP_FAILED, level="error", on=f"{format_value(input_.event):.300}", why=str(error))
+            if input_.caller is not None:
+                input_.caller.answer(Failed(str(error)))
+
+    def apply(self, state: Any, event: Event) -> Any:
+        """Run the protocol's handler and check its result.
+
+        Raises:
+            StepError: if the step must not take effect.
+        """
+        try:
+            step = super().apply(state, event)
+        except Exception as error:
+            frame = traceback.extract_tb(error.__traceback__)[-1]
+            where = f"{frame.filename}:{frame.lineno}, in {frame.name}"
+            raise StepError(f"{type(error).__name__}: {error} ({where})") from error
+        match step:
+            case None:
+                return None
+            case (after, tuple(effects)) if type(after) is type(state):
+                self.check_state(after, state)
+                self._check(effects, self._types.effects, "the tuple of effects")
+                return step
+        raise StepError(f"a handler must return the state and a tuple of effects, not {step!r:.200}")
+
+    def check_state(self, state: Any, before: Any = None) -> None:
+        """Raise `StepError` unless every field that differs from `before` can be stored and read back."""
+        for name, hint in self._fields.items():
+            if before is None or getattr(state, name) is not getattr(before, name):
+                self._check(getattr(state, name), hint, f"the field `{name}`")
+
+    def _check(self, value: Any, hint: Any, what: str) -> None:
+        codec = self._types.codec
+        try:
+            if self._reads_back and codec.unpack(codec.pack(value, hint), hint) != value:
+                raise Malformed("it would be read back as another value")
+        except Exception as error:
+            raise StepError(
+                f"{what} does not match its type: {value!r:.200} ({type(error).__name__}: {error})"
+            ) from error

@@ -1,0 +1,137 @@
+"""Values as text, in the notation of a spec: `Delete(Item(d1, 1))`. Parsing never evaluates anything."""
+
+from __future__ import annotations
+
+import ast
+from contextlib import suppress
+from enum import Enum
+from types import NoneType
+from typing import Any, Literal
+
+from checker.lang import Bag, Map
+from checker.lang.hints import members
+from checker.lang.plain import build, field_names
+from checker.lang.values import order
+from impl.codec import Malformed, is_frozen_record, is_sort, plain_type
+from impl.services.generic.types import Types
+from impl.tables import Table
+
+
+def format_value(value: Any) -> str:
+    """Format a value so that `parse_value` can read it. Sets are in canonical order."""
+    if isinstance(value, Enum):
+        return f"{type(value).__name__}.{value.name}"
+    if is_frozen_record(type(value)):
+        fields = (f"{name}={format_value(getattr(value, name))}" for name in field_names(type(value)))
+        return f"{type(value).__name__}({', '.join(fields)})"
+    if isinstance(value, Map | Table):
+        entries = value.content if isinstance(value, Table) else value
+        pairs = (f"{format_value(key)}: {format_value(entries[key])}" for key in sorted(entries, key=order))
+        return f"{{{', '.join(pairs)}}}"
+    if isinstance(value, frozenset | Bag):
+        items = sorted(value.elements() if isinstance(value, Bag) else value, key=order)
+        return f"{{{', '.join(map(format_value, items))}}}"
+    if isinstance(value, tuple):
+        return f"({', '.join(map(format_value, value))}{',' * (len(value) == 1)})"
+    return repr(value)
+
+
+def format_type(types: Types, hint: Any) -> str:
+    """Format the valid values of a type, as in `Item(author=d1|d2, serial=1..3)`."""
+    (cls, arguments), (low, high) = types.split(hint), types.limits(hint)
+    if len(options := members(plain_type(hint))) > 1:
+        return "|".join(format_type(types, option) for option in options)
+    if is_frozen_record(cls):
+        fields = (
+            f"{name}={format_type(types, field)}" for name, field in types.fields(plain_type(hint)).items()
+        )
+        return f"{cls.__name__}({', '.join(fields)})"
+    if cls is int and high is not None:
+        return f"{low}..{high}"
+    if cls is Literal or cls in (bool, NoneType) or is_sort(cls) or issubclass(cls, Enum):
+        return "|".join(map(format_value, arguments or types.values(cls)))
+    parts = ["..." if item is ... else format_type(types, item) for item in arguments]
+    limit = "" if high is None else f" (at most {high})"
+    if cls is tuple:
+        return f"({', '.join(parts)}){limit}"
+    return f"{{{': '.join(parts)}, ...}}{limit}" if parts else str(cls.__name__)
+
+
+def parse_value(types: Types, text: str, hint: Any) -> Any:
+    """Parse a value of the given type, and check it against the type's bounds.
+
+    Raises:
+        Malformed: if the text is not such a value.
+    """
+    try:
+        return _convert(types, ast.parse(text.strip(), mode="eval").body, hint)
+    except Malformed:
+        raise
+    except (SyntaxError, ValueError, RecursionError, MemoryError) as error:
+        raise Malformed(f"`{text:.80}` cannot be parsed: {getattr(error, 'msg', error)}") from error
+
+
+def _convert(types: Types, node: ast.expr, hint: Any) -> Any:
+    cls, arguments = types.split(hint)
+    if len(options := members(plain_type(hint))) > 1:
+        for option in options:
+            if _name_of(node) == getattr(types.split(option)[0], "__name__", ""):
+                return _convert(types, node, option)  # its error is more precise than the union's
+        for option in options:
+            with suppress(Malformed):
+                return _convert(types, node, option)
+    elif is_frozen_record(cls):
+        if _name_of(node) == cls.__name__:
+            return _convert_record(types, node, plain_type(hint))
+    elif cls in (tuple, frozenset, Bag, Map):
+        if (value := _convert_collection(types, node, cls, arguments)) is not None:
+            _, limit = types.limits(hint)
+            if limit is None or (value.total() if cls is Bag else len(value)) <= limit:
+                return value
+    elif is_sort(cls) or (isinstance(cls, type) and issubclass(cls, Enum)):
+        named = types.members_by_name(cls) if is_sort(cls) else cls.__members__
+        if (name := ast.unparse(node).strip("'").removeprefix(f"{cls.__name__}.")) in named:
+            return named[name]
+    else:
+        with suppress(ValueError, TypeError):
+            value, (low, high) = ast.literal_eval(node), types.limits(hint)
+            if cls is Literal and any(type(value) is type(each) and value == each for each in arguments):
+                return value
+            if type(value) is cls and (high is None or low <= value <= high):
+                return value
+    raise Malformed(f"expected {format_type(types, hint)}, not `{ast.unparse(node):.80}`")
+
+
+def _name_of(node: ast.expr) -> str:
+    """Return `Create` for both `Create()` and `Create`."""
+    return ast.unparse(node.func if isinstance(node, ast.Call) else node)
+
+
+def _convert_record(types: Types, node: ast.expr, hint: Any) -> Any:
+    fields = types.fields(hint)
+    positional, keywords = (node.args, node.keywords) if isinstance(node, ast.Call) else ([], [])
+    given = dict(zip(fields, positional, strict=False)) | {str(each.arg): each.value for each in keywords}
+    if given.keys() != fields.keys() or len(positional) + len(keywords) != len(fields):
+        raise Malformed(f"expected {format_type(types, hint)}, not `{ast.unparse(node):.80}`")
+    return build(types.split(hint)[0], {name: _convert(types, given[name], fields[name]) for name in fields})
+
+
+def _convert_collection(types: Types, node: ast.expr, cls: Any, arguments: tuple[Any, ...]) -> Any:
+    """Return the collection that an expression denotes, or None if it has the wrong shape."""
+    if isinstance(node, ast.Call) and _name_of(node) == cls.__name__ and len(node.args) <= 1:
+        node = node.args[0] if node.args else ast.Tuple([])
+    if cls is Map:
+        if not isinstance(node, ast.Dict):
+            return None
+        keys = [_convert(types, key, arguments[0]) for key in node.keys if key is not None]
+        if len(keys) != len(node.values) or sorted(keys, key=order) != types.values(arguments[0]):
+            return None
+        return Map(zip(keys, (_convert(types, value, arguments[1]) for value in node.values), strict=True))
+    if isinstance(node, ast.Dict) and not node.keys:
+        node = ast.Tuple([])
+    if not isinstance(node, ast.Tuple | ast.List | ast.Set):
+        return None
+    hints = arguments if cls is tuple and ... not in arguments else arguments[:1] * len(node.elts)
+    if len(hints) != len(node.elts):
+        return None
+    return cls(_convert(types, item, hint) for item, hint in zip(node.elts, hints, strict=True))

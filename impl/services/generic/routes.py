@@ -1,0 +1,179 @@
+"""The HTTP routes of any protocol: submit a request, and show the node's state."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from typing import Any, Never
+from weakref import WeakValueDictionary
+
+from starlette.exceptions import HTTPException
+from starlette.requests import Request
+from starlette.responses import JSONResponse, Response
+
+from checker.lang.hints import members
+from impl.calls import Pending, Refused, submit
+from impl.codec import Malformed
+from impl.host import Host
+from impl.http.application import ExactRoute, Resource
+from impl.http.requests import query_parameters, read_json_object
+from impl.network.messages import INSTANCE
+from impl.node import Instance
+from impl.services.generic.node import Failed
+from impl.services.generic.notation import format_type, format_value, parse_value
+from impl.services.generic.service import ACCEPTED, ProtocolService
+from impl.storage.journal import decode_bytes, encode_bytes
+
+QUEUE_S = 2.5
+"""Seconds that a request waits for its turn. With `REPLY_S`, this stays below the timeout of clients."""
+REPLY_S = 2.0
+"""Seconds that an accepted request waits for its reply."""
+
+
+class Declined(Refused):
+    """The protocol's `request` handler returned None."""
+
+
+class Gateway:
+    """Passes the requests of HTTP clients to a protocol."""
+
+    def __init__(self, host: Host, service: ProtocolService) -> None:
+        self.host = host
+        self.service = service
+        self._types = service.types
+        self._turns: WeakValueDictionary[Instance, asyncio.Lock] = WeakValueDictionary()
+        self.routes = [
+            ExactRoute("/v1/requests", Resource(post=self.post_request)),
+            ExactRoute("/v1/state", Resource(get=self.get_state)),
+        ]
+
+    async def call(self, instance: Instance, command: Any) -> Any:
+        """Submit a command and return its reply, or `ACCEPTED` if the protocol has no replies.
+
+        Raises:
+            Refused: if the node does not accept the command, or does not reply in time.
+            HTTPException: (500) if the protocol's handler fails.
+        """
+        answer = await self._submit(instance, command)
+        if isinstance(answer, Failed):
+            raise HTTPException(500, f"not done: {answer.why}")
+        if answer is ACCEPTED and self._types.reply is not Never:
+            raise Refused(done=None)
+        return answer
+
+    async def _submit(self, instance: Instance, command: Any) -> Any:
+        """Submit a command when it is this client's turn. Returns the reply, `ACCEPTED` or `Failed`."""
+        turn = self._turns.setdefault(instance, asyncio.Lock())
+        try:
+            await asyncio.wait_for(turn.acquire(), QUEUE_S)
+        except TimeoutError:
+            raise Refused(done=False) from None
+        try:
+            if self.host.halted or not self.host.has_room():
+                raise Refused(done=False)
+            pending = Pending(lambda: None)
+            caller = submit(self.host, instance, command, pending)
+            try:
+                return await asyncio.wait_for(pending.future, REPLY_S)
+            except Refused as error:
+                if error.done is None:
+                    raise
+                raise Declined(done=False) from None
+            except TimeoutError:
+                if self.service.has_accepted(instance, caller):
+                    return ACCEPTED
+                raise Refused(done=None) from None
+            finally:
+                caller.detach()
+        finally:
+            turn.release()
+
+    async def post_request(self, request: Request) -> Response:
+        """
+        summary: Submit a request to this node's protocol, as `text` in the spec's notation or as JSON in `request`
+        parameters: [{name: instance, in: query, schema: {type: string}}]
+        body: {text: string, request: {}}
+        optional: true
+        responses:
+          200:
+            description: the request took effect; `outcome` is `replied`, with `reply` and `text`, or `accepted`
+            fields: {outcome: string}
+          409:
+            description: the request had no effect; `outcome` is `refused`, or `failed` if the handler has a bug
+            fields: {outcome: string, error: string}
+          422: the request is not valid; `error` says why, and `forms` lists the valid ones
+          503:
+          504:
+        """
+        instance, body = self._instance(request), await read_json_object(request)
+        try:
+            command = self._parse(body)
+        except Malformed as error:
+            forms = [format_type(self._types, option) for option in members(self._types.command)]
+            return JSONResponse({"error": str(error), "forms": forms}, 422)
+        try:
+            answer = await self._submit(instance, command)
+        except Declined:
+            return JSONResponse(
+                {"outcome": "refused", "error": "the node cannot accept this request now"}, 409
+            )
+        if isinstance(answer, Failed):
+            return JSONResponse({"outcome": "failed", "error": answer.why}, 409)
+        if answer is ACCEPTED:
+            return JSONResponse({"outcome": "accepted"})
+        reply = self._to_json(answer, self._types.reply)
+        return JSONResponse({"outcome": "replied", "reply": reply, "text": format_value(answer)})
+
+    def _parse(self, body: dict[str, Any]) -> Any:
+        hint = self._types.command
+        if hint is Never:
+            raise Malformed("this protocol takes no requests")
+        if [*body] == ["request"]:
+            try:
+                data = json.loads(json.dumps(body["request"]), object_hook=decode_bytes)
+            except (TypeError, ValueError) as error:
+                raise Malformed(f"invalid bytes: {error}") from error
+            body = {"text": format_value(self._types.codec.value(data, hint))}  # parsing checks the bounds
+        if [*body] != ["text"] or not isinstance(body["text"], str):
+            raise Malformed("the body must have either the string `text` or `request`, and nothing else")
+        return parse_value(self._types, body["text"], hint)
+
+    async def get_state(self, request: Request) -> Response:
+        """
+        summary: Get this node's state as of its last write, and the latest replies that no client received
+        parameters: [{name: instance, in: query, schema: {type: string}}]
+        responses:
+          200:
+            description: the state as JSON, and each of its fields in the spec's notation
+            fields: {member: string, state: object, text: object, undelivered: array}
+          404: this node has no such instance
+          422:
+          503:
+        """
+        instance, types = self._instance(request), self._types
+        state = self.service.settled.get(instance)
+        if state is None:
+            raise HTTPException(404, "no such instance") if self.service.keyed else Refused(done=False)
+        return JSONResponse(
+            {
+                "member": repr(self.host.node.me),
+                "state": self._to_json(state, types.state),
+                "text": {name: format_value(getattr(state, name)) for name in types.fields(types.state)},
+                "undelivered": [
+                    format_value(reply) for at, reply in self.service.undelivered if at == instance
+                ],
+            }
+        )
+
+    def _instance(self, request: Request) -> Instance:
+        instance = query_parameters(request, "instance").get("instance", "")
+        if instance and not self.service.keyed:
+            raise HTTPException(
+                422, "this service runs a single instance of its protocol: leave out `instance`"
+            )
+        if not INSTANCE.fullmatch(instance):
+            raise HTTPException(422, "an instance name has up to 200 ASCII letters, digits and any of @:._-")
+        return instance
+
+    def _to_json(self, value: Any, hint: Any) -> Any:
+        return json.loads(json.dumps(self._types.codec.plain(value, hint), default=encode_bytes))

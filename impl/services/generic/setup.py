@@ -1,0 +1,98 @@
+"""Builds a node for any protocol. A service adds its own value types and routes."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from enum import Enum
+from typing import Any, Never
+
+from starlette.routing import Route
+
+from checker.lang import NodeProtocol
+from checker.lang.errors import CallError, suggestion
+from checker.lang.hints import type_arguments
+from checker.lang.protocol import N
+from impl.codec import Conversion
+from impl.host import Host
+from impl.http.application import application
+from impl.services.assembly import Assembly, NodeConfig
+from impl.services.generic.node import CheckedNode
+from impl.services.generic.notation import format_value
+from impl.services.generic.routes import Gateway
+from impl.services.generic.service import ProtocolService
+from impl.services.generic.types import Types
+from impl.timers import Delays
+
+SHORT, LONG = (0.1, 0.2), (0.5, 1.0)
+"""Default timeout ranges in seconds. Heartbeats must be much more frequent than the timeouts that await them."""
+PERIODIC = ("beat", "tick", "ping", "gossip", "sync", "alive", "resend", "retransmit")
+"""A timer whose name contains one of these words gets the short range."""
+
+
+def assemble_protocol(
+    protocol: Any,
+    config: NodeConfig,
+    *,
+    conversions: Mapping[Any, Conversion[Any]] | None = None,
+    keyed: bool = False,
+    routes: Callable[[Gateway], Sequence[Route]] = lambda gateway: (),
+    status: Callable[[Gateway], Mapping[str, Any]] = lambda gateway: {},
+    delays: Delays | None = None,
+    reads_back: bool = True,
+    title: str = "",
+    doc: str = "",
+) -> Assembly:
+    """Build a node that runs `protocol`, whose node sort must have one member for each node in `config`.
+
+    `conversions` replace model types at run time. With `keyed`, there is one instance of the protocol per name.
+    `routes` and `status` add to the generic ones, and `delays` replaces default timeouts. `reads_back` decodes
+    each changed field before a step takes effect, which takes time in proportion to the field's size.
+
+    Raises:
+        CallError: if a type cannot be encoded, or `config` names a timer that the protocol lacks.
+    """
+    sort = type_arguments(type(protocol), NodeProtocol)[N]
+    names = config.members(sort)
+    types = Types(protocol, names, conversions or {})
+    schema = types.schema()
+    node = CheckedNode(types, config.member(sort), config.log, reads_back=reads_back)
+    service = ProtocolService(types, keyed=keyed)
+
+    def app(host: Host) -> Any:
+        gateway = Gateway(host, service)
+        return application(
+            title or f"Quorate {type(protocol).__name__}",
+            doc or type(protocol).__doc__ or "",
+            [*routes(gateway), *gateway.routes],
+            host,
+            lambda: {"role": "node", **status(gateway), "failed steps": node.failures},
+            config.token,
+        )
+
+    chosen = choose_delays(types, delays or {}, config.timers)
+    return Assembly(node, service, types.codec, names, chosen, app, schema=schema)
+
+
+def timer_name(timer: Any) -> str:
+    """Return the key of a timer in the `[timers]` table of `cluster.toml`."""
+    return timer.name if isinstance(timer, Enum) else format_value(timer)
+
+
+def choose_delays(types: Types, preset: Delays, configured: Mapping[str, tuple[float, float]]) -> Delays:
+    """Return each timer's timeout range: from `cluster.toml`, else from the service, else a default."""
+    timers = {
+        timer_name(timer): timer for timer in ([] if types.timer is Never else types.values(types.timer))
+    }
+    for name in configured:
+        if name not in timers:
+            raise CallError(
+                "cluster/unreadable",
+                f"[timers] in cluster.toml names `{name}`, and the protocol has no such timer",
+                instead=suggestion(name, timers),
+            )
+    return {
+        timer: configured.get(name)
+        or preset.get(timer)
+        or (SHORT if any(word in name.lower() for word in PERIODIC) else LONG)
+        for name, timer in timers.items()
+    }

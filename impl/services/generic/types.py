@@ -1,0 +1,187 @@
+"""The types of a protocol at run time: their structure, their bounds, and random values.
+
+Model bounds limit only what clients may request. States and messages may grow beyond them.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import Enum
+from hashlib import blake2b
+from random import Random
+from types import NoneType
+from typing import Annotated, Any, Literal, Never, get_args, get_origin
+
+from checker.lang import Bag, Between, Capacity, Cluster, Map, MaxLen, NodeProtocol, Sort
+from checker.lang.arithmetic import evaluate_bound
+from checker.lang.errors import CallError
+from checker.lang.extensions import RecordSubstitutions
+from checker.lang.hints import (
+    Place,
+    durability,
+    field_hints,
+    field_hints_of,
+    members,
+    sort_sizes,
+    substitute,
+    type_arguments,
+)
+from checker.lang.introspection import own_annotations
+from checker.lang.model import constants_of
+from checker.lang.plain import build, field_names
+from checker.lang.protocol import C, M, R, S, T
+from checker.lang.values import order
+from impl.codec import BYTES, TEXT, Codec, Conversion, Names, is_frozen_record, is_sort, plain_type
+from impl.schema import Schema
+from impl.storage.journal import ProtocolTypes
+
+MAX_DRAWN = 3
+"""The maximum length of a random collection, and the range of a random value that has no bounds."""
+
+
+class Types:
+    """The types of one protocol instance, and the codec for its values."""
+
+    def __init__(self, protocol: Any, nodes: Names, conversions: Mapping[Any, Conversion[Any]]) -> None:
+        self.protocol = protocol
+        self.nodes = nodes
+        given = type_arguments(type(protocol), NodeProtocol)
+        self.state, self.message, self.timer, self.command, self.reply = (given[p] for p in (S, M, T, C, R))
+        self._constants = constants_of(protocol)
+        self._conversions = conversions
+        self._extensions = RecordSubstitutions(type(protocol))
+        sorts = [sort for sort in sort_sizes(type(protocol), self._constants) if sort not in conversions]
+        names = {member: repr(member) for sort in sorts for member in protocol.every(sort)}
+        self.codec = Codec({**names, **nodes}, conversions, field_types=self.fields)
+        self.effects = ProtocolTypes.of(protocol, self.state).effects
+
+    def fields(self, record: Any) -> dict[str, Any]:
+        """Return the field types of a record, as they apply in this protocol, which may have extended them."""
+        record = self.state if record is get_origin(self.state) else record
+        cls, hints = get_origin(record) or record, field_hints_of(record)
+        owners = {name: owner for owner in reversed(cls.__mro__) for name in own_annotations(owner)}
+        return {
+            name: substitute(hints[name], self._extensions.for_record(owners[name]))
+            for name in field_names(cls)
+        }
+
+    def split(self, hint: Any) -> tuple[Any, tuple[Any, ...]]:
+        """Return the class and the arguments of a type. A sort that runs as strings or bytes has that class."""
+        hint = plain_type(hint)
+        conversion = self._conversions.get(hint)
+        if conversion is TEXT or conversion is BYTES:
+            return (str if conversion is TEXT else bytes), ()
+        return get_origin(hint) or hint or NoneType, get_args(hint)
+
+    def limits(self, hint: Any) -> tuple[int | None, int | None]:
+        """Return the bounds of an integer, or of a collection's size. None stands for no bound."""
+        place = Place("a bound of a request", lambda: None)
+        for mark in hint.__metadata__ if get_origin(hint) is Annotated else ():
+            if isinstance(mark, Between):
+                low, high = (evaluate_bound(end, self._constants, place) for end in (mark.low, mark.high))
+                return low, high
+            if isinstance(mark, MaxLen | Capacity):
+                return 0, evaluate_bound(mark.limit, self._constants, place)
+        return None, None
+
+    def values(self, hint: Any) -> list[Any]:
+        """Return all values of a finite type, in canonical order."""
+        return sorted(self.protocol.every(hint), key=order)
+
+    def draw(self, hint: Any, rng: Random) -> Any:
+        """Return a random value of a type, within its bounds."""
+        (cls, arguments), (low, high) = self.split(hint), self.limits(hint)
+        if len(options := members(plain_type(hint))) > 1:
+            return self.draw(rng.choice(options), rng)
+        if cls is int:
+            return rng.randint(low or 0, MAX_DRAWN if high is None else high)
+        if cls in (str, bytes):
+            text = f"v{rng.randint(1, MAX_DRAWN)}"
+            return text if cls is str else text.encode()
+        if cls is tuple and ... not in arguments:
+            return tuple(self.draw(item, rng) for item in arguments)
+        if cls in (tuple, frozenset, Bag):
+            size = rng.randint(0, MAX_DRAWN if high is None else min(high, MAX_DRAWN))
+            return cls(self.draw(arguments[0], rng) for _ in range(size))
+        if cls is Map:
+            return Map({key: self.draw(arguments[1], rng) for key in self.values(arguments[0])})
+        if is_frozen_record(cls):
+            fields = self.fields(plain_type(hint))
+            return build(cls, {name: self.draw(field, rng) for name, field in fields.items()})
+        return rng.choice(arguments if cls is Literal else self.values(cls))
+
+    def schema(self) -> Schema:
+        """Describe everything that nodes must agree on, to read each other's messages and their own data.
+
+        Raises:
+            CallError: if a type cannot be encoded.
+        """
+        if not is_frozen_record(self.state):
+            raise _unsupported_error("the state of a node", self.state)
+        environment = field_hints(Cluster) if isinstance(self.protocol, Cluster) else {}
+        stored = {
+            f"the constant `{name}`": self._summarise(value)
+            for name, value in self._constants.items()
+            if name not in environment
+        }
+        stored["the state"] = self._describe(self.state, "the state", stored)
+        for member, node in self.nodes.items():
+            booted = self.protocol.boot(member)
+            for name, is_durable in durability(type(booted)).items():
+                stored[f"the durability of `{name}`"] = "Durable" if is_durable else "Volatile"
+                if is_durable:  # a field is not stored until it differs from this value
+                    data = self.codec.plain(getattr(booted, name), self.fields(self.state)[name])
+                    stored[f"the value of `{name}` from `boot` on {node}"] = self._summarise(data)
+        sent: dict[str, str] = {}
+        sent["the message type"] = self._describe(self.message, "a message", sent)
+        for what, hint in {"a timer": self.timer, "a request": self.command, "a reply": self.reply}.items():
+            self._describe(hint, what, {})
+        return Schema(stored, sent)
+
+    def _summarise(self, value: Any) -> str:
+        text = repr(sorted(value, key=order) if isinstance(value, set | frozenset) else value)
+        return text if len(text) <= 40 else f"{text[:24]}… ({blake2b(text.encode()).hexdigest()[:12]})"
+
+    def _describe(self, hint: Any, where: str, entries: dict[str, str]) -> str:
+        """Return the name of a type without its bounds, and add the records and Enums in it to `entries`."""
+        hint = plain_type(hint)
+        cls, arguments = self.split(hint)
+        if hint is ... or hint is Never or cls is NoneType:
+            return "..." if hint is ... else "None"
+        if len(members(hint)) > 1:
+            return " | ".join(sorted(self._describe(option, where, entries) for option in arguments))
+        if cls is Literal:
+            return f"Literal{sorted(arguments, key=repr)}"
+        parts = ", ".join(self._describe(argument, where, entries) for argument in arguments)
+        name = getattr(cls, "__name__", str(cls)) + (f"[{parts}]" if parts else "")
+        if isinstance(cls, type) and issubclass(cls, Enum):
+            entries[f"the Enum `{name}`"] = ", ".join(sorted(f"{each.name}={each.value!r}" for each in cls))
+        elif is_frozen_record(cls):
+            if (key := f"the field list of `{name}`") not in entries:
+                entries[key] = f"({', '.join(sorted(self.fields(hint)))})"
+                for field, inner in self.fields(hint).items():
+                    place = f"`{name}.{field}`"
+                    entries[f"the type of {place}"] = self._describe(inner, place, entries)
+        elif not (
+            cls in (bool, int, str, bytes)
+            or hint in self._conversions
+            or is_sort(cls)
+            or (arguments and cls in (tuple, frozenset, Map, Bag))
+        ):
+            raise _unsupported_error(where, hint)
+        return name
+
+    def members_by_name(self, sort: type[Sort]) -> dict[str, Sort]:
+        """Map the spec's labels, such as `d1`, and the node names to the members of a sort."""
+        nodes = {name: member for member, name in self.nodes.items() if type(member) is sort}
+        return nodes | {repr(member): member for member in self.values(sort)}
+
+
+def _unsupported_error(where: str, hint: Any) -> CallError:
+    return CallError(
+        "cluster/cannot-run",
+        f"{where} has the type `{getattr(hint, '__name__', hint)}`, which a running node cannot use",
+        why="A node finds changes by comparing immutable values, and encodes them by their declared types.",
+        instead="Make the state a @frozen record. Use tuple[X, ...] for a list, frozenset[X] for a set, "
+        "Map[K, V] for a dict, and a union for Any.",
+    )
