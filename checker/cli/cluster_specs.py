@@ -42,7 +42,7 @@ def resolve_service(
         check_service(name, len(nodes))
         return name, lambda cluster: None
     from checker.library.node_specs import list_assumptions
-    from checker.traces.worlds import seed_states
+    from checker.traces.worlds import first_world, seed_states
     from impl.services.generic.from_spec import prepare
 
     try:
@@ -57,7 +57,7 @@ def resolve_service(
             instead=suggestion(name, SERVICES),
         ) from error
     protocol = plan.assembly.node.protocol
-    seeds = seed_states(protocol)
+    seeds = seed_states(protocol, first_world(protocol))
     for assumption in list_assumptions(protocol):
         click.echo(f"warning: real nodes do not guarantee what the model assumes: {assumption}", err=True)
     return SPEC, partial(plan.install, folder, seeds)

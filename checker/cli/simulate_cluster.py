@@ -268,7 +268,8 @@ def _load_spec(name: str, cls: type[Any], constants: Sequence[str]) -> Target:
     from checker.lang.errors import CallError
     from checker.lang.hints import type_arguments
     from checker.library.constants import instantiate, name_in
-    from checker.library.discovery import is_path, variant_of
+    from checker.library.discovery import is_broken, is_path, variant_of
+    from checker.library.node_specs import has_own_initial_states
     from checker.traces.worlds import first_world, invariants_of, seed_states
     from impl.simulation.faults import Faults, allowed_by
     from impl.simulation.protocols import ProtocolSubject, with_constants_of, with_large_bounds
@@ -277,15 +278,18 @@ def _load_spec(name: str, cls: type[Any], constants: Sequence[str]) -> Target:
     protocol = evolve(
         with_large_bounds(cls), **{each: getattr(given, each) for each in map(name_in, constants)}
     )
-    # A variant in the library must follow the correct spec. A user's subclass may well be meant to differ.
-    original = cls if is_path(name) else variant_of(cls) or cls
+    if has_own_initial_states(cls):  # they are enumerated, which larger bounds make too slow
+        protocol = given
+    # A broken variant in the library must follow the correct spec. Any other subclass is meant to differ.
+    original = (variant_of(cls) or cls) if is_broken(cls) and not is_path(name) else cls
     if type_arguments(original, NodeProtocol) != type_arguments(cls, NodeProtocol):
         original = cls  # which extends a protocol, and so does more
     followed = with_constants_of(original, protocol)
     if not isinstance(protocol, Cluster):
         return Target(ProtocolSubject(protocol), followed, Faults())
+    world = first_world(protocol)
     try:
-        seeds = seed_states(protocol)
+        seeds = seed_states(protocol, world)
     except CallError:  # nodes cannot start where the model does, so its invariants do not apply
         return Target(ProtocolSubject(protocol), followed, allowed_by(protocol))
     return Target(
@@ -294,7 +298,7 @@ def _load_spec(name: str, cls: type[Any], constants: Sequence[str]) -> Target:
         allowed_by(protocol),
         model=protocol,
         invariants=tuple(invariants_of(protocol)),
-        first_world=first_world(protocol),
+        first_world=world,
     )
 
 

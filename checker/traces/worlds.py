@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator, Sequence
-from itertools import groupby
+from itertools import groupby, islice
 from typing import Any
 
 from attrs import evolve, frozen
@@ -24,7 +24,11 @@ from checker.lang.errors import CallError
 from checker.lang.introspection import signature
 from checker.lang.world import Asking, Copy, Firing, Outgoing, Packet, Starting
 from checker.library.node_specs import has_own_initial_states
-from checker.traces.nodes import Digest, Order
+from checker.traces.nodes import Digest, Order, diff_fields
+
+
+MAX_INITIAL_STATES = 200
+"""The number of initial states among which `first_world` chooses."""
 
 
 @frozen
@@ -48,24 +52,34 @@ def invariants_of(model: Any) -> dict[str, Callable[..., bool]]:
 
 
 def first_world(model: Any) -> Any:
-    """Return the first initial state of a model that has its own `@initial` method, and else None."""
+    """Return the initial state to run a model from, if it has its own `@initial` method, and else None.
+
+    A state in which all nodes have just booted is preferred.
+    """
     if not has_own_initial_states(type(model)):
         return None
     declaration = declare(model)
-    return declaration.thaw(next(ReferenceSystem(declaration).initial()))
+    worlds = [*map(declaration.thaw, islice(ReferenceSystem(declaration).initial(), MAX_INITIAL_STATES))]
+    return next((world for world in worlds if _has_just_booted(model, world)), worlds[0])
 
 
-def seed_states(model: Any) -> dict[Any, Any]:
+def _has_just_booted(model: Any, world: Any) -> bool:
+    return all(node == model.start(me, model.boot(me))[0] for me, node in world.nodes.items())
+
+
+def seed_states(model: Any, world: Any) -> dict[Any, Any]:
     """Return the states that nodes must find on disk at their first start, if the model chooses them itself.
+    `world` is the result of `first_world`.
 
     Raises:
         CallError: if the model chooses the value of a volatile field.
     """
-    if (world := first_world(model)) is None:
+    if world is None or _has_just_booted(model, world):
         return {}
     seeds = {me: model.recover(me, node) for me, node in world.nodes.items()}
     for me, seed in seeds.items():
-        if world.nodes[me] not in (seed, model.start(me, seed)[0]):
+        chosen = diff_fields(model.start(me, model.boot(me))[0], world.nodes[me])
+        if chosen.keys() & diff_fields(model.start(me, seed)[0], world.nodes[me]).keys():
             raise CallError(
                 "cluster/cannot-run",
                 f"real nodes cannot start in the initial state of `{type(model).__name__}`",
@@ -136,10 +150,11 @@ class Replay:
             OutsideModel: if steps remain, and the model can take none of them.
         """
         model, booted = self._model, set()
-        if world is None:  # the model starts all nodes in one step; seeded nodes restart instead
+        # The model starts all nodes in one step. Nodes with seeded states restart instead.
+        if world is None or _has_just_booted(model, world):
             booted = {*model.every(type(self._order[0][0]))}
-            first_steps = (self._lost(me, model.start(me, model.boot(me))[1]) for me in booted)
-            world = model.boots(frozenset().union(*first_steps))
+            first_steps = [self._lost(me, model.start(me, model.boot(me))[1]) for me in booted]
+            world = world or model.boots(frozenset().union(*first_steps))
         yield None, None, world
         queues: dict[Any, deque[tuple[int, Stepped | None]]] = defaultdict(deque)
         for position, (me, entry) in enumerate(self._order):

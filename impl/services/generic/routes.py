@@ -37,7 +37,9 @@ class Declined(Refused):
 class Gateway:
     """Passes the requests of HTTP clients to a protocol."""
 
-    def __init__(self, host: Host, service: ProtocolService) -> None:
+    def __init__(self, host: Host, service: ProtocolService, *, concurrent: bool = False) -> None:
+        """Unless `concurrent`, each instance serves one client at a time."""
+        self._concurrent = concurrent
         self.host = host
         self.service = service
         self._types = service.types
@@ -63,7 +65,7 @@ class Gateway:
 
     async def _submit(self, instance: Instance, command: Any) -> Any:
         """Submit a command when it is this client's turn. Returns the reply, `ACCEPTED` or `Failed`."""
-        turn = self._turns.setdefault(instance, asyncio.Lock())
+        turn = asyncio.Lock() if self._concurrent else self._turns.setdefault(instance, asyncio.Lock())
         try:
             await asyncio.wait_for(turn.acquire(), QUEUE_S)
         except TimeoutError:
@@ -80,7 +82,7 @@ class Gateway:
                     raise
                 raise Declined(done=False) from None
             except TimeoutError:
-                if self.service.has_accepted(instance, caller):
+                if self.service.give_up(instance, command, caller):
                     return ACCEPTED
                 raise Refused(done=None) from None
             finally:

@@ -4,12 +4,14 @@ A `Reply` names no request, so each instance serves one client at a time. That s
 its reply. Once one has gone unanswered, a later reply may still be meant for it. The service then also runs the
 instance as it would be without the current request, and delivers only a reply that this shadow does not send.
 The number of unanswered requests is durable, because a reply may follow a restart.
+
+None of this is needed if commands and replies carry the same unique id.
 """
 
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 from functools import partial
 from typing import Any, Never
 
@@ -25,7 +27,7 @@ PREFIX = "unanswered/"
 RECENT_REPLIES = 10
 """The number of undelivered replies that a node keeps for display."""
 ACCEPTED = object()
-"""The answer to an accepted request in a protocol that has no replies."""
+"""The answer to an accepted request that gets no reply."""
 
 
 @define
@@ -43,12 +45,16 @@ class ProtocolService(Service):
     `settled` holds the state of each instance as of the last write.
     """
 
-    def __init__(self, types: Types, *, keyed: bool = False) -> None:
+    def __init__(
+        self, types: Types, *, keyed: bool = False, id_of: Callable[[Any], Hashable] | None = None
+    ) -> None:
+        """`id_of` returns the request id in a command or a reply, if the protocol has ids."""
+        self._id_of = id_of
         self.types = types
         self.keyed = keyed
         self.settled: dict[Instance, Any] = {}
         self.undelivered: deque[tuple[Instance, Any]] = deque(maxlen=RECENT_REPLIES)
-        self._waiting: dict[Instance, Waiting] = {}
+        self._waiting: dict[Hashable, Waiting] = {}
         self._unanswered: Counter[Instance] = Counter()
         self._after_write: list[Callable[[], None]] = []
 
@@ -61,16 +67,24 @@ class ProtocolService(Service):
                 self._unanswered[key.removeprefix(PREFIX)] = int(records[key])
         return [Input(name, Start()) for name in (node.states if self.keyed else [""])]
 
-    def has_accepted(self, instance: Instance, caller: Caller) -> bool:
-        """True if a client's request has taken effect durably, and still awaits its reply."""
-        waiting = self._waiting.get(instance)
-        return waiting is not None and waiting.caller is caller and waiting.is_durable
+    def give_up(self, instance: Instance, command: Any, caller: Caller) -> bool:
+        """Stop waiting for a reply. Returns True if the request has taken effect durably."""
+        slot = self._slot(instance, command)
+        if slot not in self._waiting or self._waiting[slot].caller is not caller:
+            return False
+        return self._waiting.pop(slot).is_durable
+
+    def _slot(self, instance: Instance, value: Any) -> Hashable:
+        """Return the key of the waiting client that a command or a reply belongs to."""
+        return instance if self._id_of is None else (instance, self._id_of(value))
 
     def records(self, batch: Batch) -> Changes:
         """Decide who gets each reply of a batch. Returns the counts of unanswered requests that have changed."""
         before = {step.instance: self._unanswered[step.instance] for step in batch.steps}
         for step in batch.steps:
-            if self.types.reply is not Never:
+            if self._id_of is not None:
+                self._match_by_id(step)
+            elif self.types.reply is not Never:
                 self._match(step)
             elif isinstance(step.event, Request):
                 self._after_write.append(partial(step.caller.answer, ACCEPTED))
@@ -80,25 +94,39 @@ class ProtocolService(Service):
             if self._unanswered[instance] != count
         }
 
+    def _wait(self, step: Step, command: Any, shadow: Any = None) -> Waiting:
+        """Register the client of an accepted request. Any client that it displaces learns nothing more."""
+        slot = self._slot(step.instance, command)
+        if slot in self._waiting:
+            self._after_write.append(partial(self._waiting[slot].caller.refuse, done=None))
+        waiting = self._waiting[slot] = Waiting(step.caller, shadow)
+        self._after_write.append(partial(setattr, waiting, "is_durable", True))
+        return waiting
+
+    def _match_by_id(self, step: Step) -> None:
+        if isinstance(step.event, Request):
+            self._wait(step, step.event.command)
+        for reply in replies_in(step.effects):
+            if waiting := self._waiting.pop(self._slot(step.instance, reply), None):
+                self._after_write.append(partial(waiting.caller.answer, reply))
+
     def _match(self, step: Step) -> None:
         instance, replies = step.instance, replies_in(step.effects)
         waiting, candidates = self._waiting.get(instance), [*replies]
         if isinstance(step.event, Request):
-            if waiting is not None:
-                self._after_write.append(partial(waiting.caller.refuse, done=None))
-            shadow = step.before if self._unanswered[instance] else None
-            waiting = self._waiting[instance] = Waiting(step.caller, shadow)
+            waiting = self._wait(
+                step, step.event.command, step.before if self._unanswered[instance] else None
+            )
             self._unanswered[instance] += 1
         elif waiting is not None and waiting.shadow is not None:
             candidates = [*(Counter(replies) - Counter(self._step_shadow(waiting, step))).elements()]
         self._unanswered[instance] = max(0, self._unanswered[instance] - len(replies))
         if waiting is not None and candidates:
-            if waiting.shadow is None or len(candidates) == 1:
-                self._after_write.append(partial(waiting.caller.answer, candidates[0]))
-                replies.remove(candidates[0])
-            else:
-                self._after_write.append(partial(waiting.caller.refuse, done=None))
+            is_clear = waiting.shadow is None or len(candidates) == 1
+            self._after_write.append(partial(waiting.caller.answer, candidates[0] if is_clear else ACCEPTED))
             del self._waiting[instance]
+            if is_clear:
+                replies.remove(candidates[0])
         self.undelivered.extend((instance, reply) for reply in replies)
 
     def _step_shadow(self, waiting: Waiting, step: Step) -> list[Any]:
@@ -113,8 +141,6 @@ class ProtocolService(Service):
         """Send replies and refusals to the waiting clients."""
         for step in batch.steps:
             self.settled[step.instance] = step.after
-            if step.instance in self._waiting:
-                self._waiting[step.instance].is_durable = True
         for refused in batch.refused:
             refused.caller.refuse(done=False)
         due, self._after_write = self._after_write, []

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from enum import Enum
 from typing import Any, Never
 
@@ -35,6 +35,8 @@ def assemble_protocol(
     *,
     conversions: Mapping[Any, Conversion[Any]] | None = None,
     keyed: bool = False,
+    id_of: Callable[[Any], Hashable] | None = None,
+    concurrent: bool = False,
     routes: Callable[[Gateway], Sequence[Route]] = lambda gateway: (),
     status: Callable[[Gateway], Mapping[str, Any]] = lambda gateway: {},
     delays: Delays | None = None,
@@ -45,6 +47,7 @@ def assemble_protocol(
     """Build a node that runs `protocol`, whose node sort must have one member for each node in `config`.
 
     `conversions` replace model types at run time. With `keyed`, there is one instance of the protocol per name.
+    `id_of` returns the unique id that a command and its reply share; `concurrent` then lets requests overlap.
     `routes` and `status` add to the generic ones, and `delays` replaces default timeouts. `reads_back` decodes
     each changed field before a step takes effect, which takes time in proportion to the field's size.
 
@@ -56,10 +59,10 @@ def assemble_protocol(
     types = Types(protocol, names, conversions or {})
     schema = types.schema()
     node = CheckedNode(types, config.member(sort), config.log, reads_back=reads_back)
-    service = ProtocolService(types, keyed=keyed)
+    service = ProtocolService(types, keyed=keyed, id_of=id_of)
 
     def app(host: Host) -> Any:
-        gateway = Gateway(host, service)
+        gateway = Gateway(host, service, concurrent=concurrent and id_of is not None)
         return application(
             title or f"Quorate {type(protocol).__name__}",
             doc or type(protocol).__doc__ or "",
