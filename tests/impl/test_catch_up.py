@@ -21,7 +21,6 @@ from impl.network import frames
 from impl.node import Input
 from impl.services.assembly import NodeConfig
 from impl.services.registry import assemble
-from impl.services.store import operations as op
 from impl.services.store.leadership import CATCHING_UP
 from impl.services.store.members import Joined, members
 from impl.services.store.protocol import (
@@ -43,6 +42,7 @@ from impl.storage.journal import SPARING_LEARNERS, VERSION, NullJournal
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Node, Role
 from specs.consensus.raft_snapshots import InstallSnapshot
+from specs.store import operations as op
 from tests.impl.hosts import NODES
 from tests.impl.parts import CODEC, NAMES, PROTOCOL
 from tests.impl.test_early_entries import written_together

@@ -28,10 +28,10 @@ from impl.monitoring.metrics import STARTS, Vitals
 from impl.node import Node
 from impl.services.assembly import Assembly, NodeConfig, select_protocol
 from impl.services.replicas.reply_service import ReplyService
-from impl.tables import Table
 from specs.consistency import causal_replica as causal
 from specs.consistency.causal_replica import CausalReplica, Update
 from specs.consistency.histories import Key, Replica
+from specs.store.tables import Table
 
 UNBOUNDED = 1 << 62
 """An effectively unlimited number of writes per replica. Only a model needs a real bound."""

@@ -9,8 +9,6 @@ from typing import Any, get_args
 
 from checker.lang import evolve, frozen
 from impl.codec import Codec, Conversion, Names, Splitter
-from impl.services.store import machine
-from impl.services.store import operations as op
 from impl.services.store.members import COMMANDS, node_conversion
 from impl.services.store.representation import CompactedLogs, NumberedMembers
 from impl.services.store.server_state import representation_of
@@ -23,6 +21,8 @@ from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import Command, Entry, Node, Timer
 from specs.consensus.raft_snapshots import Compacted, Compaction, SnapshotServer
 from specs.consensus.raft_store import HintingServer, StoreRequest, StoreServer, StoreState, StoreTimer
+from specs.store import machine
+from specs.store import operations as op
 
 Entries = tuple[Entry, ...]
 MAX_MESSAGE_BYTES = 4 << 20
