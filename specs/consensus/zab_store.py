@@ -17,6 +17,7 @@ Modelling decisions.
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from typing import Annotated
 
 from checker.lang import Between, World, always, frozen, sometimes
@@ -37,8 +38,12 @@ State = World[Node, StoreServer, Message, Timer, Answer[Value], StoreCalls[Node,
 
 
 @frozen(slots=False)
-class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value]):
+class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value], ABC):
     """The properties of any store on Zab, however it serves reads."""
+
+    @abstractmethod
+    def boot(self, me: Node, /) -> StoreServer:
+        """The state of a new server, from the protocol that is checked."""
 
     @always
     def one_order(self, w: State) -> bool:
