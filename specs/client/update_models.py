@@ -66,7 +66,7 @@ class State(Shared):
 
 
 @frozen
-class Increments(Model[State]):
+class _Increments(Model[State]):
     """Clients that each add one to a key."""
 
     clients: Size[Client] = 2
@@ -102,7 +102,7 @@ class Increments(Model[State]):
 
 
 @frozen
-class OptimisticClient(Increments):
+class OptimisticClient(_Increments):
     """`update` loses no update, and applies none twice."""
 
     async def add(self, s: State) -> int:
@@ -133,7 +133,7 @@ class OptimisticClientRetriesTimeouts(OptimisticClient):
 
 
 @frozen
-class CasClient(Increments):
+class CasClient(_Increments):
     """`increment` loses no increment, and applies none twice."""
 
     async def add(self, s: State) -> int:
