@@ -17,6 +17,7 @@ from attrs import evolve, frozen
 
 from impl.client.errors import (
     ConditionFailed,
+    LeaseLost,
     StoreError,
     StoreUnavailable,
     require_success,
@@ -34,11 +35,11 @@ from impl.client.lease import Lease
 from impl.cluster.client import Endpoints, error_message, is_unknown_path
 from impl.coroutines import run_blocking
 from impl.http.names import quote_name
-from impl.services.store.client import StoreClient, page_query
+from impl.services.store.client import StoreClient
 from impl.services.store.json_values import value_from_json
-from impl.services.store.operations import Condition, Entry
 from impl.services.store.watch_client import Watching
 from specs.client import updates
+from specs.store.operations import Condition, Entry, Fence
 
 Value = bytes | str
 """A value to write. A string is stored as UTF-8."""
@@ -168,7 +169,7 @@ class Store:
 
     def list(self, prefix: str = "") -> builtins.list[str]:
         """Return the keys that start with `prefix`, sorted. Each page of 1000 keys is a separate read."""
-        return [*self._read_pages("/v1/kv", "keys", prefix)]
+        return [*self._read_pages("kv", "keys", prefix)]
 
     def swap(self, key: str, old: Value | None, new: Value | None) -> bool:
         """Compare and swap: set a key to `new` if its value is `old`, and return whether it was. None means absent."""
@@ -185,7 +186,7 @@ class Store:
     @translate_errors()
     def transact(
         self,
-        conditions: Iterable[Condition] = (),
+        conditions: Iterable[Condition | Lease] = (),
         *,
         put: Mapping[str, Value] | None = None,
         delete: Iterable[str] = (),
@@ -194,19 +195,22 @@ class Store:
     ) -> Commit:
         """Atomically read, write and delete keys if all conditions hold. With `ttl`, the written keys expire.
 
+        A lease among the conditions requires that it still holds its lock when the transaction is applied.
+
         Raises:
-            ConditionFailed: if a condition does not hold.
+            LeaseLost: if a lease does not. Nothing was written.
+            ConditionFailed: if another condition does not hold.
         """
         if isinstance(delete, str) or isinstance(get, str):
             raise TypeError("`delete` and `get` take several keys: write [key] for a single one")
-        conditions = [
-            each if each.value is None else evolve(each, value=_to_bytes(each.value)) for each in conditions
-        ]
+        required = [_to_condition(each) for each in conditions]
         values = {key: _to_bytes(value) for key, value in (put or {}).items()}
-        response = self._client.transact(conditions, values, delete, get, _to_milliseconds(ttl))
+        response = self._client.transact(required, values, delete, get, _to_milliseconds(ttl))
         if response.status_code != 412:
             require_success(response)
         body = response.json()
+        if "stale" in body:
+            raise LeaseLost(error_message(response))
         entries = {
             key: None if found is None else Entry(value_from_json(found) or b"", found["revision"])
             for key, found in body["entries"].items()
@@ -304,21 +308,19 @@ class Store:
     def counters(self, prefix: str = "") -> dict[str, int]:
         """Return the counters whose names start with `prefix`, sorted by name."""
         return {
-            name: each["value"] for name, each in self._read_pages("/v1/counters", "counters", prefix).items()
+            name: each["value"] for name, each in self._read_pages("counters", "counters", prefix).items()
         }
 
     # -- locks --
 
     def holder(self, name: str) -> Holder | None:
         """Return the holder of a lock, or None if it is free."""
-        page = self._read_page("/v1/locks", name, "", limit=1)["locks"]  # a name sorts before its extensions
+        page = self._read_page("locks", name, "", limit=1)["locks"]  # a name sorts before its extensions
         return _to_holder(page[name]) if name in page else None
 
     def locks(self, prefix: str = "") -> dict[str, Holder]:
         """Return the holders of the locks whose names start with `prefix`, sorted by name."""
-        return {
-            name: _to_holder(each) for name, each in self._read_pages("/v1/locks", "locks", prefix).items()
-        }
+        return {name: _to_holder(each) for name, each in self._read_pages("locks", "locks", prefix).items()}
 
     @contextmanager
     def lock(self, name: str, *, ttl: float = 10, timeout: float | None = None) -> Iterator[Lease]:
@@ -351,19 +353,18 @@ class Store:
         """
         lease.write(self._client, key, _to_bytes(value))
 
-    def _read_pages(self, path: str, field: str, prefix: str) -> dict[str, Any]:
+    def _read_pages(self, collection: str, field: str, prefix: str) -> dict[str, Any]:
         """Collect a field of all pages of a listing."""
         items: dict[str, Any] = {}
         while True:
-            page = self._read_page(path, prefix, next(reversed(items), ""))
+            page = self._read_page(collection, prefix, next(reversed(items), ""))
             items |= page[field]
             if not page["more"]:
                 return items
 
     @translate_errors()
-    def _read_page(self, path: str, prefix: str, after: str, limit: int = 1000) -> Any:
-        url = f"{path}?{page_query(prefix, after)}&limit={limit}"
-        return require_success(self._client.persist("GET", url, newer=True)).json()
+    def _read_page(self, collection: str, prefix: str, after: str, limit: int = 1000) -> Any:
+        return require_success(self._client.list_page(collection, prefix, after, limit)).json()
 
 
 def _read_batches(watching: Watching) -> Iterator[list[Change]]:
@@ -373,6 +374,12 @@ def _read_batches(watching: Watching) -> Iterator[list[Change]]:
                 Change(each["key"], value_from_json(each), line["revision"], "expired" in each)
                 for each in line["changes"]
             ]
+
+
+def _to_condition(condition: Condition | Lease) -> Condition | Fence:
+    if isinstance(condition, Lease):
+        return Fence(condition.name, condition.token)
+    return condition if condition.value is None else evolve(condition, value=_to_bytes(condition.value))
 
 
 def _to_holder(lock: Mapping[str, Any]) -> Holder:

@@ -272,6 +272,20 @@ def test_a_fenced_write_needs_the_lock(store: Store, cluster: Path) -> None:
 
 
 @pytest.mark.slow
+def test_a_transaction_can_depend_on_a_lease(store: Store) -> None:
+    with store.lock("guard", ttl=600) as former:
+        store.transact([former], put={"guarded": "1"})
+        with pytest.raises(ConditionFailed):
+            store.transact([former, Condition("guarded", 0)], put={"guarded": "2"})
+    with (
+        store.lock("guard", ttl=600) as lease,
+        pytest.raises(LeaseLost, match=f"held with token {lease.token}"),
+    ):
+        store.transact([former, Condition("guarded")], put={"guarded": "3"})
+    assert store.get("guarded") == b"1"
+
+
+@pytest.mark.slow
 def test_an_update_starts_over_after_a_conflict(store: Store) -> None:
     def append(old: bytes | None) -> bytes:
         if old is None:

@@ -141,7 +141,7 @@ class StoreClient(Client):
     def list_page(
         self, collection: str, prefix: str = "", after: str = "", limit: int = 1000
     ) -> httpx.Response:
-        """List the `locks` or `counters` whose names start with `prefix` and sort after `after`."""
+        """List the items of `kv`, `locks` or `counters` whose names start with `prefix` and sort after `after`."""
         return self.persist("GET", f"/v1/{collection}?{page_query(prefix, after)}&limit={limit}", newer=True)
 
     # -- sessions --
