@@ -2,10 +2,18 @@
 
 from __future__ import annotations
 
+import tomllib
 from collections.abc import Iterable
+from pathlib import Path
 from typing import Any
 
 import pytest
+
+MANIFEST = Path(__file__).resolve().parents[1] / "specs" / "models.toml"
+PYTHON_ONLY = {
+    entry["spec"] for entry in tomllib.loads(MANIFEST.read_text())["model"] if entry.get("engine") == "python"
+}
+"""Specs outside the compiled subset, which tests of the compiler, the native engine and the prover cannot use."""
 
 CI_SPECS = {
     "consensus",

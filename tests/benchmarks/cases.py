@@ -142,7 +142,7 @@ def broken() -> list[Proving]:
     firsts = {
         entry["spec"]: entry
         for entry in reversed(entries)
-        if entry["verdict"] == "violated" and "loop" not in entry
+        if entry["verdict"] == "violated" and "loop" not in entry and entry.get("engine") != "python"
     }
     found = []
     for spec, entry in reversed(firsts.items()):

@@ -14,6 +14,7 @@ from checker.library.discovery import find, library
 from tests.benchmarks import cases, table
 from tests.benchmarks.measure import WrongResult
 from tests.benchmarks.peers.prover import ProofRun, Proving, without_lemmas
+from tests.tiers import PYTHON_ONLY
 
 EARLY = Proving("two-phase-commit-decides-early", "", "bmc", ("commits_only_what_all_prepared",), steps=5)
 
@@ -50,7 +51,7 @@ def test_every_broken_variant_of_the_library_can_be_measured() -> None:
     """Each with the constants and the length that the manifest has."""
     entries, _ = library()
     broken = {entry.id for entry in entries if entry.broken}
-    assert {case.spec for case in cases.broken()} == broken - cases.shown_by_lassos()
+    assert {case.spec for case in cases.broken()} == broken - cases.shown_by_lassos() - PYTHON_ONLY
     assert EARLY in cases.broken()
     assert {case.spec for case in cases.proofs(quick=False) if case.steps} == {*cases.REFUTED}
 

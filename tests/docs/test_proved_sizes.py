@@ -21,6 +21,7 @@ from checker.frontend.declarations import declare
 from checker.library.discovery import find, library
 from checker.report.text import join_names
 from checker.result.proof import WELL_DEFINED
+from tests.tiers import PYTHON_ONLY
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = sorted((ROOT / "docs" / "protocols").glob("*.md"))
@@ -28,6 +29,7 @@ MANIFEST = tomllib.loads((ROOT / "specs" / "models.toml").read_text())
 PROOFS: dict[str, dict[str, Any]] = {one["spec"]: one for one in MANIFEST["any_size"]}
 OF_ONE_SIZE: list[dict[str, Any]] = [one for one in MANIFEST["proof"] if one["spec"] not in PROOFS]
 OBSTACLES: dict[str, dict[str, Any]] = {one["spec"]: one for one in MANIFEST["no_proof"]}
+UNCOMPILED = {spec.id for spec in library()[0] if spec.id in PYTHON_ONLY and not spec.broken}
 PARAGRAPH = re.compile(
     r"^(<!-- (proved for any size|proved|not proved): ([\w-]+) -->\n\n)(.*?\n)(?=\n)",
     re.MULTILINE | re.DOTALL,
@@ -108,6 +110,8 @@ def harm(conjuncts: list[str], promised: list[str]) -> str:
 
 def not_proved(spec: str) -> str:
     """Describe why a spec has no proof."""
+    if spec in UNCOMPILED:
+        return f"`{spec}` has no proof: the prover needs compiled code, and the spec is outside the compiled subset."
     entry = OBSTACLES[spec]
     if "like" in entry:
         return f"`{spec}` has no proof: it extends `{entry['like']}` and adds no lemmas."
@@ -154,7 +158,7 @@ def test_a_page_says_for_which_sizes_promises_are_proved(page: Path, request: py
 def test_every_proof_and_every_obstacle_stands_on_a_page() -> None:
     assert shown("proved for any size") == PROOFS.keys() - ELSEWHERE
     assert shown("proved") == {one["spec"] for one in OF_ONE_SIZE}
-    assert shown("not proved") == OBSTACLES.keys()
+    assert shown("not proved") == OBSTACLES.keys() | UNCOMPILED
 
 
 @pytest.mark.slow
@@ -162,7 +166,7 @@ def test_whatever_promises_something_has_a_proof_or_an_obstacle() -> None:
     """Never both.  A new spec fails here until the manifest says which."""
     proved = PROOFS.keys() | {one["spec"] for one in OF_ONE_SIZE}
     assert not proved & OBSTACLES.keys()
-    assert proved | OBSTACLES.keys() == {
+    assert proved | OBSTACLES.keys() | UNCOMPILED == {
         spec.id for spec in library()[0] if not spec.broken and promises(spec.id)
     }
 

@@ -26,14 +26,17 @@ from tests.native.emit.harness import WARNINGS
 from tests.native.graphs import Compared, compared, everything, letters_of, symmetric
 from tests.native.lettered import Counters, Lamps, Leapfrog, Node, around, members
 from tests.native.specs import Detour, Fenced, Judges, Ladder, Passing, Returning, Writing
-from tests.tiers import tiered
+from tests.tiers import PYTHON_ONLY, tiered
 
 SMALL: dict[str, dict[str, Any]] = {
     "raft": {"nodes": 2},
     "two-phase-commit": {"rms": 3},
     "two-phase-commit-sites": {},
 }
-SPECS = [*(entry.id for entry in library()[0] if entry.variant_of is None), "raft-changes-too-soon"]
+SPECS = [
+    *(entry.id for entry in library()[0] if entry.variant_of is None and entry.id not in PYTHON_ONLY),
+    "raft-changes-too-soon",
+]
 """Variants share nearly all their code with an original; this one has the largest type of messages."""
 
 

@@ -17,6 +17,7 @@ from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.native.other_machines import MACHINES, c_of, complaints
 from tests.native.runtime.harness import MODELS
 from tests.native.specs import Ladder
+from tests.tiers import PYTHON_ONLY
 
 pytestmark = pytest.mark.slow
 
@@ -44,7 +45,9 @@ def test_clang_takes_generated_code(
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("spec", [entry.id for entry in library()[0] if not entry.variant_of])
+@pytest.mark.parametrize(
+    "spec", [entry.id for entry in library()[0] if not entry.variant_of and entry.id not in PYTHON_ONLY]
+)
 def test_clang_takes_the_library_on_a_mac(spec: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Every protocol, with its default constants."""
     model = next(entry.cls for entry in library()[0] if entry.id == spec)

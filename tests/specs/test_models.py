@@ -60,7 +60,7 @@ def cases() -> Iterator[Any]:
         if not large:
             marks = [pytest.mark.full] if entry["spec"].startswith(("raft-", "zab")) else []
             yield pytest.param("python", entry, id=f"python {name_of(entry)}", marks=marks)
-        if large or entry["verdict"] != "violated":
+        if large or (entry["verdict"] != "violated" and entry.get("engine") != "python"):
             marks = [pytest.mark.full] if large else tier_of(entry["spec"])
             yield pytest.param("native", entry, id=f"native {name_of(entry)}", marks=marks)
 
@@ -103,7 +103,11 @@ def test_a_model_gives_what_the_manifest_says(engine: Engine, entry: dict[str, A
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("entry", [entry for entry in MODELS if not entry.get("symmetry")][::8], ids=name_of)
+@pytest.mark.parametrize(
+    "entry",
+    [entry for entry in MODELS if not entry.get("symmetry") and entry.get("engine") != "python"][::8],
+    ids=name_of,
+)
 def test_symmetry_changes_no_verdict(entry: dict[str, Any]) -> None:
     """The same verdict, as many states in all, the same depth, and counterexamples as short.
 

@@ -25,9 +25,9 @@ from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.conftest import Golden
 from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
-from tests.tiers import tier_of
+from tests.tiers import PYTHON_ONLY, tier_of
 
-ENTRIES, _ = library()
+ENTRIES = [entry for entry in library()[0] if entry.id not in PYTHON_ONLY]
 SPECS = [entry.id for entry in ENTRIES]
 
 SMALL: dict[str, list[dict[str, Any]]] = {

@@ -17,9 +17,9 @@ from checker.library.discovery import find, library
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.interpreter.test_twins import BROKEN
 from tests.proofs.symbolic.twins import Twins, same_in_all
-from tests.tiers import tiered
+from tests.tiers import PYTHON_ONLY, tiered
 
-SPECS = [entry.id for entry in library()[0]]
+SPECS = [entry.id for entry in library()[0] if entry.id not in PYTHON_ONLY]
 
 OTHERS: list[tuple[str, dict[str, Any]]] = [
     ("two-phase-commit", {"rms": 2}),

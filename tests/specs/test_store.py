@@ -1,0 +1,54 @@
+"""The store's models check the code that runs: all of its state, and any edit of its rules."""
+
+from __future__ import annotations
+
+import attrs
+import immutables
+import pytest
+
+from checker.api import check
+from impl.services.store import protocol
+from specs.store import machine, tables, world
+from specs.store import operations as op
+from specs.store.locks import StoreLocks
+from specs.store.machine import Machine
+
+
+def test_an_image_has_every_field() -> None:
+    """A field that it lacked would be reset at each step of a model."""
+    assert [*attrs.fields_dict(world.Image)] == [*attrs.fields_dict(machine.State)]
+    assert [*attrs.fields_dict(world.Session)] == [*attrs.fields_dict(machine.Session)]
+
+
+@pytest.mark.parametrize("content", [immutables.Map, tables.CopyingMap])
+def test_an_image_loses_nothing(content: type, monkeypatch: pytest.MonkeyPatch) -> None:
+    """With or without the package `immutables`."""
+    monkeypatch.setattr(tables, "Content", content)
+    state = world.from_image(world.Image())
+    for request in (
+        op.Request(op.Open(), 1),
+        op.Request(op.Put("b", b"x"), 2),
+        op.Request(
+            op.Transact((), (op.Write("a", b"x", 500), op.Write("b", None)), ("b",)), 3, 1, 1, 0, b"a"
+        ),
+        op.Request(op.Add("a", 1), 4),
+        op.Request(op.Acquire("a", "ann", 9), 5, clock=1),
+    ):
+        before, snapshot = state, world.to_image(state)
+        state, _ = machine.apply(state, request)
+        assert world.from_image(snapshot) == before
+        assert hash(world.from_image(world.to_image(state))) == hash(state)
+    assert ([*state.entries], world.measure(world.to_image(state))) == (["a"], state.size)
+
+
+@pytest.mark.slow
+def test_a_bug_in_the_lock_rule_reaches_both_the_store_and_the_model(monkeypatch: pytest.MonkeyPatch) -> None:
+    def holder_of(self: Machine, state: machine.State, name: str) -> None:
+        return None
+
+    monkeypatch.setattr(Machine, "holder_of", holder_of)
+    state = machine.State()
+    for owner in ("ann", "bob"):
+        state, answer = protocol.apply(state, protocol.encode_command(op.Acquire("a", owner, 9), 0, 0))
+        assert isinstance(answer, op.Granted)
+    assert check(StoreLocks(), engine="python", properties=["one_unexpired_holder"]).violated
