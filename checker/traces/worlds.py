@@ -26,7 +26,6 @@ from checker.lang.world import Asking, Copy, Firing, Outgoing, Packet, Starting
 from checker.library.node_specs import has_own_initial_states
 from checker.traces.nodes import Digest, Order, diff_fields
 
-
 MAX_INITIAL_STATES = 200
 """The number of initial states among which `first_world` chooses."""
 
