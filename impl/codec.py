@@ -16,6 +16,7 @@ apply: a term can grow without limit. Decoding raises `Malformed` if the data do
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import is_dataclass
 from functools import cached_property, partial
 from operator import eq
 from threading import get_ident
@@ -383,14 +384,13 @@ def is_record(type_: Any) -> bool:
 
 
 def is_plain_record(type_: Any) -> bool:
-    """True if the type is a frozen dataclass or a named tuple."""
+    """True if the type is a dataclass or a named tuple."""
     cls = get_origin(type_) or type_
-    is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
-    return isinstance(cls, type) and (is_frozen or is_named_tuple(cls))
+    return isinstance(cls, type) and (is_dataclass(cls) or is_named_tuple(cls))
 
 
-def is_frozen_record(type_: Any) -> bool:
-    """True if the type is any immutable record that a spec can use."""
+def is_any_record(type_: Any) -> bool:
+    """True if the type is a record of any kind: an attrs class, a dataclass or a named tuple."""
     return is_record(type_) or is_plain_record(type_)
 
 
@@ -424,13 +424,14 @@ def is_sort(type_: Any) -> bool:
 
 
 def is_map(type_: Any) -> bool:
-    """True if the type is a parameterised `Map` or `Table`."""
-    return get_origin(type_) in {Map, Table}
+    """True if the type is a parameterised `Map` or `Table`, or a `dict` whose keys are not strings."""
+    is_dict = get_origin(type_) is dict and plain_type(get_args(type_)[0]) is not str
+    return is_dict or get_origin(type_) in {Map, Table}
 
 
 def is_set(type_: Any) -> bool:
-    """True if the type is a parameterised `frozenset`."""
-    return get_origin(type_) is frozenset
+    """True if the type is a parameterised `frozenset` or `set`."""
+    return get_origin(type_) in {frozenset, set}
 
 
 def is_pair(type_: Any) -> bool:

@@ -269,11 +269,12 @@ def _load_spec(name: str, cls: type[Any], constants: Sequence[str]) -> Target:
     from checker.lang.hints import type_arguments
     from checker.library.constants import instantiate, name_in
     from checker.library.discovery import is_broken, is_path, variant_of
-    from checker.library.node_specs import has_own_initial_states
+    from checker.library.node_specs import has_own_initial_states, with_copied_states
     from checker.traces.worlds import first_world, invariants_of, seed_states
     from impl.simulation.faults import Faults, allowed_by
     from impl.simulation.protocols import ProtocolSubject, with_constants_of, with_large_bounds
 
+    original, cls = cls, with_copied_states(cls)
     given = instantiate(cls, constants)
     protocol = evolve(
         with_large_bounds(cls), **{each: getattr(given, each) for each in map(name_in, constants)}
@@ -281,7 +282,7 @@ def _load_spec(name: str, cls: type[Any], constants: Sequence[str]) -> Target:
     if has_own_initial_states(cls):  # they are enumerated, which larger bounds make too slow
         protocol = given
     # A broken variant in the library must follow the correct spec. Any other subclass is meant to differ.
-    original = (variant_of(cls) or cls) if is_broken(cls) and not is_path(name) else cls
+    original = (variant_of(original) or cls) if is_broken(cls) and not is_path(name) else cls
     if type_arguments(original, NodeProtocol) != type_arguments(cls, NodeProtocol):
         original = cls  # which extends a protocol, and so does more
     followed = with_constants_of(original, protocol)

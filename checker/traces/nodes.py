@@ -13,6 +13,7 @@ has a gap, the node may have done and sent anything.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from typing import Any
 
@@ -53,12 +54,20 @@ class Unexplained:
 
 
 def validate(
-    protocol: Protocol, logs: Mapping[Any, Sequence[JournalEntry]], digest: Digest = lambda state: state
+    protocol: Protocol,
+    logs: Mapping[Any, Sequence[JournalEntry]],
+    digest: Digest = lambda state: state,
+    *,
+    any_order: bool = False,
 ) -> Explained | Unexplained:
-    """Check the journals of some nodes against their protocol."""
+    """Check the journals of some nodes against their protocol.
+
+    With `any_order`, the effects of a step may be in another order. A handler that iterates over a set produces
+    them in an order that differs between processes.
+    """
     followers = {}
     for node, log in logs.items():
-        follower = NodeReplayer(protocol, node, digest)
+        follower = NodeReplayer(protocol, node, digest, any_order=any_order)
         failure = follower.replay(log)
         if failure is not None:
             return failure
@@ -79,6 +88,7 @@ class NodeReplayer:
     turns: list[list[tuple[int, Stepped]]] = field(factory=list)  # written turns; [] marks a gap
     before: dict[str, Any] = field(factory=dict)  # the states before the last turn
     discarded: set[str] = field(factory=set)  # instances that the node has discarded
+    any_order: bool = False
 
     def replay(self, log: Sequence[JournalEntry]) -> Unexplained | None:
         """Replay a journal, and return the first entry that the protocol does not explain, or None."""
@@ -199,9 +209,8 @@ class NodeReplayer:
         outputs, other_outputs = (
             [effect for effect in group if not isinstance(effect, TIMING)] for group in (effects, others)
         )
-        return outputs == other_outputs and self._timers_after(instance, effects) == self._timers_after(
-            instance, others
-        )
+        is_same = Counter(outputs) == Counter(other_outputs) if self.any_order else outputs == other_outputs
+        return is_same and self._timers_after(instance, effects) == self._timers_after(instance, others)
 
     def _timers_after(self, instance: str, effects: Iterable[Any]) -> set[tuple[str, Any]]:
         """Return the timers that are set after the effects. Setting a timer twice or cancelling an unset

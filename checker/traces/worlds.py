@@ -206,7 +206,10 @@ class Replay:
             raise OutsideModel(f"the model leads {me} to another state")
         if isinstance(entry.event, Receive):
             self._copies[self._due[entry.event.sender, me].popleft()] -= 1
-        lost = self._lost(me, entry.effects)
+        _, _, (_, effects) = self._model.begun_step(
+            world, begun
+        )  # the journal may have them in another order
+        lost = self._lost(me, effects)
         return self._take("network_loses", world, begun, lost) if lost else after
 
     def _take(self, action: str, world: Any, *arguments: Any) -> Any:

@@ -130,7 +130,7 @@ def test_init_reports_mistakes(arguments: tuple[str, ...], message: str, folder:
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [
-        ("Durable[frozenset[Item]]", "Durable[set[Item]]", "`Replica.live` has the type `set`"),
+        ("Durable[frozenset[Item]]", "Durable[object]", "`Replica.live` has the type `object`"),
         ("Replica(0,", "Replica('0',", "the field `made` does not match its type"),
         ("(SetTimer(Timer.SYNC), SetTimer(Timer.GC))", "[]", "a tuple of effects"),
         ("lossy: bool = True", "lossy: bool = False", "assumes: no message is lost"),
@@ -152,8 +152,10 @@ def test_nodes_start_in_the_initial_state_that_a_model_chooses(folder: Path) -> 
     ("arguments", "code", "message"),
     [
         ("SyncWorld --runs 3", 0, "invariants held in"),
-        ("SyncWithTimedGc --runs 20", 1, "the invariant no_resurrection is violated"),
-        ("SyncWorld --runs 1 --seed 27 -c fifo=False", 1, "-c fifo=False --seed 27"),
+        ("SyncWithTimedGc --runs 50 --seconds 0.5", 1, "the invariant no_resurrection is violated"),
+        pytest.param(
+            "SyncWorld --runs 1 --seed 27 -c fifo=False", 1, "-c fifo=False --seed 27", marks=pytest.mark.full
+        ),
     ],
 )
 def test_the_simulator_checks_invariants(arguments: str, code: int, message: str) -> None:

@@ -12,7 +12,7 @@ from checker.lang import Bag, Map
 from checker.lang.hints import members
 from checker.lang.plain import build, field_names
 from checker.lang.values import order
-from impl.codec import Malformed, is_frozen_record, is_sort, plain_type
+from impl.codec import Malformed, is_any_record, is_sort, plain_type
 from impl.services.generic.types import Types
 from impl.tables import Table
 
@@ -21,7 +21,7 @@ def format_value(value: Any) -> str:
     """Format a value so that `parse_value` can read it. Sets are in canonical order."""
     if isinstance(value, Enum):
         return f"{type(value).__name__}.{value.name}"
-    if is_frozen_record(type(value)):
+    if is_any_record(type(value)):
         fields = (f"{name}={format_value(getattr(value, name))}" for name in field_names(type(value)))
         return f"{type(value).__name__}({', '.join(fields)})"
     if isinstance(value, Map | Table):
@@ -41,7 +41,7 @@ def format_type(types: Types, hint: Any) -> str:
     (cls, arguments), (low, high) = types.split(hint), types.limits(hint)
     if len(options := members(plain_type(hint))) > 1:
         return "|".join(format_type(types, option) for option in options)
-    if is_frozen_record(cls):
+    if is_any_record(cls):
         fields = (
             f"{name}={format_type(types, field)}" for name, field in types.fields(plain_type(hint)).items()
         )
@@ -80,7 +80,7 @@ def _convert(types: Types, node: ast.expr, hint: Any) -> Any:
         for option in options:
             with suppress(Malformed):
                 return _convert(types, node, option)
-    elif is_frozen_record(cls):
+    elif is_any_record(cls):
         if _name_of(node) == cls.__name__:
             return _convert_record(types, node, plain_type(hint))
     elif cls in (tuple, frozenset, Bag, Map):

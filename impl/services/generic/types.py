@@ -31,7 +31,7 @@ from checker.lang.model import constants_of
 from checker.lang.plain import build, field_names
 from checker.lang.protocol import C, M, R, S, T
 from checker.lang.values import order
-from impl.codec import BYTES, TEXT, Codec, Conversion, Names, is_frozen_record, is_sort, plain_type
+from impl.codec import BYTES, TEXT, Codec, Conversion, Names, is_any_record, is_sort, plain_type
 from impl.schema import Schema
 from impl.storage.journal import ProtocolTypes
 
@@ -105,7 +105,7 @@ class Types:
             return cls(self.draw(arguments[0], rng) for _ in range(size))
         if cls is Map:
             return Map({key: self.draw(arguments[1], rng) for key in self.values(arguments[0])})
-        if is_frozen_record(cls):
+        if is_any_record(cls):
             fields = self.fields(plain_type(hint))
             return build(cls, {name: self.draw(field, rng) for name, field in fields.items()})
         return rng.choice(arguments if cls is Literal else self.values(cls))
@@ -116,7 +116,7 @@ class Types:
         Raises:
             CallError: if a type cannot be encoded.
         """
-        if not is_frozen_record(self.state):
+        if not is_any_record(self.state):
             raise _unsupported_error("the state of a node", self.state)
         environment = field_hints(Cluster) if isinstance(self.protocol, Cluster) else {}
         stored = {
@@ -156,7 +156,7 @@ class Types:
         name = getattr(cls, "__name__", str(cls)) + (f"[{parts}]" if parts else "")
         if isinstance(cls, type) and issubclass(cls, Enum):
             entries[f"the Enum `{name}`"] = ", ".join(sorted(f"{each.name}={each.value!r}" for each in cls))
-        elif is_frozen_record(cls):
+        elif is_any_record(cls):
             if (key := f"the field list of `{name}`") not in entries:
                 entries[key] = f"({', '.join(sorted(self.fields(hint)))})"
                 for field, inner in self.fields(hint).items():
@@ -166,7 +166,7 @@ class Types:
             cls in (bool, int, str, bytes)
             or hint in self._conversions
             or is_sort(cls)
-            or (arguments and cls in (tuple, frozenset, Map, Bag))
+            or (arguments and cls in (tuple, list, frozenset, set, Map, dict, Bag))
         ):
             raise _unsupported_error(where, hint)
         return name
@@ -181,7 +181,7 @@ def _unsupported_error(where: str, hint: Any) -> CallError:
     return CallError(
         "cluster/cannot-run",
         f"{where} has the type `{getattr(hint, '__name__', hint)}`, which a running node cannot use",
-        why="A node finds changes by comparing immutable values, and encodes them by their declared types.",
-        instead="Make the state a @frozen record. Use tuple[X, ...] for a list, frozenset[X] for a set, "
-        "Map[K, V] for a dict, and a union for Any.",
+        why="A node encodes and compares values by their declared types.",
+        instead="Use a @frozen record or a dataclass for the state and other classes, name the item type of a "
+        "collection, and write a union for Any.",
     )

@@ -13,7 +13,7 @@ class Shelves(NodeProtocol[Node, Shelf, Stamp, None, Put | Paint | Explode, Stor
     largest: int = 3
 
     def boot(self, me: Any) -> Any:
-        return Shelf((0,), (me, 0), Bag(), None, None)
+        return Shelf((0,), (me, 0), Bag(), None, {}, set(), None)
 
     def request(self, me: Any, node: Any, command: Any) -> Any:
         match command:
@@ -22,12 +22,15 @@ class Shelves(NodeProtocol[Node, Shelf, Stamp, None, Put | Paint | Explode, Stor
                 sends = tuple(Send(peer, stamp) for peer in self.every(Node))
                 return evolve(node, numbers=(*node.numbers, number), pending=stamp), sends
             case Explode("raise"):
+                node.numbers_heard.clear()
                 raise ValueError("boom")
             case Explode():
                 return evolve(node, numbers=("one",)), ()
         return None if node.paint else (evolve(node, paint=command), (Reply(Stored(Stamp(me, 0))),))
 
     def receive(self, me: Any, node: Any, sender: Any, message: Any) -> Any:
+        node.senders.setdefault(sender, []).append(message.number)
+        node.numbers_heard.add(message.number)
         if message.node != me:
             return evolve(node, last=(sender, message.number)), (Send(sender, message),)
         node = evolve(node, seen=node.seen.add(message))

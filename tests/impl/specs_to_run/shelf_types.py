@@ -51,4 +51,6 @@ class Shelf:
     last: Durable[tuple[Node, Number]]
     seen: Durable[Bag[Stamp]]
     paint: Durable[Paint | None]
+    senders: Durable[dict[Node, list[Number]]]
+    numbers_heard: Durable[set[Number]]
     pending: Volatile[Stamp | None]
