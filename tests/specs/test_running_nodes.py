@@ -21,7 +21,7 @@ from checker.lang.errors import Location
 from specs.consensus import paxos_register_node as paxos
 from specs.consensus.consensus import Acceptor
 from specs.consensus.zab_messages import Node
-from specs.consensus.zab_store_server import ZabStoreServer
+from specs.consensus.zab_store_server import Forward, ZabStoreServer
 from specs.consistency.histories import Replica
 from specs.consistency.requests import Get, Put
 from specs.consistency.sequential_server import SequentialServer
@@ -42,6 +42,11 @@ PROTOCOLS: dict[str, tuple[Any, Any]] = {
 DELAYS = {"retry": (0.2, 0.6), "election": (1.0, 2.0), "heartbeat": (0.2, 0.2), "gossip": (0.2, 0.2)}
 KEYS: list[Any] = ["a", "b"]
 SEEDS = range(4)
+
+
+def send_order(send: Any) -> tuple[str, int]:
+    """A sort key for sends that are made from a set, whose order depends on the hash seed."""
+    return str(send.to), send.message.command.id if isinstance(send.message, Forward) else 0
 
 
 class Simulation:
@@ -75,10 +80,7 @@ class Simulation:
             self.accepted[event.command.id] = event.command
             self.log.append(("invoke", node, event.command.id))
         self.states[node], effects = step
-        # Sends over a set come in an order that depends on hashes.
-        for send in sorted(
-            (effect for effect in effects if isinstance(effect, Send)), key=lambda s: str(s.to)
-        ):
+        for send in sorted((effect for effect in effects if isinstance(effect, Send)), key=send_order):
             self.send(node, send)
         for effect in effects:
             match effect:
