@@ -26,6 +26,7 @@ DONE = [
     "raft-snapshots", "failover-servers", "raft-pre-vote", "raft-reads",
     "raft-membership", "raft-store", "paxos-nodes", "causal-replicas", "zab",
     "outbox", "cache-aside", "saga",
+    "counter-replicas", "sequential-servers",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
