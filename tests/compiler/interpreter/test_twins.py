@@ -20,6 +20,7 @@ from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks, Search
 from checker.frontend.declarations import Declaration, declare
+from checker.lang.guesses import restart_if_outgrown
 from checker.library.discovery import find, library
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
@@ -79,6 +80,7 @@ def states_of(declaration: Declaration, number: int) -> list[tuple[Any, Any]]:
 
 
 @pytest.mark.parametrize("instance", [marked(instance) for instance in INSTANCES])
+@restart_if_outgrown  # a state here may need a wider type than the declaration has guessed
 def test_specs_mean_the_same_to_cpython_and_to_the_interpreter(instance: tuple[str, dict[str, Any]]) -> None:
     """State by state: every outcome of every action, every predicate; the initial states; after every pass."""
     declaration = declared(*instance)
