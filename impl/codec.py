@@ -35,7 +35,7 @@ from checker.lang.introspection import is_named_tuple
 from checker.lang.plain import build
 from checker.lang.values import order
 from impl.packing import pack_in_chunks
-from impl.tables import Table
+from specs.store.tables import Table
 
 V = TypeVar("V")
 

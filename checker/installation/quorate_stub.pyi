@@ -52,8 +52,6 @@ from impl.node import Node as Node
 from impl.node import Service as _NodeService
 from impl.node import Step as _NodeStep
 from impl.node import run as _run_node
-from impl.services.store.operations import Condition as Condition
-from impl.services.store.operations import Entry as Entry
 from impl.storage.command_log import WriteAheadLog as WriteAheadLog
 from specs.client.vote import NoMajority as NoMajority
 from specs.fault_tolerance.write_ahead_log import CorruptLog as CorruptLog
@@ -64,6 +62,8 @@ from specs.services.message_queue import MessageQueue as MessageQueue
 from specs.services.table import Conflict as Conflict
 from specs.services.table import Table as Table
 from specs.services.table import Transaction as Transaction
+from specs.store.operations import Condition as Condition
+from specs.store.operations import Entry as Entry
 
 HistoryBudget = _HistoryBudget
 HistoryResult = _HistoryResult

@@ -9,8 +9,8 @@ import httpx
 
 from checker.lang.errors import CallError
 from impl.cluster.client import Unanswered, error_message
-from impl.services.store.operations import Entry
 from impl.services.store.watch_client import Forgotten, Refused
+from specs.store.operations import Entry
 
 
 class StoreError(Exception):

@@ -22,7 +22,7 @@ from checker.lang.hints import durability, members
 from checker.lang.shared_tuple import SharedTuple
 from impl.codec import Codec, Splitter, plain_type
 from impl.node import Batch, Changes, Instance, Records
-from impl.tables import Table
+from specs.store.tables import Table
 
 PREFIX = "state/"
 UNFINISHED = "unfinished"

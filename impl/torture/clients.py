@@ -11,9 +11,9 @@ from random import Random
 import httpx
 
 from impl.cluster.client import Unanswered
-from impl.services.store import operations as op
 from impl.services.store.client import StoreClient
 from impl.services.store.histories import WATCH, Event, completion_event, invocation_event
+from specs.store import operations as op
 
 KEYS = 5
 LEASE_MS = 500

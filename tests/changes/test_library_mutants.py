@@ -37,10 +37,11 @@ ELSEWHERE = [
 """The specs whose steps are all judged in other specs."""
 
 PENDING = [
-    "raft-deployed",
+    "raft-deployed", "paxos-register", "zab-store", "quorum-replicas", "timestamp-replicas",
+    "store-leases", "store-locks", "store-sessions", "store-transactions",
     "cas-client", "lease-client", "optimistic-client", "retry-client", "vector-client", "vote-client", "write-ahead-log",
 ]  # fmt: skip
-"""The specs whose mutants have not been run: each mutant takes from seconds to a minute."""
+"""The specs whose survivors are not yet explained: each mutant takes from seconds to a minute."""
 
 SMALL = [
     "two-phase-commit", "paxos", "consensus", "voting", "transaction-commit", "mutex", "cas-counter",

@@ -16,13 +16,13 @@ from impl.host import Host
 from impl.node import Input
 from impl.services.assembly import Assembly, NodeConfig
 from impl.services.registry import assemble
-from impl.services.store import operations as op
 from impl.services.store.protocol import encode_command
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
 from impl.storage.journal import FILE, Journal, NullJournal
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_server import Timer
+from specs.store import operations as op
 
 NODES = ("n1", "n2", "n3")
 

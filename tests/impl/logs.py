@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from impl.services.store import machine
-from impl.services.store import operations as op
 from impl.services.store.changes import Change, Changes
 from impl.services.store.watching import Keys, Watcher, Watchers
+from specs.store import machine
+from specs.store import operations as op
 
 
 class Log:

@@ -10,9 +10,9 @@ from click.testing import CliRunner
 
 from checker.cli import journals
 from checker.cli.app import group
-from impl.services.store import operations as op
 from impl.services.store.histories import completion_event, invocation_event
 from impl.torture import run
+from specs.store import operations as op
 
 
 def verdict(*arguments: str) -> tuple[int, str]:

@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from impl.services.store import operations as op
 from impl.services.store.protocol import EMPTY, REQUESTS
 from impl.services.store.snapshot import CompactedLog
 from specs.consensus.raft_server import Entry
+from specs.store import operations as op
 
 ENTRIES = tuple(
     Entry(1, REQUESTS.pack(op.Request(op.Put("k", b"%d" % number), 0), op.Request)) for number in range(5)

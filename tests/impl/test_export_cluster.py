@@ -21,8 +21,8 @@ from impl.services.store.client import Session, StoreClient
 from impl.services.store.export_client import fetch
 from impl.services.store.export_file import read
 from impl.services.store.export_lines import build_header, lines
-from impl.services.store.machine import State
-from impl.services.store.operations import Entry
+from specs.store.machine import State
+from specs.store.operations import Entry
 
 NODES = ("n1", "n2", "n3")
 

@@ -18,11 +18,11 @@ from attrs import fields, has
 
 from checker.lang import evolve
 from checker.lang.errors import CallError
-from impl.services.store import machine
-from impl.services.store import operations as op
 from impl.services.store.export_file import check_new, copy, export_to, read
 from impl.services.store.export_lines import ITEMS, build_header, last_line, lines
 from impl.services.store.snapshot_records import TABLES
+from specs.store import machine
+from specs.store import operations as op
 
 
 def after(*operations: op.Operation, sessions: int = 0) -> machine.State:

@@ -11,11 +11,11 @@ import httpx
 import pytest
 from starlette.applications import Starlette
 
-from impl.services.store import machine
-from impl.services.store import operations as op
 from impl.services.store.export_lines import CHUNK_BYTES
 from impl.services.store.export_route import ExportRoute, stream_export
-from impl.tables import Table
+from specs.store import machine
+from specs.store import operations as op
+from specs.store.tables import Table
 
 ENTRIES = Table([(f"key {number}", op.Entry(b"x" * 500, number)) for number in range(1, 1001)])
 LARGE = machine.State(revision=1000, size=540_000, entries=ENTRIES)

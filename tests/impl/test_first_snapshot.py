@@ -14,8 +14,7 @@ from checker.lang import Receive, Send, Start, Timeout, evolve
 from impl.calls import submit_and_wait
 from impl.cluster.creation import make
 from impl.node import Batch, Input, Step
-from impl.services.store import first_snapshot, machine
-from impl.services.store import operations as op
+from impl.services.store import first_snapshot
 from impl.services.store.first_snapshot import (
     LAP,
     MAX_TIME_US,
@@ -32,6 +31,8 @@ from impl.storage.archive import Archive
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_server import Role, Timer
 from specs.consensus.raft_snapshots import Compaction
+from specs.store import machine
+from specs.store import operations as op
 from tests.impl.hosts import NODES, Hosts, parts_of
 
 SMALL = 1 << 53

@@ -16,12 +16,12 @@ from impl.cluster import local, settings
 from impl.cluster.creation import make
 from impl.cluster.status import leader
 from impl.node import Input
-from impl.services.store import operations as op
 from impl.services.store.protocol import encode_command
 from impl.storage.journal import FILE
 from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import Role, Timer
 from specs.consensus.raft_transfer import Transfer
+from specs.store import operations as op
 from tests.impl.hosts import NODES, Hosts
 
 

@@ -13,7 +13,6 @@ import pytest
 from checker.lang import Request, Timeout
 from impl.host import Host
 from impl.node import Batch, Changes, Input
-from impl.services.store import operations as op
 from impl.services.store.protocol import REQUESTS
 from impl.simulation.protocols import NullCaller
 from impl.storage.archive import Archive
@@ -21,6 +20,7 @@ from impl.storage.disk import SQLiteDisk
 from impl.storage.journal import NullJournal
 from specs.consensus.raft_pre_vote import PreVote, PreVoteReply
 from specs.consensus.raft_server import AppendEntries, Node, RequestVote, Timer, VoteReply
+from specs.store import operations as op
 from tests.impl.parts import CODEC, NAMES, PROTOCOL, store_parts
 
 ME = Node(1)

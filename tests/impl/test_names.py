@@ -22,10 +22,11 @@ from impl.http.application import application
 from impl.http.server import create_server
 from impl.network.messages import INSTANCE
 from impl.services.replicas.register_names import instance_of, name_of
-from impl.services.store import http, machine
-from impl.services.store import operations as op
+from impl.services.store import http
 from impl.services.store.client import StoreClient
 from impl.services.store.protocol import decode_command, encode_command
+from specs.store import machine
+from specs.store import operations as op
 
 ODD = [
     "a\n", "a", "\na", "a\nb", "\n", "a\r\n", "a\x00", "\x00", "a/b", "a//b", "/a", "a/", "/", "//", ".", "..", "./a", "a/../b",

@@ -9,12 +9,12 @@ import pytest
 
 from impl.codec import NotReady
 from impl.packing import CHUNK_BYTES, LONG_LIST, Chunks, pack_in_chunks
-from impl.services.store import operations as op
-from impl.services.store.machine import State
 from impl.services.store.protocol import REQUESTS, apply, encode_command
 from impl.services.store.snapshot import Applied
 from impl.services.store.state_encoding import StateEncoder
 from specs.consensus.raft_server import Entry
+from specs.store import operations as op
+from specs.store.machine import State
 
 
 @pytest.mark.parametrize("length", [0, 1, 255, 256, 65_535, 65_536, 3 * CHUNK_BYTES])

@@ -8,7 +8,6 @@ import pytest
 
 from checker.lang import Receive, Request, Timeout, evolve
 from impl.node import Input
-from impl.services.store import operations as op
 from impl.services.store.protocol import EMPTY, REQUESTS, with_store_log
 from impl.services.store.replicated import Replicated
 from impl.services.store.roster import Roster
@@ -27,6 +26,7 @@ from specs.consensus.raft_server import (
 from specs.consensus.raft_snapshots import Compaction
 from specs.consensus.raft_store import StoreServer
 from specs.consensus.raft_transfer import Transfer
+from specs.store import operations as op
 from tests.impl.parts import NAMES, store_parts
 
 ONE, TWO, THREE = Node(1), Node(2), Node(3)

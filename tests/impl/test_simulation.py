@@ -14,7 +14,6 @@ from checker.lang.hints import type_arguments
 from checker.lang.values import number_of
 from checker.library.discovery import Entry, library
 from checker.traces.nodes import Explained, Unexplained, validate
-from impl.services.store import operations as op
 from impl.services.store.histories import completion_event, find_token_violation, invocation_event
 from impl.services.store.simulated import SimulatedStore
 from impl.services.store.simulated_changes import Change
@@ -26,6 +25,7 @@ from specs.consensus.paxos_nodes import PaxosNodes
 from specs.consensus.raft_deployed import RaftDeployed
 from specs.consensus.raft_reads import RaftReadsLed
 from specs.consensus.raft_snapshots import SnapshotServer
+from specs.store import operations as op
 
 ROUGH = Faults(lossy=0.25, duplicating=0.5, delay=(0.0005, 0.1), crashes=3, partitions=2)
 

@@ -9,11 +9,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from impl.services.store import machine, sorted_keys
-from impl.services.store import operations as op
+from impl.services.store import sorted_keys
 from impl.services.store.changes import Changes
 from impl.services.store.sorted_keys import SortedKeys, listed
-from impl.tables import Table
+from specs.store import machine
+from specs.store import operations as op
+from specs.store.tables import Table
 
 KEYS = st.text("ab\U0010ffff", max_size=3)
 WRITES = st.lists(st.builds(op.Put, KEYS, st.just(b"")) | st.builds(op.Delete, KEYS), max_size=6)

@@ -13,7 +13,6 @@ from hypothesis import strategies as st
 
 from checker.lang import Receive, Request, Start, Timeout
 from impl.node import Input, Node
-from impl.services.store import operations as op
 from impl.services.store.protocol import EMPTY, REQUESTS, apply
 from impl.services.store.snapshot_records import join_snapshot, split_snapshot
 from impl.storage.archive import Archive
@@ -22,6 +21,7 @@ from specs.consensus.raft_pre_vote import PreVoteReply
 from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Timer, VoteReply
 from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_snapshots import Compaction
+from specs.store import operations as op
 from tests.impl.parts import CODEC, PROTOCOL
 
 ME, OTHER = Server(1), Server(2)

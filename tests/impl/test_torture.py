@@ -22,12 +22,12 @@ from checker.explore.budget import Meter, OutOfBudget
 from checker.lang.errors import CallError
 from impl.cluster import local
 from impl.cluster.membership import ChangeRejected
-from impl.services.store import operations as op
 from impl.services.store.client import StoreClient
 from impl.services.store.histories import completion_event, invocation_event
 from impl.torture import recovery, run
 from impl.torture.clients import Clients
 from impl.torture.nemesis import Nemesis
+from specs.store import operations as op
 
 NODES = ("n1", "n2", "n3")
 

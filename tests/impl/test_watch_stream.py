@@ -16,11 +16,11 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 
 from impl.cluster.client import Unanswered
-from impl.services.store import operations as op
 from impl.services.store import watch_route
 from impl.services.store.watch_client import Forgotten, Refused, Watching
 from impl.services.store.watch_route import Watch
-from impl.tables import Table
+from specs.store import operations as op
+from specs.store.tables import Table
 from tests.impl.logs import Log
 
 

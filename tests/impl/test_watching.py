@@ -11,13 +11,14 @@ import pytest
 from checker.cli.client_histories import find_violation
 from checker.cli.simulate_cluster import load_checked_subject
 from impl.services.store import changes as kept
-from impl.services.store import machine, watching
-from impl.services.store import operations as op
+from impl.services.store import watching
 from impl.services.store.changes import Change, Changes, HistoryCompacted
 from impl.services.store.histories import find_watch_violation, watch_event
 from impl.services.store.watching import Watcher
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
+from specs.store import machine
+from specs.store import operations as op
 from tests.impl.logs import Log
 
 

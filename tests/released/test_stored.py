@@ -21,8 +21,8 @@ from impl.services.bank.client import BankClient
 from impl.services.store.client import Session, StoreClient
 from impl.services.store.export_file import read
 from impl.services.store.export_lines import build_header, lines
-from impl.services.store.machine import Lock
-from impl.services.store.operations import Entry
+from specs.store.machine import Lock
+from specs.store.operations import Entry
 
 HERE = Path(__file__).parent
 ROUTES: dict[str, dict[str, dict[str, list[str]]]] = json.loads((HERE / "routes.json").read_text())

@@ -14,7 +14,7 @@ from checker.lang.plain import build, field_names
 from checker.lang.values import order
 from impl.codec import Malformed, is_any_record, is_sort, plain_type
 from impl.services.generic.types import Types
-from impl.tables import Table
+from specs.store.tables import Table
 
 
 def format_value(value: Any) -> str:

@@ -8,12 +8,12 @@ from __future__ import annotations
 from random import Random
 from typing import Any, cast
 
-from impl.services.store import operations as op
 from impl.services.store.simulated import StoreUser
 from impl.simulation.cluster import Host
 from impl.simulation.services import ServiceSubject
 from specs.availability import failover_server as failover
 from specs.consistency import causal_replica as causal
+from specs.store import operations as op
 
 KEYS = "xy"
 

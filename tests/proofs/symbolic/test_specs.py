@@ -44,7 +44,14 @@ FEW_SUBSETS = ("two-phase-commit", "consensus", "voting", "paxos")
 """Specs whose actions have so few choices that all of them can be listed in one formula."""
 
 
-LARGE = ("raft", "zab", "two-phase-commit-sites", "three-phase-commit-sites", "causal-replicas")
+LARGE = (
+    "raft",
+    "zab",
+    "two-phase-commit-sites",
+    "three-phase-commit-sites",
+    "causal-replicas",
+    "sequential-servers",
+)
 """Specs of which formulas take long to make; those of Zab take minutes each, and are not made at all here."""
 
 
