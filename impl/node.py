@@ -133,7 +133,7 @@ class Node:
                 return  # an earlier step has cancelled the timer, or set it again
             self._timers.remove(which)
         before = self.states[instance]
-        step = self.apply(before, event)
+        step = self._apply(before, event)
         if step is None:
             batch.refused.append(input_)
             return
@@ -142,8 +142,7 @@ class Node:
         self._set_timers(instance, effects)
         batch.steps.append(Step(instance, event, input_.caller, before, after, effects))
 
-    def apply(self, state: Any, event: Event) -> Any:
-        """Return the protocol's next state and effects for an event, or None if it refuses a request."""
+    def _apply(self, state: Any, event: Event) -> Any:
         return self.protocol.step(self.me, state, event)
 
     def _set_timers(self, instance: Instance, effects: Iterable[Effect]) -> None:

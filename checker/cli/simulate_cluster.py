@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 
 SHOWN = 14
 """The number of events that the report of a failed run shows."""
+MIN_CHECKED = 0.1
+"""The fraction of steps after which invariants must have been checked for a pass."""
 
 
 @click.command("sim", cls=Command, short_help="Test a cluster under faults, in simulated time.")
@@ -93,7 +95,7 @@ def command(
     The first failing run is shrunk and shown.
 
     The last line is the verdict. Exit code 0 (PASS): no run failed. 1 (FAIL): a run failed. 3 (INCONCLUSIVE):
-    no run completed all its operations.
+    no run completed all its operations, or the runs left a spec's assumptions too early to check its invariants.
     """
     from functools import partial
 
@@ -126,15 +128,16 @@ def command(
     if not isinstance(target.subject, ServiceSubject):
         evidence = f"{schedules}, {counted(steps, 'step')}, all nodes followed the protocol"
         if not target.invariants:
-            exit_with_verdict(ctx, 0, f"{evidence}; no invariant was checked")
+            exit_with_verdict(ctx, 0, f"{evidence}; the spec has no invariants")
         click.echo(f"invariants: {', '.join(target.invariants)}", file=reports())
         if total["stopped"]:
             click.echo(
                 f"{counted(total['stopped'], 'run')} left the model's assumptions, and invariants were checked only up to that point",
                 file=reports(),
             )
-        if total["states"] <= total["runs"]:
-            exit_with_verdict(ctx, 3, f"{evidence}, but invariants were checked only in the initial state")
+        if total["states"] < MIN_CHECKED * steps:
+            few = counted(total["states"], "state")
+            exit_with_verdict(ctx, 3, f"{evidence}, but invariants were checked in only {few}")
         exit_with_verdict(ctx, 0, f"{evidence}, invariants held in {counted(total['states'], 'state')}")
     evidence = f"{schedules}, {counted(total['operations'], 'operation')}"
     if not total["finished"]:
@@ -154,7 +157,7 @@ class Target:
     protocol: Any  # what the nodes must follow
     faults: Faults  # the defaults
     consistency: str = "linearizable"
-    model: Any = None  # a `Cluster` whose invariants must hold
+    model: Any = None  # the `Cluster` to check `invariants` with, if possible
     invariants: tuple[str, ...] = ()
     first_world: Any = None
 
@@ -169,7 +172,7 @@ class Target:
         result = validate(self.protocol, run.notes.logs)
         if isinstance(result, Unexplained):
             return result.why
-        if not self.invariants:
+        if not self.invariants or self.model is None:
             return find_violation(run.history, self.consistency)
         faults = run.schedule.faults
         model = with_faults(
@@ -288,17 +291,17 @@ def _load_spec(name: str, cls: type[Any], constants: Sequence[str]) -> Target:
     followed = with_constants_of(original, protocol)
     if not isinstance(protocol, Cluster):
         return Target(ProtocolSubject(protocol), followed, Faults())
-    world = first_world(protocol)
+    world, invariants = first_world(protocol), tuple(invariants_of(protocol))
     try:
         seeds = seed_states(protocol, world)
-    except CallError:  # nodes cannot start where the model does, so its invariants do not apply
-        return Target(ProtocolSubject(protocol), followed, allowed_by(protocol))
+    except CallError:  # nodes cannot start where the model does, so its invariants cannot be checked
+        return Target(ProtocolSubject(protocol), followed, allowed_by(protocol), invariants=invariants)
     return Target(
         ProtocolSubject(protocol, seeds),
         followed,
         allowed_by(protocol),
         model=protocol,
-        invariants=tuple(invariants_of(protocol)),
+        invariants=invariants,
         first_world=world,
     )
 

@@ -27,6 +27,7 @@ def verdict(*arguments: str) -> tuple[int, str]:
         ("store --runs 2", 0, "PASS: 2 schedules, "),
         ("heartbeat-nodes --runs 1 --seconds 1", 0, "PASS: 1 schedule, "),
         ("store --runs 1 --seconds 0.01", 3, "INCONCLUSIVE: 1 schedule, 0 operations"),
+        ("raft-elections --runs 1 --seconds 1", 3, "INCONCLUSIVE: 1 schedule, "),
         ("raft-forgets-vote --runs 100 --seconds 1", 1, "FAIL: "),
     ],
 )

@@ -95,11 +95,7 @@ def prepare(source: str, constants: Sequence[str], nodes: Sequence[str]) -> Plan
         config = NodeConfig(name, tuple(nodes), {}, Timing(), "", spec=SpecSettings(source, tuple(constants)))
         try:
             assembly = assemble(config, cls)
-            node = cast(CheckedNode, assembly.node)
-            booted = node.protocol.boot(node.me)
-            node.check_state(booted)
-            node.apply(booted, Start())
-            node.apply(node.protocol.recover(node.me, booted), Start())
+            cast(CheckedNode, assembly.node).try_starting()
         except QuorateError:
             raise
         except Exception as error:

@@ -46,6 +46,13 @@ class CheckedNode(Node):
         self._repeats = RepeatFilter()
         self._reads_back = reads_back
 
+    def try_starting(self) -> None:
+        """Compute the first step after booting and after a crash, and raise an exception if either fails."""
+        booted = self.protocol.boot(self.me)
+        self._check_state(booted)
+        self._apply(booted, Start())
+        self._apply(self.protocol.recover(self.me, booted), Start())
+
     def _step(self, batch: Batch, input_: Input) -> None:
         try:
             super()._step(batch, input_)
@@ -60,14 +67,14 @@ class CheckedNode(Node):
             if input_.caller is not None:
                 input_.caller.answer(Failed(str(error)))
 
-    def apply(self, state: Any, event: Event) -> Any:
+    def _apply(self, state: Any, event: Event) -> Any:
         """Run the protocol's handler and check its result.
 
         Raises:
             StepError: if the step must not take effect.
         """
         try:
-            step = super().apply(state, event)
+            step = super()._apply(state, event)
         except Exception as error:
             frame = traceback.extract_tb(error.__traceback__)[-1]
             where = f"{frame.filename}:{frame.lineno}, in {frame.name}"
@@ -76,12 +83,12 @@ class CheckedNode(Node):
             case None:
                 return None
             case (after, tuple(effects)) if type(after) is type(state):
-                self.check_state(after, state)
+                self._check_state(after, state)
                 self._check(effects, self._types.effects, "the tuple of effects")
                 return step
         raise StepError(f"a handler must return the state and a tuple of effects, not {step!r:.200}")
 
-    def check_state(self, state: Any, before: Any = None) -> None:
+    def _check_state(self, state: Any, before: Any = None) -> None:
         """Raise `StepError` unless every field that differs from `before` can be stored and read back."""
         for name, hint in self._fields.items():
             if before is None or getattr(state, name) is not getattr(before, name):
