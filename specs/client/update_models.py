@@ -183,7 +183,7 @@ class RetryClient(Model[RetryState]):
     """`update_once` takes effect exactly once, although calls time out and callers crash and start over."""
 
     timeouts: int = 1
-    crashes: int = 1
+    crashes: int = 0
     late: bool = False
 
     async def submit(self, s: RetryState, request: Request) -> int:

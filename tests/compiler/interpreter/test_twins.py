@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 
+from checker import check
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import PASSES
 from checker.compiler.ir.printer import format_program
@@ -59,7 +60,13 @@ def marked(instance: tuple[str, dict[str, Any]]) -> Any:
     return pytest.param(instance, id=name, marks=tier_of(spec))
 
 
+RARE_AWAITS = {"lease-client"}
+"""Specs with awaits that only a full search reaches. Until then, the types of their locals are unknown."""
+
+
 def declared(spec: str, constants: dict[str, Any]) -> Declaration:
+    if spec in RARE_AWAITS:
+        check(find(spec)(**constants), engine="native")
     return declare(find(spec)(**constants))
 
 

@@ -12,10 +12,9 @@ from typing import Any
 import pytest
 
 from checker.compiler.compile_model import compile_model
-from checker.frontend.declarations import declare
-from checker.library.discovery import find, library
+from checker.library.discovery import library
 from tests.compiler.interpreter.system import InterpretedSystem
-from tests.compiler.interpreter.test_twins import BROKEN
+from tests.compiler.interpreter.test_twins import BROKEN, declared
 from tests.proofs.symbolic.twins import Twins, same_in_all
 from tests.tiers import PYTHON_ONLY, tiered
 
@@ -69,7 +68,7 @@ def walked(system: InterpretedSystem, walks: int, steps: int) -> list[Any]:
 
 
 def agree(spec: str, constants: dict[str, Any], walks: int) -> None:
-    twins = Twins.of(compile_model(declare(find(spec)(**constants))))
+    twins = Twins.of(compile_model(declared(spec, constants)))
     states = walked(twins.system, walks, 30)
     same_in_all(twins, states, enabled=spec.startswith(FEW_SUBSETS) or constants.get("nodes") == 2)
 
