@@ -76,7 +76,7 @@ def letters_of(model: Any, choose: Choose) -> Letters:
     fairness = model_fairness(declaration, letters)
     for prop in declaration.temporal:
         claims_of(declaration, prop, letters, fairness)
-    choose(model, letters)
+    choose(declaration.model, letters)  # for a spec with processes, the model that has their actions
     return letters
 
 
