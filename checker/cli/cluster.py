@@ -53,7 +53,9 @@ def command() -> None:
     "--service",
     default="store",
     show_default=True,
-    help="What the nodes run: a built-in service, or a node protocol as a library id or file.py[:Class].",
+    help="What the nodes run: a built-in service (store, paxos, zab, quorum-register, sequential-store, "
+    "timestamp-store, causal-store, crdt-counter, failover, failure-detector, two-phase-bank, three-phase-bank), "
+    "or a node protocol as a library id or file.py[:Class].",
 )
 @options.constants
 @click.option(
@@ -122,6 +124,7 @@ def start(folder: Path, names: tuple[str, ...], foreground: bool) -> None:
     Exit code 1: a node was refused by its peers.
     """
     from impl.cluster import local, settings
+    from impl.services.registry import ON_ZAB
 
     cluster = settings.read(folder)
     nodes = local.select_nodes(cluster, names)
@@ -130,6 +133,11 @@ def start(folder: Path, names: tuple[str, ...], foreground: bool) -> None:
             raise click.UsageError("name exactly one node to run in the foreground")
         local.exec_node(folder, nodes[0])
     local.start(folder, cluster, nodes)
+    if cluster.service in ON_ZAB:
+        from impl.cluster.status import collect_status, leader_in_time, majority_warning
+
+        if not majority_warning(collect_status(folder)):
+            leader_in_time(folder)
     refused = local.refusals(folder, nodes)
     if run := [name for name in nodes if name not in refused]:
         _say(f"{', '.join(run)}: running")
@@ -169,8 +177,9 @@ def leader(ctx: click.Context, folder: Path) -> None:
     from checker.cli.store_responses import require_service
     from impl.cluster import settings
     from impl.cluster.status import leader_in_time
+    from impl.services.registry import ON_ZAB
 
-    require_service(settings.read(folder).service, "store")
+    require_service(settings.read(folder).service, "store", *ON_ZAB)
     if name := leader_in_time(folder):
         _say(name)
         return

@@ -33,14 +33,24 @@ def resolve_service(
     """
     from functools import partial
 
+    from attrs import evolve
+
     from checker.lang.errors import CallError, suggestion
-    from impl.services.registry import SERVICES, SPEC, check_service
+    from impl.cluster import settings
+    from impl.services.assembly import NodeConfig
+    from impl.services.registry import SERVICES, SPEC, assemble, check_service
 
     if name in SERVICES:
-        if constants:
-            raise click.UsageError(f"-c sets a constant of a spec, and `{name}` is a built-in service")
         check_service(name, len(nodes))
-        return name, lambda cluster: None
+        if not constants:
+            return name, lambda cluster: None
+        if name != "quorum-register":
+            raise click.UsageError(f"-c sets a constant of a spec, and `{name}` is a built-in service")
+        spec = settings.SpecSettings(constants=tuple(constants))
+        assemble(
+            name, NodeConfig(nodes[0], tuple(nodes), {}, settings.Timing(), "", spec=spec)
+        )  # checks them
+        return name, lambda cluster: settings.write(folder, evolve(cluster, spec=spec))
     from checker.library.node_specs import list_assumptions
     from checker.traces.worlds import first_world, seed_states
     from impl.services.generic.from_spec import prepare

@@ -18,7 +18,16 @@ from checker.cli.arguments import HyphenArgumentsCommand
 from checker.cli.cluster import folder
 from checker.cli.options import Finite
 from checker.cli.quoting import quote_name
-from checker.cli.store_responses import KV_SERVICES, call_store, describe_missing_key, finish, node_option
+from checker.cli.store_responses import (
+    COUNTER_SERVICES,
+    GET_PUT_SERVICES,
+    KV_SERVICES,
+    call_store,
+    describe_missing_key,
+    finish,
+    format_response,
+    node_option,
+)
 from checker.cli.store_transactions import expires_option, to_milliseconds, txn
 from checker.cli.store_watch import watch
 from checker.cli.streams import reports
@@ -47,7 +56,7 @@ def kv() -> None:
 @node_option
 def get(folder: Path, key: str, node: str | None, raw: bool) -> None:
     """Print the value of KEY."""
-    response = call_store(folder, lambda store: store.get(key), node, KV_SERVICES)
+    response = call_store(folder, lambda store: store.get(key), node, GET_PUT_SERVICES)
     if response.is_success:
         click.echo(response.content, file=reports(), nl=not raw)
         return
@@ -93,13 +102,15 @@ def list_keys(folder: Path, prefix: str, form: str, node: str | None) -> None:
 def put(
     folder: Path, key: str, value: str, revision: int | None, lease_s: float | None, node: str | None
 ) -> None:
-    """Set KEY to VALUE and print the revision of the write.
+    """Set KEY to VALUE and print the revision of the write, if the service has revisions.
 
     If VALUE is -, the value is read from standard input. To store a single hyphen, pass it on standard input.
     """
     content = sys.stdin.buffer.read() if value == "-" else os.fsencode(value)
-    lease_ms, services = to_milliseconds(lease_s), KV_SERVICES if lease_s is None else ("store",)
+    lease_ms, services = to_milliseconds(lease_s), GET_PUT_SERVICES if lease_s is None else ("store",)
     response = call_store(folder, lambda store: store.put(key, content, revision, lease_ms), node, services)
+    if response.status_code == 409:  # a write-once key, so the advice about locks does not apply
+        finish(response, format_response(response))
     missing = describe_missing_key(response, key)
     finish(response, f"{missing}: use --revision 0 to create it" if missing else None)
 
@@ -132,24 +143,26 @@ def delete(folder: Path, key: str, revision: int | None, node: str | None) -> No
 
 @click.group("counter", short_help="Read and change the counters of a running store.")
 def counter() -> None:
-    """Atomic counters in a running store."""
+    """Counters in a running `store`, where they are atomic, or `crdt-counter`, where they converge."""
 
 
 @counter.command("add", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("name")
 @click.argument("amount", type=int, default=1)
-def add(folder: Path, name: str, amount: int) -> None:
+@node_option
+def add(folder: Path, name: str, amount: int, node: str | None) -> None:
     """Add AMOUNT, which may be negative, to a counter and print the new value."""
-    finish(call_store(folder, lambda store: store.add(name, amount)))
+    finish(call_store(folder, lambda store: store.add(name, amount), node, COUNTER_SERVICES))
 
 
 @counter.command("get", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("name")
-def value(folder: Path, name: str) -> None:
+@node_option
+def value(folder: Path, name: str, node: str | None) -> None:
     """Print the value of a counter."""
-    finish(call_store(folder, lambda store: store.add(name, 0)))
+    finish(call_store(folder, lambda store: store.add(name, 0), node, COUNTER_SERVICES))
 
 
 @counter.command("list", cls=HyphenArgumentsCommand)

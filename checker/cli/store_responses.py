@@ -23,7 +23,10 @@ if TYPE_CHECKING:
     from impl.services.store.client import StoreClient
 
 KV_SERVICES = ("store", "causal-store", "failover")
-"""Services that store keys and values."""
+"""Services that store keys and values, and can list and delete them."""
+GET_PUT_SERVICES = (*KV_SERVICES, "paxos", "zab", "quorum-register", "sequential-store", "timestamp-store")
+"""Services that can get and put."""
+COUNTER_SERVICES = ("store", "crdt-counter")
 
 INVALID_STATUSES = (400, 411, 414, 415, 422, 431)
 """HTTP statuses that mean the request is invalid regardless of the store's contents."""

@@ -17,10 +17,15 @@ T = TypeVar("T")
 
 
 def connect_async(
-    target: Location, *, token: str | None = None, authority: Location | None = None, timeout: float = 10
+    target: Location,
+    *,
+    token: str | None = None,
+    authority: Location | None = None,
+    timeout: float = 10,
+    node: str | None = None,
 ) -> AsyncStore:
     """Like `connect`, but return a client for asyncio."""
-    return AsyncStore(connect(target, token=token, authority=authority, timeout=timeout))
+    return AsyncStore(connect(target, token=token, authority=authority, timeout=timeout, node=node))
 
 
 def _in_thread(

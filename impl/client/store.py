@@ -32,9 +32,11 @@ from impl.client.keys import (
     require_vector,
 )
 from impl.client.lease import Lease
+from impl.cluster import local, settings
 from impl.cluster.client import Endpoints, error_message, is_unknown_path
 from impl.coroutines import run_blocking
 from impl.http.names import quote_name
+from impl.services.registry import SIMPLE
 from impl.services.store.client import StoreClient
 from impl.services.store.json_values import value_from_json
 from impl.services.store.watch_client import Watching
@@ -74,12 +76,17 @@ class Holder:
 
 
 def connect(
-    target: Location, *, token: str | None = None, authority: Location | None = None, timeout: float = 10
+    target: Location,
+    *,
+    token: str | None = None,
+    authority: Location | None = None,
+    timeout: float = 10,
+    node: str | None = None,
 ) -> Store:
     """Return a client for the store in a cluster's folder, or at the comma-separated URLs of its nodes.
 
     URLs need the cluster's `token`, and for HTTPS the path of its `authority.pem`. Each request is retried for
-    `timeout` seconds. No node is contacted until the first request.
+    `timeout` seconds. No node is contacted until the first request. With `node`, only that node of the folder is.
 
     Raises:
         StoreError: if the folder holds no store.
@@ -88,6 +95,8 @@ def connect(
     if isinstance(target, str) and "://" in target:
         if not token:
             raise ValueError("a URL needs `token=`: pass the contents of the cluster's `token` file")
+        if node is not None:
+            raise ValueError("`node` is for a cluster's folder: pass only the URL of that node")
         urls = [url.strip().rstrip("/") for url in target.split(",")]
         if not all(url.startswith(("http://", "https://")) for url in urls):
             raise ValueError(f"each URL in {target!r} must start with https:// or http://")
@@ -96,8 +105,10 @@ def connect(
     if token is not None or authority is not None:
         raise ValueError("`token` and `authority` are for URLs: a cluster's folder contains both")
     with translate_errors():
-        client = StoreClient(Path(target), timeout)
-    if client.service != "store":
+        if node is not None:
+            local.select_nodes(settings.read(Path(target)), [node])
+        client = StoreClient(Path(target), timeout, node)
+    if client.service not in {"store", *SIMPLE}:
         client.close()
         raise StoreError(f"the cluster in {target} runs `{client.service}`, and this client needs a `store`")
     return Store(client)
@@ -108,6 +119,9 @@ class Store:
 
     Every operation is linearizable, and takes effect at most once however often it is retried. Any method can
     raise `StoreUnavailable`, or `StoreError` if the request is invalid or the store is full.
+
+    The simple services, such as `zab`, have their own guarantees. They offer only `get` and `put`, or `add` and
+    `counter`, and a write whose outcome is unknown is not retried.
     """
 
     def __init__(self, client: StoreClient) -> None:
@@ -128,10 +142,13 @@ class Store:
 
     # -- keys --
 
+    @translate_errors()
     def get(self, key: str) -> bytes | None:
         """Return the value of a key, or None if it does not exist."""
-        entry = self.entry(key)
-        return None if entry is None else entry.value
+        response = self._client.get(key)
+        if response.status_code == 404 and not is_unknown_path(response):
+            return None
+        return require_success(response).content
 
     @translate_errors()
     def entry(self, key: str) -> Entry | None:
@@ -139,11 +156,13 @@ class Store:
         response = self._client.get(key)
         if response.status_code == 404 and not is_unknown_path(response):
             return None
-        return Entry(require_success(response).content, int(response.headers["Revision"]))
+        if "Revision" not in require_success(response).headers:
+            raise StoreError(f"the service of this cluster has no revisions: read {key!r} with `get`")
+        return Entry(response.content, int(response.headers["Revision"]))
 
     @translate_errors()
     def put(self, key: str, value: Value, *, revision: int | None = None, ttl: float | None = None) -> int:
-        """Set a key and return its new revision. With `ttl`, the key expires.
+        """Set a key and return its new revision, or 0 if the service has none. With `ttl`, the key expires.
 
         Raises:
             ConditionFailed: if the key is not at `revision`; 0 means that it must not exist.
@@ -151,7 +170,7 @@ class Store:
         response = self._client.put(key, _to_bytes(value), revision, _to_milliseconds(ttl))
         if response.status_code == 412:
             raise _revision_error(key, revision, response.json()["revision"])
-        return int(require_success(response).json()["revision"])
+        return int(require_success(response).json().get("revision", 0))
 
     @translate_errors()
     def delete(self, key: str, *, revision: int | None = None) -> bool:

@@ -21,6 +21,8 @@ from impl.cluster import files, local, settings
 from impl.cluster.node_config import build_node_config
 from impl.cluster.per_process import PerProcess
 from impl.http.error_codes import HEADER, ErrorCode
+from impl.http.names import STAY_HEADER
+from impl.services.registry import NODE_BOUND, ON_ZAB
 
 ABSENT_S = 1.0
 """Seconds for which all nodes must refuse connections before a client concludes that the cluster is down."""
@@ -79,14 +81,18 @@ class Client:
     """
 
     def __init__(self, folder: Path | Endpoints, patience_s: float = 10, node: str | None = None) -> None:
-        """With `node`, the client contacts only that node."""
+        """With `node`, the client contacts only that node. If the service requires a client to stay on one
+        node, the default is the first.
+        """
         endpoints = folder if isinstance(folder, Endpoints) else read_endpoints(folder)
         self.patience_s = patience_s
         self.node = node
+        if node is None and endpoints.service in NODE_BOUND:
+            self.node = next(iter(endpoints.urls))
         self.service = endpoints.service
         self._folder = None if isinstance(folder, Endpoints) else folder
         # Fixed endpoints may name only some of the nodes.
-        self._votes = self._folder is not None and self.service in {"store", "failover"}
+        self._votes = self._folder is not None and self.service in {"store", "failover", "paxos", *ON_ZAB}
         self._cleanup: PerProcess[ExitStack] = PerProcess(ExitStack)
         self._lock = PerProcess(threading.Lock)  # guards changes to the list of nodes
         self._thread = threading.local()
@@ -218,6 +224,8 @@ class Client:
                 refused.clear()
                 earlier = newer and (is_unknown_path(response) or _appends_slash(response))
                 if response.status_code < 500 and response.status_code != 307 and not earlier:
+                    if STAY_HEADER in response.headers:  # fixed endpoints do not tell the service
+                        self._stay_at(first)
                     return response
                 maybe_done |= response.status_code not in {307, 503} and not earlier
                 if earlier:
@@ -244,6 +252,12 @@ class Client:
         elif not self.node:
             why = f"last error: {why}"
         raise self.unanswered(why, done=False if had_no_effect else None)
+
+    def _stay_at(self, url: str) -> None:
+        """Send all further requests to one node."""
+        with self._lock.get():
+            if self.node is None:
+                self.node, self._order = self._name_of(url), [url]
 
     @contextmanager
     def stream(self, url: str, silent_s: float) -> Iterator[httpx.Response]:

@@ -11,6 +11,8 @@ from checker.lang.errors import CallError
 
 MAX_IN_URL = 64_000
 """Maximum length of a path in bytes. The server reads at most 64 KiB before the body, including the headers."""
+STAY_HEADER = "Quorate-Stay"
+"""Marks the responses of a service whose guarantees hold only while a client stays on one node."""
 TOO_LONG = (
     f"a name may have at most {MAX_IN_URL:,} bytes in a URL, where an ASCII letter or digit takes one byte "
     "and any other byte takes three"

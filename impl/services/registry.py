@@ -15,8 +15,27 @@ SERVICES = {
     "causal-store": "impl.services.replicas.causal:assemble",
     "failover": "impl.services.replicas.failover:assemble",
     "failure-detector": "impl.services.replicas.detector:assemble",
+    "paxos": "impl.services.simple.setup:assemble_paxos",
+    "zab": "impl.services.simple.setup:assemble_zab",
+    "quorum-register": "impl.services.simple.setup:assemble_quorum",
+    "sequential-store": "impl.services.simple.setup:assemble_sequential",
+    "timestamp-store": "impl.services.simple.setup:assemble_timestamp",
+    "crdt-counter": "impl.services.simple.setup:assemble_counter",
 }
 """Maps each service name in `cluster.toml` to the function that builds its `Assembly` from a `NodeConfig`."""
+SIMPLE = {
+    "paxos": "paxos-register",
+    "zab": "zab-store",
+    "quorum-register": "quorum-replicas",
+    "sequential-store": "sequential-servers",
+    "timestamp-store": "timestamp-replicas",
+    "crdt-counter": "counter-replicas",
+}
+"""The services of `impl.services.simple`, each with the library model that checks its protocol."""
+ON_ZAB = ("zab", "sequential-store")
+"""The services that elect a primary with Zab."""
+NODE_BOUND = ("sequential-store", "timestamp-store")
+"""The services whose guarantees hold only while a client stays on one node."""
 SPEC = "spec"
 """The service that runs the protocol named under `[spec]` in `cluster.toml`."""
 BUILDERS = {**SERVICES, SPEC: "impl.services.generic.from_spec:assemble"}
@@ -35,10 +54,10 @@ def check_service(service: str, nodes: int) -> None:
             why="`service` in cluster.toml selects what the nodes run.",
             instead=suggestion(service, SERVICES),
         )
-    if service == "failover" and nodes == 1:
+    if service in {"failover", *ON_ZAB} and nodes == 1:
         raise CallError(
             "cluster/alone",
-            "`failover` needs at least two nodes",
+            f"`{service}` needs at least two nodes",
             why="A primary needs another node that can take over.",
             instead="Use at least two nodes, or `--service store`, which can run on one.",
         )

@@ -48,7 +48,8 @@ def assemble_protocol(
 
     `conversions` replace model types at run time. With `keyed`, there is one instance of the protocol per name.
     `id_of` returns the unique id that a command and its reply share; `concurrent` then lets requests overlap.
-    `routes` and `status` add to the generic ones, and `delays` replaces default timeouts. `reads_back` decodes
+    `routes` and `status` add to or replace the generic ones, and
+    `delays` replaces default timeouts. `reads_back` decodes
     each changed field before a step takes effect, which takes time in proportion to the field's size.
 
     Raises:
@@ -63,10 +64,11 @@ def assemble_protocol(
 
     def app(host: Host) -> Any:
         gateway = Gateway(host, service, concurrent=concurrent and id_of is not None)
+        by_path = {route.path: route for route in (*gateway.routes, *routes(gateway))}
         return application(
             title or f"Quorate {type(protocol).__name__}",
             doc or type(protocol).__doc__ or "",
-            [*routes(gateway), *gateway.routes],
+            [*by_path.values()],
             host,
             lambda: {"role": "node", **status(gateway), "failed steps": node.failures},
             config.token,

@@ -1,0 +1,1 @@
+"""Services that only map HTTP requests to the commands of a checked node protocol."""
