@@ -27,13 +27,24 @@ def check_client_history(
     history: list[dict[str, Any]], model: str, seconds: float = 60.0
 ) -> tuple[str | None, int]:
     """Check a history, spending at most `seconds` on each object. Returns the problem, if any, and the exit code."""
+    from impl.services.store.histories import find_token_violation, find_watch_violation, group_by_object
+
+    problem, code = check_objects(group_by_object(history), model, seconds)
+    if code != 1 and (violation := find_token_violation(history) or find_watch_violation(history)):
+        return violation, 1
+    return problem, code
+
+
+def check_objects(
+    histories: dict[str, list[dict[str, Any]]], model: str, seconds: float = 60.0
+) -> tuple[str | None, int]:
+    """Check the history of each type of object against a consistency model. Returns as `check_client_history`."""
     from checker.history import Budget, judge
     from checker.history.events import pair_events, parse_event
     from checker.lang.errors import Location
-    from impl.services.store.histories import find_token_violation, find_watch_violation, group_by_object
 
     unknown = None
-    for name, events in group_by_object(history).items():
+    for name, events in histories.items():
         parsed = [
             parse_event(given, Location("history", line), strict=True) for line, given in enumerate(events, 1)
         ]
@@ -44,6 +55,4 @@ def check_client_history(
         if result.exit_code == 1:
             return message, 1
         unknown = message
-    if violation := find_token_violation(history) or find_watch_violation(history):
-        return violation, 1
     return unknown, 3 if unknown else 0

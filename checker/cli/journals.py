@@ -79,7 +79,8 @@ def check_journals(journals: Sequence[Path], spec: type[Any] | None) -> JournalR
 
     read = _read(journals, spec)
     logs, sources = read.logs, read.sources
-    result = validate(read.parts.node.protocol, logs, read.digest, any_order=read.runs_spec)
+    any_order = read.parts.schema is not None  # these protocols may build their effects from sets
+    result = validate(read.parts.node.protocol, logs, read.digest, any_order=any_order)
     gaps = "".join(
         f"\n{escape(_format_gap(sources[me][1], entry.missing))}"
         for me, log in logs.items()

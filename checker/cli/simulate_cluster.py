@@ -238,7 +238,15 @@ def load_target(name: str, constants: Sequence[str]) -> Target:
     from checker.lang.errors import CallError, suggestion
     from checker.library.discovery import library
     from checker.library.node_specs import find_protocol
+    from impl.services.registry import SIMPLE
 
+    if name in SIMPLE:
+        raise CallError(
+            "sim/no-users",
+            f"the service `{name}` has no simulated clients",
+            instead=f"Simulate the protocol of its nodes: quorate cluster simulate {SIMPLE[name]}. "
+            f"Or test real processes: quorate cluster torture --service {name}",
+        )
     if name in WITHOUT_CLIENTS:
         raise CallError(
             "sim/no-users",

@@ -12,7 +12,7 @@ from typing import Any
 import click
 
 from checker.cli import options
-from checker.cli.client_histories import check_client_history, exit_with_verdict
+from checker.cli.client_histories import check_client_history, check_objects, exit_with_verdict
 from checker.cli.cluster_specs import resolve_service
 from checker.cli.streams import Command, reports
 
@@ -65,8 +65,9 @@ def command(
     then checks the client history and the nodes' journals. With --wipe, half of the faults are lost disks:
     the node restarts on an empty disk, must be refused, and gets its disk back.
 
-    For any other service than the store, clients send random requests. The command checks the journals, the
-    invariants of a spec, and that no handler failed, but not the replies.
+    For paxos, zab, quorum-register, sequential-store, timestamp-store and crdt-counter, the history is checked
+    against the service's own guarantees. For a spec, clients send random requests. The command checks the journals, the
+    invariants, and that no handler failed, but not the replies.
 
     The folder keeps the journals, and the history for `quorate history check`. Ctrl-C ends the run early and
     checks the results so far.
@@ -80,8 +81,10 @@ def command(
     from checker.cli.journals import explain
     from checker.cli.watch import listening
     from checker.lang.errors import counted
+    from impl.services.registry import SIMPLE
     from impl.services.store.histories import group_by_object
     from impl.torture.run import count_completed, torture
+    from impl.torture.simple_clients import MODELS
 
     folder = unused_folder(folder)
     if service != "store" and given["members"]:
@@ -89,6 +92,7 @@ def command(
     nodes = [f"n{number}" for number in range(1, given["nodes"] + 1)]
     service, install = resolve_service(service, constants, nodes, folder)
     is_store = service == "store"
+    model = "linearizable" if is_store else MODELS.get(service)
     with listening() as watch:
         run = torture(
             folder,
@@ -111,12 +115,20 @@ def command(
     if not done:
         click.echo(NOTHING, file=reports())
         problems[1] = NOTHING
-    elif is_store:
-        problem, code = check_client_history(run.history, "linearizable", CHECK_EXTRA_S + given["seconds"])
-        click.echo(problem or f"the client history is linearizable; it is in {folder}", file=reports())
+    elif model:
+        seconds = CHECK_EXTRA_S + given["seconds"]
+        problem, code = (
+            check_client_history(run.history, model, seconds)
+            if is_store
+            else check_objects({"register": run.history}, model, seconds)
+        )
+        click.echo(problem or f"the client history is {model}; it is in {folder}", file=reports())
         if code:
             unfinished = "the check of the client history did not finish"
             problems[code] = "the client history has a violation" if code == 1 else unfinished
+    if run.violation:
+        click.echo(run.violation, file=reports())
+        problems.setdefault(1, "the client history has a violation")
     if not is_store and (failure := find_failed_step(folder)):
         click.echo(failure, file=reports())
         problems.setdefault(1, "a step of the protocol failed")
@@ -126,7 +138,9 @@ def command(
         problems.setdefault(
             code, "a node did not follow the protocol" if is_store else "the journals violate the spec"
         )
-    checked = "linearizable" if is_store else f"{text.splitlines()[0]}; replies were not checked"
+    checked = model or (
+        "converged" if service in SIMPLE else f"{text.splitlines()[0]}; replies were not checked"
+    )
     if given["wipe"]:
         wiped = len(run.noticed) + len(run.unnoticed)
         click.echo(f"{len(run.noticed)} of {counted(wiped, 'wiped node')} refused", file=reports())

@@ -18,6 +18,7 @@ from impl.cluster.creation import LOCAL, free_ports, make
 from impl.cluster.membership import ChangeRejected
 from impl.cluster.settings import Settings
 from impl.network.addresses import Address
+from impl.services.registry import SIMPLE
 from impl.services.store.histories import Event
 from impl.storage.journal import FILE
 from impl.torture.clients import Clients, count_completed, draw_with_transactions
@@ -25,6 +26,7 @@ from impl.torture.nemesis import Nemesis
 from impl.torture.protocol_clients import ProtocolClients
 from impl.torture.proxies import Proxies, ProxyLink
 from impl.torture.recovery import NoRecovery, check_all_running, wait_for_progress
+from impl.torture.simple_clients import SimpleClients
 from impl.torture.watcher import Watcher
 
 __all__ = ["TortureResult", "count_completed", "create_links", "torture"]
@@ -45,6 +47,7 @@ class TortureResult:
     noticed: tuple[str, ...] = ()  # nodes that lost their disks, and were refused
     unnoticed: tuple[str, ...] = ()  # nodes that lost their disks and were not refused
     failure: str | None = None  # the symptom, if the cluster did not recover from the last fault
+    violation: str | None = None  # found by the clients of a simple service
 
 
 def torture(
@@ -89,11 +92,12 @@ def torture(
     work = (
         Clients(folder, clients, seed, draw_with_transactions)
         if is_store
-        else ProtocolClients(folder, clients, seed)
+        else (SimpleClients if service in SIMPLE else ProtocolClients)(folder, clients, seed)
     )
     watcher = Watcher(folder, work.note) if is_store else None
     nemesis = Nemesis(folder, proxies, Random(seed), members=members, wipe=wipe)
     failure: str | None = None
+    violation: str | None = None
     proxies.start()
     try:
         local.start(folder, cluster, names, tied=True)
@@ -104,6 +108,9 @@ def torture(
             _inject_faults(seconds, nemesis, folder, work.history, stopped, report)
             wait_for_progress(work.count_answers, clients)
             time.sleep(CALM_S)
+            if isinstance(work, SimpleClients):
+                work.stop()
+                violation = work.find_violation()
         except (CallError, Unanswered, ChangeRejected, NoRecovery) as error:  # the history is still checked
             failure = error.problem.what if isinstance(error, CallError) else str(error)
     finally:
@@ -114,7 +121,7 @@ def torture(
         proxies.stop()
     journals = tuple(sorted(folder.glob(f"*/{FILE}")))
     noticed, unnoticed = tuple(nemesis.disks.noticed), tuple(nemesis.disks.unnoticed)
-    return TortureResult(tuple(nemesis.done), work.history, journals, noticed, unnoticed, failure)
+    return TortureResult(tuple(nemesis.done), work.history, journals, noticed, unnoticed, failure, violation)
 
 
 def _inject_faults(

@@ -1,0 +1,224 @@
+"""The services that map get, put and add to a checked node protocol, as real processes."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+import quorate
+from attrs import evolve
+from click.testing import CliRunner
+
+from checker.cli.app import group
+from checker.cli.client_histories import check_objects
+from checker.cli.torture import find_failed_step
+from impl.client.errors import StoreError, StoreUnavailable
+from impl.cluster import local, settings, status
+from impl.cluster.client import read_endpoints
+from impl.cluster.creation import make
+from impl.host import Host
+from impl.services.assembly import NodeConfig
+from impl.services.registry import NODE_BOUND, ON_ZAB, SIMPLE, assemble
+from impl.services.simple import routes, setup
+from impl.services.store.client import StoreClient
+from impl.storage.archive import Archive
+from impl.storage.disk import SQLiteDisk
+from impl.storage.journal import NullJournal
+from impl.torture.proxies import Proxies
+from impl.torture.run import create_links
+from impl.torture.simple_clients import MODELS, SimpleClients
+from tests.impl.test_services import NODES, explained, until
+
+pytestmark = pytest.mark.slow
+
+FAST_ELECTIONS = {"ELECTION": (0.4, 0.8), "HEARTBEAT": (0.08, 0.1)}
+
+
+def run(folder: Path, *arguments: str) -> tuple[int, str]:
+    result = CliRunner().invoke(group, [*arguments, "--cluster", str(folder)], prog_name="quorate")
+    return result.exit_code, result.output
+
+
+@contextmanager
+def running(folder: Path, service: str, nodes: tuple[str, ...] = NODES) -> Iterator[Proxies]:
+    """Run a cluster that keeps journals, and whose nodes are connected through proxies."""
+    make(folder, nodes, service)
+    links = create_links(folder, nodes)
+    via = {a: {b: links[a, b].listens for b in nodes if a != b} for a in nodes}
+    timers = FAST_ELECTIONS if service in ON_ZAB else {}
+    settings.write(folder, evolve(settings.read(folder), journal=True, routes=via, timers=timers))
+    proxies = Proxies(links)
+    proxies.start()
+    try:
+        assert run(folder, "cluster", "start")[0] == 0
+        yield proxies
+    finally:
+        local.stop(folder, nodes)
+        proxies.stop()
+
+
+def wait_for_operations(clients: SimpleClients, count: int) -> None:
+    """Wait until `count` more operations have succeeded, one of them a write."""
+    start = len(clients.history)
+
+    def is_done() -> bool:
+        kinds = [event["f"] for event in clients.history[start:] if event["type"] == "ok"]
+        return len(kinds) >= count and {*kinds} != {"read"}
+
+    until(is_done)
+
+
+@pytest.mark.parametrize("service", SIMPLE)
+def test_a_service_keeps_its_guarantees_through_crashes_and_a_partition(service: str, tmp_path: Path) -> None:
+    folder = tmp_path / "cluster"
+    with running(folder, service) as proxies:
+        clients = SimpleClients(folder, 6, seed=1)
+        clients.start()
+        try:
+            wait_for_operations(clients, 20)
+            for pair in proxies.links:
+                if "n3" in pair:
+                    proxies.cut(pair)
+            wait_for_operations(clients, 20)
+            proxies.heal()
+            local.kill(folder, (service in ON_ZAB and status.leader_in_time(folder)) or "n1")
+            wait_for_operations(clients, 20)
+            for name in NODES:
+                local.kill(folder, name)
+            local.start(folder, settings.read(folder), NODES)
+            wait_for_operations(clients, 30)
+        finally:
+            clients.stop()
+        assert clients.find_violation() is None
+    if service in MODELS:
+        assert check_objects({"register": clients.history}, MODELS[service]) == (None, 0)
+    assert find_failed_step(folder) is None
+    assert explained(folder)
+
+
+def test_a_counter_counts_on_both_sides_of_a_partition(tmp_path: Path) -> None:
+    folder = tmp_path / "cluster"
+    with running(folder, "crdt-counter", NODES[:2]) as proxies:
+        for pair in proxies.links:
+            proxies.cut(pair)
+        assert run(folder, "counter", "add", "a", "5", "--node", "n1") == (0, "value 5\n")
+        assert run(folder, "counter", "add", "a", "-2", "--node", "n2") == (0, "value -2\n")
+        proxies.heal()
+        for node in NODES[:2]:
+            with quorate.connect(folder, node=node) as store:
+                until(lambda store=store: store.counter("a") == 3)  # type: ignore[misc]
+
+
+def test_paxos_refuses_a_second_value_and_what_it_does_not_offer(tmp_path: Path) -> None:
+    folder = tmp_path / "cluster"
+    with running(folder, "paxos", NODES[:1]), quorate.connect(folder) as store:
+        assert store.get("a/é") is None
+        assert store.put("a/é", "1") == store.put("a/é", "1") == 0
+        code, output = run(folder, "kv", "put", "a/é", "2")
+        assert (code, "another value" in output, "lease" in output) == (1, True, False)
+        for call in (
+            lambda: store.put("b", "1", revision=0),
+            lambda: store.put("b", "1", ttl=5),
+            lambda: store.delete("a/é"),
+            lambda: store.swap("a/é", "1", "2"),
+            lambda: store.add("a"),
+            lambda: store.lock("a").__enter__(),
+            lambda: next(store.watch("a", after=0)),
+            store.list,
+        ):
+            with pytest.raises(StoreError, match="`paxos` has no"):
+                call()
+        assert run(folder, "cluster", "request", "n1", "Get(1)")[0] != 0
+        assert (store.get("a/é"), store.get("b")) == (b"1", None)
+
+
+def test_a_client_does_not_leave_its_node(tmp_path: Path) -> None:
+    folder = tmp_path / "cluster"
+    assert "timestamp-store" in NODE_BOUND
+    with running(folder, "timestamp-store", NODES[:2]):
+        endpoints = read_endpoints(folder)
+        with StoreClient(evolve(endpoints, service="store"), 0.3) as by_url:
+            assert by_url.put("a", b"1").is_success
+            assert by_url.node == "n1"
+        local.kill(folder, "n1")
+        with quorate.connect(folder, timeout=0.3) as store, pytest.raises(StoreUnavailable, match="n1"):
+            store.get("a")
+        assert run(folder, "kv", "put", "b", "2", "--node", "n2")[0] == 0
+
+
+@pytest.mark.parametrize(
+    ("arguments", "reason"),
+    [
+        (("quorum-register", "-c", "read_quorum=1"), "too small for 3 nodes"),
+        (("quorum-register", "-c", "write_quorum=4"), "from 1 to 3"),
+        (("quorum-register", "-c", "replicas=3"), "only read_quorum and write_quorum"),
+        (("paxos", "-c", "read_quorum=2"), "built-in service"),
+        (("zab", "--nodes", "1"), "at least two nodes"),
+    ],
+)
+def test_a_cluster_that_cannot_work_is_refused(
+    arguments: tuple[str, ...], reason: str, tmp_path: Path
+) -> None:
+    code, output = run(tmp_path / "cluster", "cluster", "init", "--service", *arguments)
+    assert code == 2
+    assert reason in " ".join(output.split())
+    assert not (tmp_path / "cluster").exists()
+
+
+def statuses(service: str, folder: Path, *requests: tuple[str, str, dict[str, Any]]) -> list[int]:
+    """Send requests to a node that runs in this process, and return their HTTP statuses."""
+
+    async def talk() -> list[int]:
+        parts = assemble(service, NodeConfig("n1", ("n1",), {}, settings.Timing(), "token"))
+        archive = Archive(parts.node.protocol, parts.node.me, parts.codec)
+
+        def send(to: str, instance: str, message: Any) -> None:
+            host.deliver(to, instance, message, 0)
+
+        disk, journal = SQLiteDisk(folder), NullJournal(folder)
+        host = Host(parts.node, parts.service, archive, disk, parts.delays, parts.names, send, journal)
+        task, transport = asyncio.create_task(host.run()), httpx.ASGITransport(parts.application(host))
+        headers = {"Authorization": "Bearer token"}
+        try:
+            async with httpx.AsyncClient(
+                transport=transport, base_url="http://n1", headers=headers
+            ) as client:
+                while not (await client.get("/readyz")).is_success:
+                    await asyncio.sleep(0.01)
+                return [
+                    (await client.request(verb, path, **body)).status_code for verb, path, body in requests
+                ]
+        finally:
+            task.cancel()
+            with suppress(asyncio.CancelledError):
+                await task
+
+    return asyncio.run(talk())
+
+
+@pytest.mark.parametrize("name", ["PAXOS", "QUORUM", "TIMESTAMP"])
+def test_a_full_store_refuses_writes_and_still_reads(
+    name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    api = evolve(getattr(setup, name), capacity=2)
+    monkeypatch.setattr(setup, name, api)
+    puts = [("PUT", f"/v1/kv/{key}", {"content": b"x" * api.max_value}) for key in ("a", "é" * 74, "c")]
+    too_long = [
+        ("PUT", "/v1/kv/a", {"content": b"x" * (api.max_value + 1)}),
+        ("GET", f"/v1/kv/{'é' * 75}", {}),
+    ]
+    assert statuses(api.service, tmp_path, *too_long, *puts) == [413, 413, 200, 200, 413]
+    assert statuses(api.service, tmp_path, puts[-1], ("GET", "/v1/kv/a", {})) == [413, 200]
+
+
+def test_counters_and_amounts_are_limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(routes, "MAX_COUNTERS", 1)
+    monkeypatch.setattr(routes, "MAX_TOTAL", 5)
+    additions = [("b", 0), ("b", routes.MAX_AMOUNT + 1), ("a", 5), ("b", 1), ("a", 1), ("a", -1), ("a", "x")]
+    requests = [("POST", f"/v1/counters/{name}", {"json": {"amount": amount}}) for name, amount in additions]
+    assert statuses("crdt-counter", tmp_path, *requests) == [200, 413, 200, 413, 413, 200, 422]
