@@ -127,6 +127,7 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
         parts.deferrable_timers,
         parts.heartbeat,
     )
+    host.for_outdated = parts.for_outdated
     guard: Guard = TRUSTING if parts.tolerates_disk_loss else create_guard(host, disk, owner, log)
     if parts.schema:
         guard = SchemaGuard(guard, parts.schema, label)

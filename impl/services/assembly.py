@@ -74,6 +74,8 @@ class Assembly:
     roster: Roster | None = None  # the membership, if it can change
     # What peers and the database must agree on. Links between nodes that have a schema also keep messages in order.
     schema: Schema | None = None
+    # Like `downgrade`, for a peer that lacks only the latest additions (`Host.outdated`).
+    for_outdated: Callable[[Any], Any] = lambda message: message
 
     @property
     def message(self) -> Any:

@@ -43,7 +43,6 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     def app(host: Host) -> Any:
         store = StoreNode(host, service, roster)
         service.connected = lambda: host.metrics.connected()
-        host.for_outdated = withhold_fences
         routes = [
             *http.Store(store.execute, service.changes).routes,
             *Listings(store.read_through_log).routes,
@@ -77,6 +76,7 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
         heartbeat=Timer.HEARTBEAT,
         application=app,
         downgrade=downgrade_message,
+        for_outdated=withhold_fences,
         leave=prepare_shutdown,
         runs=SnapshotServer,
         roster=roster,
