@@ -164,6 +164,8 @@ def request(
             raise _invalid_request_error(answer)
         outcome = answer["outcome"]
         words = {"replied": answer.get("text"), "accepted": "accepted, no reply", "refused": "refused"}
+        if ambiguous := ", ".join(answer.get("ambiguous", ())):
+            words["accepted"] = f"accepted; the node sent {ambiguous}, possibly for another request"
         line = f"{name}: {words.get(outcome) or 'the handler failed: ' + answer['error']}"
         click.echo(json.dumps({"node": name, **answer}) if as_json else escape(line), file=reports())
         code = 0 if response.is_success else 1

@@ -121,8 +121,10 @@ def _check_invariants(read: _Journals, order: Any) -> tuple[str, str | None]:
     if check.violated:
         notes = [f"note: the model assumes that {each}" for each in list_assumptions(model)]
         return "\n".join([format_violation(check), *notes]), check.violated
-    rest = f", and later ones were not checked: {escape(check.stopped)}" if check.stopped else ""
-    return f"{', '.join(invariants)} held in {check.states:,} global states{rest}", None
+    names, states = ", ".join(invariants), f"{check.states:,} global states"
+    if check.stopped:
+        return f"invariants were checked only in the first {states}: {escape(check.stopped)}", None
+    return f"{names} held in {states}", None
 
 
 def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:

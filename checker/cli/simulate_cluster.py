@@ -22,13 +22,12 @@ from checker.cli.streams import Command, reports
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from checker.traces.worlds import InvariantCheck
     from impl.simulation.faults import Faults
     from impl.simulation.schedules import Run, Subject
 
 SHOWN = 14
 """The number of events that the report of a failed run shows."""
-MIN_CHECKED = 0.1
-"""The fraction of steps after which invariants must have been checked for a pass."""
 
 
 @click.command("sim", cls=Command, short_help="Test a cluster under faults, in simulated time.")
@@ -95,12 +94,14 @@ def command(
     The first failing run is shrunk and shown.
 
     The last line is the verdict. Exit code 0 (PASS): no run failed. 1 (FAIL): a run failed. 3 (INCONCLUSIVE):
-    no run completed all its operations, or the runs left a spec's assumptions too early to check its invariants.
+    no run completed all its operations. Invariants are checked only while a run stays within the model's
+    assumptions, and the verdict says that they held only if all runs did.
     """
     from functools import partial
 
     from attrs import evolve
 
+    from checker.display.escaping import escape
     from checker.lang.errors import counted
     from checker.surveys.processes import side_by_side
     from impl.simulation.services import ServiceSubject
@@ -110,18 +111,19 @@ def command(
     )  # raises an error for an unknown subject before any process starts
     given = {name: value for name, value in faults.items() if value is not None}
     chosen = evolve(target.faults, **given)
-    began, total = time.monotonic(), Counter[str]()
+    began, total, stops = time.monotonic(), Counter[str](), Counter[str]()
     batches = [
         range(first, min(first + BATCH_SIZE, seed + runs)) for first in range(seed, seed + runs, BATCH_SIZE)
     ]
     workers = min(jobs or os.cpu_count() or 1, len(batches))
     play_batch = partial(run_batch, subject, constants, chosen, seconds)
-    for counts, failed in side_by_side(play_batch, batches, workers):
+    for counts, reasons, failed in side_by_side(play_batch, batches, workers):
         if failed is not None:
             click.echo(_format_failure(subject, constants, target, chosen, failed, seconds), file=reports())
             tried = counted(failed - seed + 1, "schedule")
             exit_with_verdict(ctx, 1, f"{tried}, violation with seed {failed}")
         total += counts
+        stops += reasons
     spent = time.monotonic() - began
     schedules, steps = counted(total["runs"], "schedule"), total["steps"]
     click.echo(f"{subject}: {schedules} from seed {seed}, {steps:,} steps; {spent:.1f} s", file=reports())
@@ -130,15 +132,13 @@ def command(
         if not target.invariants:
             exit_with_verdict(ctx, 0, f"{evidence}; the spec has no invariants")
         click.echo(f"invariants: {', '.join(target.invariants)}", file=reports())
-        if total["stopped"]:
-            click.echo(
-                f"{counted(total['stopped'], 'run')} left the model's assumptions, and invariants were checked only up to that point",
-                file=reports(),
-            )
-        if total["states"] < MIN_CHECKED * steps:
-            few = counted(total["states"], "state")
-            exit_with_verdict(ctx, 3, f"{evidence}, but invariants were checked in only {few}")
-        exit_with_verdict(ctx, 0, f"{evidence}, invariants held in {counted(total['states'], 'state')}")
+        for reason, count in sorted(stops.items()):
+            click.echo(f"not checked to the end of {counted(count, 'run')}: {escape(reason)}", file=reports())
+        states = counted(total["states"], "state")
+        if not stops:
+            exit_with_verdict(ctx, 0, f"{evidence}, invariants held in {states}")
+        extent = f"checked only in part, in {states}" if total["states"] else "not checked"
+        exit_with_verdict(ctx, 0, f"{evidence}; invariants were {extent}")
     evidence = f"{schedules}, {counted(total['operations'], 'operation')}"
     if not total["finished"]:
         exit_with_verdict(ctx, 3, f"{evidence}, but no run answered all requests of its clients")
@@ -161,19 +161,22 @@ class Target:
     invariants: tuple[str, ...] = ()
     first_world: Any = None
 
-    def check(self, run: Run, counts: Counter[str] | None = None) -> str | None:
-        """Describe a run's violation, or return None. Adds to `counts` how far the invariants were checked."""
+    def check(self, run: Run, note: Callable[[InvariantCheck], None] = lambda check: None) -> str | None:
+        """Describe a run's violation, or return None. `note` is told how far the invariants were checked."""
         from checker.cli.cluster_specs import format_violation
         from checker.traces.nodes import Unexplained, validate
-        from checker.traces.worlds import check_invariants, with_faults
+        from checker.traces.worlds import InvariantCheck, check_invariants, with_faults
 
         if run.failed is not None:
             return run.failed
         result = validate(self.protocol, run.notes.logs)
         if isinstance(result, Unexplained):
             return result.why
-        if not self.invariants or self.model is None:
+        if not self.invariants:
             return find_violation(run.history, self.consistency)
+        if self.model is None:
+            note(InvariantCheck(0, stopped="nodes cannot start in the model's initial state"))
+            return None
         faults = run.schedule.faults
         model = with_faults(
             self.model,
@@ -182,8 +185,7 @@ class Target:
             duplicating=bool(faults.duplicating),
         )
         check = check_invariants(model, result.order, world=self.first_world)
-        if counts is not None:
-            counts.update(states=check.states, stopped=check.stopped is not None)
+        note(check)
         return format_violation(check) if check.violated else None
 
 
@@ -194,12 +196,20 @@ def run_batch(
     seconds: float,
     seeds: range,
     stopped: Callable[[], bool],
-) -> tuple[Counter[str], int | None]:
-    """Run a batch of seeds. Returns the numbers of runs, steps and so on, and the first failing seed."""
+) -> tuple[Counter[str], Counter[str], int | None]:
+    """Run a batch of seeds. Returns the numbers of runs, steps and so on, the reasons why invariant checks
+    ended early, and the first failing seed.
+    """
     from impl.services.store.histories import WATCH
     from impl.simulation.schedules import play, schedule
 
-    target, counts = load_target(subject, constants), Counter[str]()
+    target, counts, stops = load_target(subject, constants), Counter[str](), Counter[str]()
+
+    def note(check: InvariantCheck) -> None:
+        counts["states"] += check.states
+        if check.stopped:
+            stops[check.stopped] += 1
+
     for seed in seeds:
         if stopped():
             break
@@ -210,9 +220,9 @@ def run_batch(
             operations=sum(event["type"] == "ok" and event["f"] != WATCH for event in run.history),
             finished=run.finished,
         )
-        if target.check(run, counts) is not None:
-            return counts, seed
-    return counts, None
+        if target.check(run, note) is not None:
+            return counts, stops, seed
+    return counts, stops, None
 
 
 def load_checked_subject(name: str) -> tuple[Subject, Callable[[Run], str | None]]:

@@ -152,7 +152,16 @@ def list_assumptions(protocol: Any) -> list[str]:
     """Return what a model assumes about its environment, and real nodes do not guarantee."""
     if not isinstance(protocol, Cluster):
         return []
-    hooks = ("crashed", "taken_off", "deliverable", "network_delivers", "timer_fires", "client_requests")
+    hooks = (
+        "crashed",
+        "taken_off",
+        "deliverable",
+        "network_delivers",
+        "timer_fires",
+        "client_requests",
+        "with_message",
+        "after",
+    )
     assumptions = {
         "no message is lost (check it with -c lossy=True)": not protocol.lossy,
         "no node crashes (check it with -c crashes=1)": not protocol.crashes,

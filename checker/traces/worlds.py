@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterator, Sequence
+from functools import cache
 from itertools import groupby, islice
 from typing import Any
 
@@ -78,12 +79,13 @@ def seed_states(model: Any, world: Any) -> dict[Any, Any]:
     seeds = {me: model.recover(me, node) for me, node in world.nodes.items()}
     for me, seed in seeds.items():
         chosen = diff_fields(model.start(me, model.boot(me))[0], world.nodes[me])
-        if chosen.keys() & diff_fields(model.start(me, seed)[0], world.nodes[me]).keys():
+        if volatile := chosen.keys() & diff_fields(model.start(me, seed)[0], world.nodes[me]).keys():
+            names = ", ".join(f"`{name}`" for name in sorted(volatile))
             raise CallError(
                 "cluster/cannot-run",
                 f"real nodes cannot start in the initial state of `{type(model).__name__}`",
-                why="A node starts from its durable fields, and the @initial method also sets others.",
-                instead="Mark the fields that @initial sets as Durable, or set them in `boot`.",
+                why=f"A node starts from its durable fields, and the @initial method also sets {names}.",
+                instead="Run a model whose nodes start from `boot`, or make these fields Durable.",
             )
     return seeds
 
@@ -102,16 +104,21 @@ def check_invariants(
     model: Any, order: Order, digest: Digest = lambda state: state, world: Any = None
 ) -> InvariantCheck:
     """Check a model's invariants along the steps of its nodes. `world` is the result of `first_world`."""
-    invariants = [
-        (name, holds, len(signature(holds).parameters)) for name, holds in invariants_of(model).items()
-    ]
+    arities = {name: len(signature(holds).parameters) for name, holds in invariants_of(model).items()}
+
+    @cache
+    def with_bounds(requests: int, crashes: int) -> Any:
+        """An invariant may rely on the model's bounds, such as a search that takes `requests` steps."""
+        return evolve(model, requests=max(model.requests, requests), crashes=max(model.crashes, crashes))
+
     trace: list[tuple[Any, Any, Any, Any]] = []
     states, before = 0, None
     try:
         for me, event, after in Replay(model, order, digest).worlds(world):
             if before is not None and before.nodes[me] != after.nodes[me]:
                 trace.append((me, event, before.nodes[me], after.nodes[me]))
-            for name, holds, arity in invariants:
+            for name, arity in arities.items():
+                holds = getattr(with_bounds(after.requests, after.crashes), name)
                 if not (holds(after) if arity == 1 else before in (None, after) or holds(before, after)):
                     return InvariantCheck(states + 1, name, tuple(trace))
             states, before = states + 1, after
@@ -203,12 +210,11 @@ class Replay:
                 action, arguments, begun = "node_restarts", (me,), Starting(me)
         after = self._take(action, world, *arguments)
         if self._digest(after.nodes[me]) != entry.after:
-            raise OutsideModel(f"the model leads {me} to another state")
+            raise OutsideModel("a step of the model leads a node to another state")
         if isinstance(entry.event, Receive):
             self._copies[self._due[entry.event.sender, me].popleft()] -= 1
-        _, _, (_, effects) = self._model.begun_step(
-            world, begun
-        )  # the journal may have them in another order
+        # The journal may have the effects in another order.
+        _, _, (_, effects) = self._model.begun_step(world, begun)
         lost = self._lost(me, effects)
         return self._take("network_loses", world, begun, lost) if lost else after
 

@@ -83,9 +83,13 @@ class FrameWriter:
         self._streamed_at = 0.0  # when its last piece was sent
         self._stream_task: asyncio.Task[None] | None = None
 
+    def is_streaming(self) -> bool:
+        """True while a large message is being sent, which smaller ones would overtake."""
+        return self._stream_task is not None
+
     def is_full(self) -> bool:
         """True if the next message would be dropped because too much data is buffered."""
-        is_blocked = self._stream_task is not None and not self.supports_chunks
+        is_blocked = self.is_streaming() and not self.supports_chunks
         return is_blocked or self._writer.transport.get_write_buffer_size() > MAX_UNSENT
 
     def write(self, message: Any, *parts: bytes) -> bool:

@@ -107,7 +107,7 @@ class Links:
         self._outgoing: dict[str, tuple[Reconnection, asyncio.Task[None]]] = {}  # outgoing connections
         self._incoming: dict[str, asyncio.StreamWriter] = {}  # the latest incoming connection from each peer
         self._greeted: dict[str, asyncio.StreamWriter] = {}  # the last connection that each peer has opened
-        self.is_ordered = False  # True if a peer's new connection ends its old one, whose messages are older
+        self.is_ordered = False  # True to drop messages that would otherwise arrive out of order
         self.roster: Roster | None = None
         self.removed = asyncio.Event()  # this node was removed
 
@@ -173,12 +173,14 @@ class Links:
     def send(self, to: str, instance: str, message: Any) -> None:
         """Send a message on a best-effort basis.
 
-        The message is dropped if there is no connection, the buffer is full, it is still being encoded, or
-        the peer's release does not support it.
+        The message is dropped if there is no connection, the buffer is full, it is still being encoded, the
+        peer's release does not support it, or with `is_ordered` it would overtake a large message.
         """
         if to in self.released:
             message = self._for_released(message)
         frame_writer = None if message is None else self._frame_writers.get(to)
+        if frame_writer is not None and self.is_ordered and frame_writer.is_streaming():
+            frame_writer = None
         if frame_writer is not None and self._outbox.send(frame_writer, to, (instance, message)):
             self.traffic.sent += 1
         else:

@@ -22,7 +22,7 @@ from impl.codec import BYTES, Malformed
 from impl.node import Input, Node
 from impl.services.generic.from_spec import prepare
 from impl.services.generic.notation import format_value, parse_value
-from impl.services.generic.service import ProtocolService
+from impl.services.generic.service import Ambiguous, ProtocolService
 from impl.services.generic.types import Types
 
 SPECS = Path(__file__).with_name("specs_to_run")
@@ -163,7 +163,23 @@ def test_the_simulator_checks_invariants(arguments: str, code: int, message: str
     exit_code, output = run("cluster", "simulate", f"{SPECS}/device_sync.py:{name}", *options, "--jobs", "1")
     assert exit_code == code
     assert message in output
-    assert "left the model" not in output
+    assert "not checked" not in output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("spec", "verdict"),
+    [
+        ("raft-elections", "invariants were checked only in part"),
+        ("raft-pre-vote", "invariants were not checked"),
+        ("quorum-replicas", "invariants were checked only in part"),  # its invariant relies on `requests`
+    ],
+)
+def test_a_simulation_that_leaves_the_model_claims_no_invariants(spec: str, verdict: str) -> None:
+    code, output = run("cluster", "simulate", spec, "--runs", "3", "--seconds", "1.5", "--jobs", "1")
+    assert code == 0
+    assert verdict in output
+    assert "held" not in output
 
 
 @pytest.mark.full
@@ -236,27 +252,46 @@ class Recorder(list[Any]):
         self.append(done)
 
 
+def handle(node: Node, service: ProtocolService, disk: dict[str, Any], *inputs: Input) -> None:
+    batch = node.handle(inputs)
+    disk.update(service.records(batch))
+    service.after_write(batch)
+
+
 @pytest.mark.parametrize("restarts", [False, True])
 @pytest.mark.parametrize("id_of", [None, abs])
-def test_a_late_reply_does_not_reach_the_next_client(restarts: bool, id_of: Any) -> None:
+def test_a_late_reply_does_not_answer_the_next_client(restarts: bool, id_of: Any) -> None:
     me, types = Server(1), Types(Pipeline(), {}, {})
     node, service, disk = Node(types.protocol, me), ProtocolService(types, id_of=id_of), dict[str, Any]()
-
-    def handle(*inputs: Input) -> None:
-        batch = node.handle(inputs)
-        disk.update(service.records(batch))
-        service.after_write(batch)
-
-    first, second = Recorder(), Recorder()
-    handle(*service.start(node, disk), Input("", Request(1), first))
+    first, second, third = Recorder(), Recorder(), Recorder()
+    handle(node, service, disk, *service.start(node, disk), Input("", Request(1), first))
     assert service.give_up("", 1, first)
     if restarts:
         service = ProtocolService(types, id_of=id_of)
         service.start(node, disk)
-    handle(Input("", Request(2), second), Input("", Receive(me, 1)))
-    assert second == []
-    handle(Input("", Receive(me, 2)))
-    assert (first, second) == ([], [2])
+    handle(node, service, disk, Input("", Request(2), second), Input("", Receive(me, 1)))
+    handle(node, service, disk, Input("", Receive(me, 2)))
+    assert (first, second) == ([], [2] if id_of else [Ambiguous((1,))])
+    handle(node, service, disk, Input("", Request(3), third), Input("", Receive(me, 3)))
+    assert third == [3]
+
+
+def test_a_reply_without_a_request_makes_later_ones_ambiguous() -> None:
+    me, types = Server(1), Types(Pipeline(), {}, {})
+    node, service, disk = Node(types.protocol, me), ProtocolService(types), dict[str, Any]()
+    first, second, ack = Recorder(), Recorder(), Input("", Receive(me, 1))
+    handle(node, service, disk, Input("", Request(1), first), ack, ack, Input("", Request(2), second), ack)
+    assert (first, second) == ([1], [Ambiguous((1,))])
+
+
+@pytest.mark.slow
+def test_a_client_that_releases_a_lock_is_not_told_that_it_holds_it(folder: Path) -> None:
+    assert run("cluster", "init", "--service", SPECS / "lock_server.py")[0] == run("cluster", "start")[0] == 0
+    assert [run("cluster", "request", text)[1] for text in ("Acquire(1)", "Acquire(2)", "Release(1)")] == [
+        "n1: Granted()",
+        "n1: accepted, no reply",
+        "n1: accepted; the node sent Granted(), possibly for another request",
+    ]
 
 
 def test_a_converted_sort_may_be_part_of_a_union() -> None:

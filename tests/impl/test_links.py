@@ -401,6 +401,21 @@ def test_a_connection_that_ends_is_made_again(secured: dict[str, Security]) -> N
     asyncio.run(talk())
 
 
+def test_no_message_overtakes_a_large_one_on_an_ordered_link(secured: dict[str, Security]) -> None:
+    command: Any = b"x" * (2 << 20)
+    large = AppendEntries(1, 0, 0, (Entry(1, command),), 0)
+
+    async def talk() -> None:
+        async with pair(secured) as (one, two, _):
+            one.links.is_ordered = True
+            one.links.send("n2", "", large)
+            one.links.send("n2", "", VOTE)
+            await until(lambda: two.heard)
+            assert two.heard == [("n1", "", large)]
+
+    asyncio.run(talk())
+
+
 def test_a_node_without_room_keeps_no_connection_for_long(
     secured: dict[str, Security], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -21,7 +21,7 @@ from impl.network.messages import INSTANCE
 from impl.node import Instance
 from impl.services.generic.node import Failed
 from impl.services.generic.notation import format_type, format_value, parse_value
-from impl.services.generic.service import ACCEPTED, ProtocolService
+from impl.services.generic.service import ACCEPTED, Ambiguous, ProtocolService
 from impl.storage.journal import decode_bytes, encode_bytes
 
 QUEUE_S = 2.5
@@ -59,12 +59,12 @@ class Gateway:
         answer = await self._submit(instance, command)
         if isinstance(answer, Failed):
             raise HTTPException(500, f"not done: {answer.why}")
-        if answer is ACCEPTED and self._types.reply is not Never:
+        if isinstance(answer, Ambiguous) or (answer is ACCEPTED and self._types.reply is not Never):
             raise Refused(done=None)
         return answer
 
     async def _submit(self, instance: Instance, command: Any) -> Any:
-        """Submit a command when it is this client's turn. Returns the reply, `ACCEPTED` or `Failed`."""
+        """Submit a command when it is this client's turn. Returns the reply, `ACCEPTED`, `Ambiguous` or `Failed`."""
         turn = asyncio.Lock() if self._concurrent else self._turns.setdefault(instance, asyncio.Lock())
         try:
             await asyncio.wait_for(turn.acquire(), QUEUE_S)
@@ -98,7 +98,7 @@ class Gateway:
         optional: true
         responses:
           200:
-            description: the request took effect; `outcome` is `replied`, with `reply` and `text`, or `accepted`
+            description: the request took effect; `outcome` is `replied`, with `reply` and `text`, or `accepted`, with any replies that may be meant for other clients in `ambiguous`
             fields: {outcome: string}
           409:
             description: the request had no effect; `outcome` is `refused`, or `failed` if the handler has a bug
@@ -123,6 +123,8 @@ class Gateway:
             return JSONResponse({"outcome": "failed", "error": answer.why}, 409)
         if answer is ACCEPTED:
             return JSONResponse({"outcome": "accepted"})
+        if isinstance(answer, Ambiguous):
+            return JSONResponse({"outcome": "accepted", "ambiguous": [*map(format_value, answer.replies)]})
         reply = self._to_json(answer, self._types.reply)
         return JSONResponse({"outcome": "replied", "reply": reply, "text": format_value(answer)})
 

@@ -1,9 +1,9 @@
 """Matches a protocol's replies to the clients that wait for them.
 
-A `Reply` names no request, so each instance serves one client at a time. That suffices while every request gets
-its reply. Once one has gone unanswered, a later reply may still be meant for it. The service then also runs the
-instance as it would be without the current request, and delivers only a reply that this shadow does not send.
-The number of unanswered requests is durable, because a reply may follow a restart.
+A `Reply` names no request, so each instance serves one client at a time. That suffices while each request gets
+exactly one reply, from its own node. Otherwise a reply may be meant for another client, even if the current
+request caused it: releasing a lock grants it to a client that gave up waiting. Such replies are passed on as
+`Ambiguous`. The number of unanswered requests is durable, because a reply may follow a restart.
 
 None of this is needed if commands and replies carry the same unique id.
 """
@@ -15,7 +15,7 @@ from collections.abc import Callable, Hashable, Iterable
 from functools import partial
 from typing import Any, Never
 
-from attrs import define
+from attrs import define, frozen
 
 from checker.lang import Reply, Request, Start
 from impl.calls import Caller
@@ -28,14 +28,22 @@ RECENT_REPLIES = 10
 """The number of undelivered replies that a node keeps for display."""
 ACCEPTED = object()
 """The answer to an accepted request that gets no reply."""
+UNKNOWN = -1
+"""The number of unanswered requests once an instance has sent more replies than it had requests."""
+
+
+@frozen
+class Ambiguous:
+    """The answer to an accepted request that was followed by replies which may be meant for other clients."""
+
+    replies: tuple[Any, ...]
 
 
 @define
 class Waiting:
-    """A client that waits for a reply. `shadow` is the state without its request, if earlier ones are open."""
+    """A client that waits for a reply."""
 
     caller: Caller
-    shadow: Any = None
     is_durable: bool = False
 
 
@@ -60,7 +68,6 @@ class ProtocolService(Service):
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
         """Start every instance."""
-        self._me = node.me
         self.settled = dict(node.states)
         for key in records:
             if key.startswith(PREFIX):
@@ -94,14 +101,13 @@ class ProtocolService(Service):
             if self._unanswered[instance] != count
         }
 
-    def _wait(self, step: Step, command: Any, shadow: Any = None) -> Waiting:
+    def _wait(self, step: Step, command: Any) -> None:
         """Register the client of an accepted request. Any client that it displaces learns nothing more."""
         slot = self._slot(step.instance, command)
         if slot in self._waiting:
             self._after_write.append(partial(self._waiting[slot].caller.refuse, done=None))
-        waiting = self._waiting[slot] = Waiting(step.caller, shadow)
+        waiting = self._waiting[slot] = Waiting(step.caller)
         self._after_write.append(partial(setattr, waiting, "is_durable", True))
-        return waiting
 
     def _match_by_id(self, step: Step) -> None:
         if isinstance(step.event, Request):
@@ -112,30 +118,18 @@ class ProtocolService(Service):
 
     def _match(self, step: Step) -> None:
         instance, replies = step.instance, replies_in(step.effects)
-        waiting, candidates = self._waiting.get(instance), [*replies]
+        count = self._unanswered[instance]
         if isinstance(step.event, Request):
-            waiting = self._wait(
-                step, step.event.command, step.before if self._unanswered[instance] else None
-            )
-            self._unanswered[instance] += 1
-        elif waiting is not None and waiting.shadow is not None:
-            candidates = [*(Counter(replies) - Counter(self._step_shadow(waiting, step))).elements()]
-        self._unanswered[instance] = max(0, self._unanswered[instance] - len(replies))
-        if waiting is not None and candidates:
-            is_clear = waiting.shadow is None or len(candidates) == 1
-            self._after_write.append(partial(waiting.caller.answer, candidates[0] if is_clear else ACCEPTED))
-            del self._waiting[instance]
-            if is_clear:
-                replies.remove(candidates[0])
+            self._wait(step, step.event.command)
+            count += count != UNKNOWN
+        self._unanswered[instance] = max(UNKNOWN, count - len(replies))
+        waiting = self._waiting.pop(instance, None) if replies else None
+        if waiting is not None and count == len(replies) == 1:
+            self._after_write.append(partial(waiting.caller.answer, replies[0]))
+            return
+        if waiting is not None:
+            self._after_write.append(partial(waiting.caller.answer, Ambiguous(tuple(replies))))
         self.undelivered.extend((instance, reply) for reply in replies)
-
-    def _step_shadow(self, waiting: Waiting, step: Step) -> list[Any]:
-        """Return the replies that a step may have sent without the waiting client's request."""
-        try:
-            waiting.shadow, effects = self.types.protocol.step(self._me, waiting.shadow, step.event)
-        except Exception:  # the event is impossible without the request
-            return []
-        return replies_in(effects)
 
     def after_write(self, batch: Batch) -> Iterable[Input]:
         """Send replies and refusals to the waiting clients."""
