@@ -133,6 +133,12 @@ def test_init_reports_mistakes(arguments: tuple[str, ...], message: str, folder:
         ("Durable[frozenset[Item]]", "Durable[object]", "`Replica.live` has the type `object`"),
         ("Replica(0,", "Replica('0',", "the field `made` does not match its type"),
         ("(SetTimer(Timer.SYNC), SetTimer(Timer.GC))", "[]", "a tuple of effects"),
+        (
+            "    def start(",
+            "    def recover(self, me: Device, node: Replica) -> Replica:\n"
+            "        return evolve(node, made=node.made + 1)\n\n    def start(",
+            "skipped after an early crash",
+        ),
         ("lossy: bool = True", "lossy: bool = False", "assumes: no message is lost"),
     ],
 )

@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.lang import Start
+from checker.lang import NodeProtocol, Start
 from checker.lang.errors import CallError
 from impl.codec import Malformed
 from impl.monitoring.logs import Log, RepeatFilter
@@ -50,8 +50,16 @@ class CheckedNode(Node):
         """Compute the first step after booting and after a crash, and raise an exception if either fails."""
         booted = self.protocol.boot(self.me)
         self._check_state(booted)
-        self._apply(booted, Start())
-        self._apply(self.protocol.recover(self.me, booted), Start())
+        started, _ = self._apply(booted, Start())
+        recovered = self.protocol.recover(self.me, started)
+        self._apply(recovered, Start())
+        if NodeProtocol.recover(self.protocol, self.me, started) == booted != recovered:
+            raise CallError(
+                "cluster/cannot-run",
+                f"the `recover` of `{type(self.protocol).__name__}` would be skipped after an early crash",
+                why="It changes the state from `boot`, but a node that has stored nothing boots afresh.",
+                instead="Change a Durable field in `start`, for example a count of the node's starts.",
+            )
 
     def _step(self, batch: Batch, input_: Input) -> None:
         try:
