@@ -5,6 +5,8 @@ from __future__ import annotations
 import ast
 import importlib
 import inspect
+import pkgutil
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from random import Random
@@ -13,6 +15,7 @@ from typing import Any
 import attrs
 import pytest
 
+import impl
 from checker.lang import Map, NodeProtocol, Receive, Request, Send, Timeout, evolve, frozen
 from checker.library.discovery import library
 from impl.cluster.settings import Timing
@@ -31,6 +34,7 @@ from specs.consensus.raft_snapshots import Compaction, InstallSnapshot
 from specs.consistency.causal_replica import CausalReplica, Update
 from specs.consistency.causal_replicas import CausalReplicas, Ranking
 from specs.consistency.histories import Replica
+from specs.store import machine
 from tests.impl.parts import PROTOCOL
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -162,6 +166,63 @@ def test_no_class_in_impl_adds_methods_to_a_spec() -> None:
     assert len(files) > 50
     added = [name for file in files for name in methods_added_to_specs(file.read_text("utf-8"))]
     assert added == ["Writes.__init__", "Writes.set"]  # a table that counts its bytes; compared below
+
+
+def subclasses_of(cls: type[Any]) -> Iterator[type[Any]]:
+    for subclass in type.__subclasses__(cls):
+        yield subclass
+        yield from subclasses_of(subclass)
+
+
+def replaced_in_specs(package: str) -> set[str]:
+    """Return the names in loaded specs that a package replaces, by a patch or in a subclass.
+
+    Unlike the scan of the source, this sees mixins and assignments. It also covers the specs that are not node
+    protocols: the state machine, the client's coroutines and the write-ahead log.
+    """
+
+    def is_ours(value: Any) -> bool:
+        function = getattr(value, "fget", None) or getattr(value, "__func__", value)
+        module = getattr(function, "__module__", None) or ""
+        return callable(function) and module.partition(".")[0] == package
+
+    found = set()
+    for module in [module for name, module in sys.modules.items() if name.startswith("specs.")]:
+        found |= {f"{module.__name__}.{name}" for name, value in vars(module).items() if is_ours(value)}
+        for spec in vars(module).values():
+            if not isinstance(spec, type) or spec.__module__ != module.__name__:
+                continue
+            rules = {
+                name for name in vars(spec) if not name.startswith("__") and callable(getattr(spec, name))
+            }
+            for cls in (spec, *filter(is_ours, subclasses_of(spec))):
+                hooks = {hook for base in HOOKS if issubclass(cls, base) for hook in HOOKS[base]}
+                found |= {
+                    f"{cls.__name__}.{name}"
+                    for name in rules - hooks
+                    if is_ours(inspect.getattr_static(cls, name))
+                }
+    return found
+
+
+@pytest.mark.slow
+def test_impl_replaces_nothing_in_a_spec() -> None:
+    for module in pkgutil.walk_packages(impl.__path__, "impl."):
+        if not module.name.endswith("__main__"):
+            importlib.import_module(module.name)
+    assert replaced_in_specs("impl") == {"Writes.set"}
+
+
+def test_a_replaced_rule_of_the_state_machine_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    def rule(*_: Any) -> Any: ...
+
+    rule.__module__ = "seeded"
+    mixin = type("Mixin", (), {"holder_of": rule})
+    subclass = type("Mixed", (mixin, machine.Machine), {"__module__": "seeded", "new_token": rule})
+    assert replaced_in_specs("seeded") == {f"{subclass.__name__}.holder_of", "Mixed.new_token"}
+    monkeypatch.setattr(machine.Machine, "release", rule)
+    monkeypatch.setattr(machine, "holds", rule)
+    assert replaced_in_specs("seeded") >= {"Machine.release", "specs.store.machine.holds"}
 
 
 @pytest.mark.parametrize(
