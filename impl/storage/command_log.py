@@ -3,6 +3,9 @@
 A record is `[CHECKSUM NUMBER SYNCED BASE64]` and a newline, where the checksum is the CRC-32 of the other fields.
 Brackets never occur inside one, so intact records can be found after any damage, and no command can imitate one.
 The checkpoint file holds a single record.
+
+A new folder gets its first checkpoint as a draft, then the log, and then the draft is renamed. So an interrupted
+creation cannot be mistaken for a lost file.
 """
 
 from __future__ import annotations
@@ -19,7 +22,7 @@ from typing import Any, Self, TypeVar
 
 from impl import system
 from impl.coroutines import run_blocking
-from impl.storage.atomic_files import sync_path, write_atomically
+from impl.storage.atomic_files import sync_path
 from specs.fault_tolerance.write_ahead_log import Checkpoint, CorruptLog, Log, Record
 
 T = TypeVar("T")
@@ -36,18 +39,18 @@ class WriteAheadLog:
     Threads can share a log, but a forked child cannot use it. After an I/O error it is closed: open it again.
 
     Raises:
-        CorruptLog: if data that had been synced is damaged. The files are left as they are.
+        CorruptLog: if data that had been synced is damaged or missing. The files are left as they are.
         BlockingIOError: if the log is already open, in this process or another.
     """
 
     def __init__(self, folder: str | os.PathLike[str]) -> None:
         self._pid = os.getpid()
         self._mutex = threading.Lock()
-        self._files = _Files(Path(folder))
-        self._log = Log(self._files)
         self.state: bytes
         self.commands: list[bytes]
         try:
+            self._files = _Files(Path(folder))
+            self._log = Log(self._files)
             self.state, self.commands = self._run(self._log.recover)
         except CorruptLog as error:
             raise CorruptLog(f"{folder}: {error}; restore the folder from a backup") from None
@@ -103,22 +106,39 @@ class _Files:
         self._folder = folder.resolve()
         self._checkpoint, self._draft = self._folder / "checkpoint", self._folder / "draft"
         self._ends = [0]  # the size of the file with each number of the records that were read
-        self.log = (folder / "log").open("a+b", buffering=0)
+        self._lock = (folder / "lock").open("ab")
         try:
-            fcntl.flock(self.log, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             sync_path(self._folder.parent)
-            if not self._checkpoint.exists() and self.log.seek(0, os.SEEK_END) == 0:
-                write_atomically(self._checkpoint, _encode(Record(0, 0, b"")))
-        except OSError as error:
-            self.log.close()
+            self._create_if_new(self._folder / "log")
+            self.log = (self._folder / "log").open("a+b", buffering=0)
+        except BaseException as error:
+            self._lock.close()
             if isinstance(error, BlockingIOError):
                 error.strerror = f"the log in {folder} is already open, and allows only one writer"
             raise
 
+    def _create_if_new(self, log: Path) -> None:
+        """Create the files, or finish creating them. Recovery reports a checkpoint that is still missing."""
+        if self._checkpoint.exists():
+            if not log.exists():
+                raise CorruptLog("the log file is missing")
+            return
+        empty = _encode(Record(0, 0, b""))
+        if not log.exists():
+            self._draft.write_bytes(empty)
+            sync_path(self._draft)
+            sync_path(self._folder)
+            log.touch()
+        if self._draft.exists() and self._draft.read_bytes() == empty:
+            sync_path(self._folder)
+            self._draft.replace(self._checkpoint)
+
     def close(self) -> None:
-        if not self.log.closed:
-            fcntl.flock(self.log, fcntl.LOCK_UN)  # a forked child's descriptor would keep the lock
-            self.log.close()
+        if not self._lock.closed:
+            with self._lock:
+                self.log.close()
+                fcntl.flock(self._lock, fcntl.LOCK_UN)  # a forked child's descriptor would keep the lock
 
     async def read_log(self) -> list[Record | None]:
         self.log.seek(0)

@@ -55,7 +55,7 @@ class Log:
         """Return the checkpoint's state and the commands after it, and cut off what a crash has left incomplete."""
         checkpoint = await self.disk.read_checkpoint()
         if checkpoint is None:
-            raise CorruptLog("the checkpoint is damaged")
+            raise CorruptLog("the checkpoint is damaged or missing")
         records = await self.disk.read_log()
         commands: list[Any] = []
         last, length = checkpoint.number, 0

@@ -108,6 +108,33 @@ def test_a_damaged_missing_or_outdated_checkpoint_is_reported(tmp_path: Path) ->
         WriteAheadLog(tmp_path)
 
 
+@pytest.mark.parametrize("name", ["log", "checkpoint"])
+def test_a_missing_file_is_reported_although_the_other_looks_new(tmp_path: Path, name: str) -> None:
+    with WriteAheadLog(tmp_path) as log:
+        log.append(b"one")
+        if name == "checkpoint":
+            log.checkpoint(b"state")
+    (tmp_path / name).unlink()
+    for _ in range(2):
+        with pytest.raises(CorruptLog, match=f"the {name} "):
+            WriteAheadLog(tmp_path)
+
+
+def test_creation_can_be_interrupted_at_each_sync(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    folder, copies = tmp_path / "live", []
+
+    def copy_folder(descriptor: int) -> None:
+        copies.append(shutil.copytree(folder, tmp_path / str(len(copies))))
+
+    with monkeypatch.context() as patch:
+        patch.setattr(system, "full_fsync", copy_folder)
+        WriteAheadLog(folder).close()
+    assert len(copies) > 3
+    for copy in copies:
+        with WriteAheadLog(copy) as log:
+            assert (log.state, log.commands, log.append(b"one")) == (b"", [], 1)
+
+
 def test_a_checkpoint_can_be_interrupted_at_each_sync(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
