@@ -85,7 +85,7 @@ class Lease:
         if self.lost:
             raise self._lost_error()
 
-    # -- the steps of `lock` and `put_fenced`; only `try_acquire`, `write` and `release` block --
+    # -- the steps of `Store`'s methods; only `try_acquire`, `write` and `release` block --
 
     def pauses(self, timeout: float | None) -> Iterator[float]:
         """Yield the seconds to sleep before each attempt to acquire the lock.
@@ -111,6 +111,10 @@ class Lease:
             raise ValueError(f"the lease of {self.name!r} belongs to another client: write through that one")
         if not run_blocking(self._lock.write(key, value)):
             raise self._lost_error()
+
+    def mark_lost(self) -> None:
+        """Record that the store has rejected the token."""
+        self._lock.ended = True
 
     def start_renewing(self) -> None:
         """Renew the lease in the background until `stop_renewing` is called."""

@@ -222,6 +222,7 @@ class Store:
         """
         if isinstance(delete, str) or isinstance(get, str):
             raise TypeError("`delete` and `get` take several keys: write [key] for a single one")
+        conditions = [*conditions]
         required = [_to_condition(each) for each in conditions]
         values = {key: _to_bytes(value) for key, value in (put or {}).items()}
         response = self._client.transact(required, values, delete, get, _to_milliseconds(ttl))
@@ -229,6 +230,10 @@ class Store:
             require_success(response)
         body = response.json()
         if "stale" in body:
+            current = {each["lock"]: each["token"] for each in body["stale"]}
+            for lease in conditions:
+                if isinstance(lease, Lease) and current.get(lease.name, lease.token) != lease.token:
+                    lease.mark_lost()
             raise LeaseLost(error_message(response))
         entries = {
             key: None if found is None else Entry(value_from_json(found) or b"", found["revision"])

@@ -286,6 +286,15 @@ def test_a_transaction_can_depend_on_a_lease(store: Store) -> None:
 
 
 @pytest.mark.slow
+def test_a_lease_that_a_transaction_finds_stale_is_lost(store: Store) -> None:
+    with store.lock("kept", ttl=600) as kept, pytest.raises(LeaseLost), store.lock("gone", ttl=600) as gone:  # noqa: PT012
+        store._client.release("gone", gone.token)
+        with pytest.raises(LeaseLost):
+            store.transact(iter([kept, gone]), put={"unwritten": "1"})
+        assert (kept.lost, gone.lost) == (False, True)
+
+
+@pytest.mark.slow
 def test_an_update_starts_over_after_a_conflict(store: Store) -> None:
     def append(old: bytes | None) -> bytes:
         if old is None:
