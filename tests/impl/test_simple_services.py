@@ -222,3 +222,18 @@ def test_counters_and_amounts_are_limited(tmp_path: Path, monkeypatch: pytest.Mo
     additions = [("b", 0), ("b", routes.MAX_AMOUNT + 1), ("a", 5), ("b", 1), ("a", 1), ("a", -1), ("a", "x")]
     requests = [("POST", f"/v1/counters/{name}", {"json": {"amount": amount}}) for name, amount in additions]
     assert statuses("crdt-counter", tmp_path, *requests) == [200, 413, 200, 413, 413, 200, 422]
+
+
+def test_the_workload_notices_a_second_value_and_a_lost_addition(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    make(tmp_path / "paxos", NODES, "paxos")
+    writers = SimpleClients(tmp_path / "paxos", 0, seed=1)
+    for value in "12":
+        writers.note({"type": "ok", "f": "write", "key": "k0", "value": value})
+    assert writers.find_violation() == "k0 had the values ['1', '2']"
+    monkeypatch.setattr("impl.torture.simple_clients.RECOVERS_S", 0)
+    with running(tmp_path / "counter", "crdt-counter", NODES[:1]):
+        adders = SimpleClients(tmp_path / "counter", 0, seed=1)
+        adders.note({"type": "ok", "f": "add", "key": "k0", "value": 1})
+        assert adders.find_violation() == "k0 is 0, which is not the sum of its additions"
