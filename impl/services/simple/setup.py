@@ -40,7 +40,7 @@ PERIOD = (0.2, 0.3)
 ZAB_DELAYS: Delays = {zab_store_server.Timer.HEARTBEAT: PERIOD, zab_store_server.Timer.ELECTION: (1.0, 2.0)}
 
 QUORUM = KeyValueApi(
-    "quorum-register", Put, Get, 4096, 10_000, "keys that were read or written", used=len, keyed=True
+    "quorum-register", Put, Get, 4096, 4000, "keys that were read or written", used=len, keyed=True
 )
 PAXOS = evolve(
     QUORUM,
