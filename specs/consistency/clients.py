@@ -103,8 +103,11 @@ class Clients(Cluster[N, S, M, T, C, R, Calls[N, C, R]], Generic[N, S, M, T, C, 
 
     @final
     def all_requests_are_made(self, w: World[N, S, M, T, R, Calls[N, C, R]]) -> bool:
-        """The clients have no requests left."""
-        return w.requests == self.requests
+        """The clients have no requests left, or no ids for them."""
+        return w.requests == self.requests or not any(
+            self.is_new(w, command)
+            for command in self.every(C)  # type: ignore[misc]  # C resolves to the command type
+        )
 
 
 @frozen
