@@ -10,10 +10,9 @@ import os
 import shlex
 import time
 from collections import Counter
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
-from attrs import frozen
 
 from checker.cli import options
 from checker.cli.client_histories import exit_with_verdict, find_violation
@@ -149,8 +148,7 @@ BATCH_SIZE = 50
 """Number of runs in each batch that is given to a worker process."""
 
 
-@frozen
-class Target:
+class Target(NamedTuple):
     """A service or spec to simulate, and what its runs are checked against."""
 
     subject: Subject

@@ -25,7 +25,7 @@ from impl.services.generic.notation import format_value, parse_value
 from impl.services.generic.service import Ambiguous, ProtocolService
 from impl.services.generic.types import Types
 
-SPECS = Path(__file__).with_name("specs_to_run")
+SPECS = Path(__file__).parents[1] / "specs_to_run"
 SHELF = str(SPECS / "shelf.py")
 NODES = ("n1", "n2", "n3")
 
