@@ -47,6 +47,7 @@ class Name(Enum):
     PUT_BOTH = auto()
     MOVE_A_TO_B = auto()
     PUT_A_IF_ALONE = auto()
+    PUT_B_IF_A_IS_X_AT_1 = auto()
     LEASE_A_HALF_A_TICK = auto()
     LEASE_A_TWO_TICKS = auto()
     LEASE_BOTH_ONE_TICK = auto()
@@ -71,6 +72,7 @@ PLAIN: dict[Name, KeyOperation] = {
     Name.PUT_A_IF_ALONE: op.Transact(
         (op.Condition("a"), op.Condition("b", 0)), (op.Write("a", b"x"), op.Write("b", None))
     ),
+    Name.PUT_B_IF_A_IS_X_AT_1: op.Transact((op.Condition("a", 1, b"x"),), (op.Write("b", b"x"),)),
 }
 LEASED: dict[Name, KeyOperation] = {
     Name.GET_A: op.Get("a"),

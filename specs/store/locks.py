@@ -3,10 +3,12 @@
 The model calls `specs.store.machine`, the code that a running store executes. Its properties use only the answers
 that clients get and the true time, never the store's own record of a lock.
 
-Modelling decisions. There is one lock. The log orders all requests, so the model applies one at a time, and a
-client records each answer before the next. Anyone may send any token that was ever granted, or one that never was.
+Modelling decisions. Clients compete for one lock; a second one is always free. The log orders all requests, so the
+model applies one at a time, and a client records each answer before the next. Anyone may send any token that was ever
+granted, or one that never was.
 """
 
+from enum import Enum
 from typing import Annotated
 
 from checker.lang import Between, Model, action, always, evolve, final, frozen, initial, one_of, sometimes
@@ -29,6 +31,7 @@ from specs.store.world import (
 )
 
 LOCK = "a"
+FREE_LOCK = "x"
 KEY = "b"
 SWEEP_MS = 2
 """Short enough that an expired lock is sometimes swept, and sometimes still recorded."""
@@ -49,11 +52,21 @@ class Release:
     token: int
 
 
+class Also(Enum):
+    """What else a fenced write depends on."""
+
+    NOTHING = "nothing"
+    KEY_IS_ABSENT = "the key does not exist"
+    FREE_LOCK_FIRST = "the same token for the free lock, as its first fence"
+    FREE_LOCK_LAST = "the same token for the free lock, as its last fence"
+
+
 @frozen
 class Write:
     """A write of the key that depends on a token of the lock."""
 
     token: int
+    also: Also = Also.NOTHING
 
 
 Request = Acquire | Release | Write
@@ -66,8 +79,11 @@ def to_operation(request: Request) -> op.Operation:
             return op.Acquire(LOCK, owner, lease_ms)
         case Release(token):
             return op.Release(LOCK, token)
-        case Write(token):
-            return op.Fenced((op.Fence(LOCK, token),), op.Transact((), (op.Write(KEY, b"x"),)))
+        case Write(token, also):
+            locks = {Also.FREE_LOCK_FIRST: (FREE_LOCK, LOCK), Also.FREE_LOCK_LAST: (LOCK, FREE_LOCK)}
+            fences = tuple(op.Fence(lock, token) for lock in locks.get(also, (LOCK,)))
+            conditions = (op.Condition(KEY, 0),) if also is Also.KEY_IS_ABSENT else ()
+            return op.Fenced(fences, op.Transact(conditions, (op.Write(KEY, b"x"),)))
 
 
 @frozen
@@ -123,8 +139,12 @@ class StoreLocks(Model[State]):
         return self.send(s, Release(token), timing)
 
     @action
-    def client_writes(self, s: State, timing: Timing, token: int = one_of(known_tokens)) -> State | None:
-        return self.send(s, Write(token), timing)
+    def client_writes(
+        self, s: State, timing: Timing, also: Also, token: int = one_of(known_tokens)
+    ) -> State | None:
+        if also is not Also.NOTHING and (timing is not Timing.SAME_TIME or s.time != Time()):
+            return None  # plain writes cover the passing of time
+        return self.send(s, Write(token, also), timing)
 
     def send(self, s: State, request: Request, timing: Timing) -> State | None:
         time = s.time.after(timing, 1, self.max_ms)
@@ -207,12 +227,14 @@ class StoreLocks(Model[State]):
 
     @always
     def only_the_holder_writes(self, s: State) -> bool:
-        """A fenced write commits exactly if it has the token of an unexpired lease, and otherwise has no effect."""
+        """A fenced write commits exactly if all its fences and conditions hold, and otherwise has no effect."""
         match s.reply:
-            case Reply(Write(token), answer):
+            case Reply(Write(token, also), answer):
+                rest_holds = also is Also.NOTHING or (also is Also.KEY_IS_ABSENT and s.written is None)
+                may_commit = self.is_held_with(s, token) and rest_holds
                 committed = isinstance(answer, Transacted) and answer.revision is not None
                 stored = max((entry.revision for _, entry in s.store.entries), default=None)
-                return committed == self.is_held_with(s, token) and stored == self.written_after(s)
+                return committed == may_commit and stored == self.written_after(s)
         return True
 
     @always
@@ -243,7 +265,7 @@ class StoreLocks(Model[State]):
     @sometimes
     def a_former_holder_is_fenced_off(self, s: State) -> bool:
         match s.reply:
-            case Reply(Write(token), Transacted(revision=None)):
+            case Reply(Write(token, Also.NOTHING), Transacted(revision=None)):
                 return token in s.tokens and bool(s.leases)
         return False
 

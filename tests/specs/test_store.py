@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+from typing import Any
+
 import attrs
 import immutables
 import pytest
@@ -10,7 +13,8 @@ from checker.api import check
 from impl.services.store import protocol
 from specs.store import machine, tables, world
 from specs.store import operations as op
-from specs.store.locks import StoreLocks
+from specs.store.keys import StoreTransactions
+from specs.store.locks import LOCK, StoreLocks
 from specs.store.machine import Machine
 
 
@@ -52,3 +56,42 @@ def test_a_bug_in_the_lock_rule_reaches_both_the_store_and_the_model(monkeypatch
         state, answer = protocol.apply(state, protocol.encode_command(op.Acquire("a", owner, 9), 0, 0))
         assert isinstance(answer, op.Granted)
     assert check(StoreLocks(), engine="python", properties=["one_unexpired_holder"]).violated
+
+
+Fences = tuple[op.Fence, ...]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "weaken",
+    [
+        pytest.param(lambda operation, fences: (operation, fences[:1]), id="first fence only"),
+        pytest.param(lambda operation, fences: (operation, fences[-1:]), id="last fence only"),
+        pytest.param(
+            lambda operation, fences: (attrs.evolve(operation, conditions=()), fences), id="no conditions"
+        ),
+        pytest.param(
+            lambda operation, fences: (operation, tuple(op.Fence(LOCK, each.token) for each in fences)),
+            id="token of another lock",
+        ),
+    ],
+)
+def test_a_partly_checked_fenced_transaction_is_found(
+    weaken: Callable[[op.Transact, Fences], tuple[op.Transact, Fences]], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    transact = Machine.transact
+    monkeypatch.setattr(Machine, "transact", lambda self, state, *rest: transact(self, state, *weaken(*rest)))
+    assert check(StoreLocks(), engine="python", properties=["only_the_holder_writes"]).violated
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("ignored", ["revision", "value"])
+def test_a_partly_checked_condition_is_found(ignored: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    holds, change = machine.holds, dict[str, Any]({ignored: None})
+
+    def holds_partly(state: machine.State, condition: op.Condition) -> bool:
+        has_both = condition.revision is not None and condition.value is not None
+        return holds(state, attrs.evolve(condition, **change) if has_both else condition)
+
+    monkeypatch.setattr(machine, "holds", holds_partly)
+    assert check(StoreTransactions(), engine="python", properties=["answers_match_the_keys"]).violated
