@@ -166,15 +166,15 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
                 raise CallError(
                     "journal/other-spec",
                     "these nodes ran a node protocol, and this spec is not one",
-                    instead="Take the spec that `[spec]` in their cluster.toml names.",
+                    instead="Validate against the spec that `[spec]` in their cluster.toml names.",
                 )
         elif spec is not None and not issubclass(
             spec, protocol_of(default := assemble(heading.service, place))
         ):
             raise CallError(
                 "journal/other-spec",
-                f"these nodes ran a `{heading.service}`, and not this spec",
-                instead=f"Take {' or '.join(matching_specs(default))}.",
+                f"these nodes ran the service `{heading.service}`, which is built on another spec",
+                instead=f"Validate against {' or '.join(matching_specs(default))}.",
             )
         parts = assemble(heading.service, place, spec)
         script = parts.script()

@@ -62,13 +62,24 @@ def require_service(service: str, *services: str) -> None:
     """Raise `CallError` unless the cluster runs one of the given services."""
     from checker.lang.errors import CallError
 
-    if service not in services:
+    if service in services:
+        return
+    from impl.services.registry import SPEC  # loads every service, which a valid command does not need
+
+    why = f"It needs a cluster that runs {' or '.join(f'`{name}`' for name in services)}."
+    if service == SPEC:
         raise CallError(
             "cluster/other-service",
-            f"this cluster runs `{service}`",
-            why=f"The command is for a cluster that runs {' or '.join(f'`{name}`' for name in services)}.",
-            instead="Choose another cluster with --cluster, or create one: `quorate cluster init --service`.",
+            "this cluster runs a node spec, which does not support this command",
+            why=why,
+            instead="Use `quorate cluster request` and `quorate cluster state`, or choose another cluster with --cluster.",
         )
+    raise CallError(
+        "cluster/other-service",
+        f"this cluster runs `{service}`, which does not support this command or one of its options",
+        why=why,
+        instead=f"Choose another cluster with --cluster, or create one: `quorate cluster init --service {services[0]}`.",
+    )
 
 
 def _describe_outcome(error: Unanswered) -> str:

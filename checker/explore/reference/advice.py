@@ -109,7 +109,8 @@ def _suggest_for_type_error(error: TypeError) -> str:
         if left == right:
             return (
                 f"Values of `{left}` have no order, only == and !=. Members of a sort can be exchanged for one "
-                "another; where an order matters, keep a number for each, and compare the numbers."
+                "another; where an order matters, keep a number for each, and compare the numbers. To arrange them "
+                "in a chain or a ring, choose each one's successor with parameters of `@initial`."
             )
     unknown = vars(error).get("unknown_field")
     if unknown:
