@@ -76,7 +76,7 @@ from checker.lang.temporal import (
     weakly_fair,
 )
 from checker.lang.values import Bag, Map, Sort
-from checker.lang.world import Packet, World
+from checker.lang.world import Given, Packet, World
 
 if TYPE_CHECKING:
     from attrs import evolve, frozen
@@ -91,6 +91,7 @@ __all__ = [
     "Cluster",
     "Durable",
     "Formula",
+    "Given",
     "LaneEvent",
     "Map",
     "MaxCount",

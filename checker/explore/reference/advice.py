@@ -110,7 +110,8 @@ def _suggest_for_type_error(error: TypeError) -> str:
             return (
                 f"Values of `{left}` have no order, only == and !=. Members of a sort can be exchanged for one "
                 "another; where an order matters, keep a number for each, and compare the numbers. To arrange them "
-                "in a chain or a ring, choose each one's successor with parameters of `@initial`."
+                "in a chain or a ring, choose each one's successor with parameters of `@initial` (in a `Cluster`, "
+                "override `boots`)."
             )
     unknown = vars(error).get("unknown_field")
     if unknown:
