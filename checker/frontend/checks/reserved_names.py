@@ -27,6 +27,13 @@ HOOKS = ("begin_history", "remember", "may_fire", "lanes", "lane_event")
 DRAWING = ("lane_state", "label")
 """The drawing hooks. A spec may use these names for other purposes; `checker.display.drawing` detects that."""
 
+OVERRIDE_BOOTS = (
+    "To choose the initial states, keep the first parameter, `lost: frozenset[Given[Node]] = "
+    "subset_of(Cluster.first_sends)`, give the others a default such as `one_of(candidates)`, and start from "
+    "`super().boots(lost)`."
+)
+"""Renaming would not help: a second `@initial` method adds initial states to those of `boots`."""
+
 
 def check_names(cls: type[Any], marked: Marked) -> None:
     """Raise SpecError if a method overrides one of Quorate's in a way that cannot be intended."""
@@ -47,7 +54,9 @@ def check_names(cls: type[Any], marked: Marked) -> None:
                 "model/name-taken",
                 f"`{name}` of `{owner.__name__}` overrides a method of {base.__name__}",
                 why=f"It is {why}.",
-                instead="Give the method another name.",
+                instead=OVERRIDE_BOOTS
+                if original is Cluster.boots and name in marked
+                else "Give the method another name.",
                 at=source.at_function(function),
             )
 
