@@ -38,6 +38,7 @@ SOURCES = {
     "check": "checker.api:check",
     "prove": "checker.api:prove",
     "simulate": "checker.api:simulate",
+    "Adapter": "checker.implementations.adapter:Adapter",
     "Stepper": "checker.browser.stepper:Stepper",
     "HistoryBudget": "checker.history:Budget",
     "HistoryResult": "checker.history:Judgement",

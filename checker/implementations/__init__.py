@@ -1,0 +1,1 @@
+"""Model checks real implementations through an adapter: `quorate test`."""

@@ -1,0 +1,183 @@
+"""What a search sees of an implementation, whether it runs in this process or in a child.
+
+A node is a deterministic function from a state and an event to a `Transition`. Nodes are numbered from 0.
+Every message, command, value and view is JSON data, frozen by `freeze` so that it can be hashed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from enum import StrEnum
+from typing import Any, Protocol
+
+from attrs import field, frozen
+
+
+class Object(Mapping[str, Any]):
+    """A JSON object that can be hashed. The order of its keys does not matter."""
+
+    __slots__ = ("_hash", "_items")
+
+    def __init__(self, items: Mapping[str, Any]) -> None:
+        self._items = items
+        self._hash = hash(frozenset(items.items()))
+
+    def __getitem__(self, key: str) -> Any:
+        return self._items[key]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._items)
+
+    def __len__(self) -> int:
+        return len(self._items)
+
+    def __hash__(self) -> int:
+        return self._hash
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Object) and self._items == other._items
+
+    def __repr__(self) -> str:
+        return repr(self._items)
+
+
+def freeze(data: Any) -> Any:
+    """Return a hashable copy of JSON data: arrays become tuples, and objects become `Object`s.
+
+    Raises:
+        TypeError: if `data` contains anything else.
+    """
+    if data is None or isinstance(data, str | int | float):
+        return data
+    if isinstance(data, list | tuple):
+        return tuple(map(freeze, data))
+    if isinstance(data, Mapping) and all(isinstance(key, str) for key in data):
+        return Object({key: freeze(value) for key, value in data.items()})
+    raise TypeError(f"{data!r:.60} is not JSON data")
+
+
+def thaw(value: Any) -> Any:
+    """Return a mutable copy of a frozen value."""
+    if isinstance(value, tuple):
+        return [thaw(item) for item in value]
+    if isinstance(value, Object):
+        return {key: thaw(item) for key, item in value.items()}
+    return value
+
+
+class Network(StrEnum):
+    """What the implementation may assume about its links. Each of them can lose messages."""
+
+    TCP = "tcp"  # in order and without gaps, until a reset empties both directions
+    FIFO = "fifo"  # in order, but any message may be lost
+    UNORDERED = "unordered"
+
+
+class Family(StrEnum):
+    """The protocol whose properties apply to the nodes' views."""
+
+    RAFT = "raft"
+    ATOMIC_COMMIT = "atomic-commit"
+
+
+@frozen
+class Manifest:
+    """What an adapter declares about itself. A verdict repeats it."""
+
+    name: str  # of the implementation, with its version
+    network: Network
+    fakes: tuple[str, ...]  # what the adapter replaces, such as "transport" or "clock"
+    family: Family | None = None
+    nodes: int = 3  # the default cluster size
+    restarts: bool = True  # False if the implementation does not claim to survive a restart
+    retries: tuple[str, ...] = ()  # the operations that a client may send again with the same id
+    object: str | None = None  # what replies must be linearizable as, such as "register"
+
+
+@frozen(cache_hash=True)
+class Receive:
+    """A message arrives."""
+
+    sender: int
+    message: Any
+
+
+@frozen(cache_hash=True)
+class Timeout:
+    """A timer fires."""
+
+    timer: str
+
+
+@frozen(cache_hash=True)
+class Request:
+    """A client's request. Ids count from 1, and a retry repeats one. A write's value is unique."""
+
+    id: int
+    operation: str
+    value: Any = None
+
+
+@frozen(cache_hash=True)
+class Restart:
+    """The node crashes, and starts again from its disk."""
+
+
+Event = Receive | Timeout | Request | Restart
+
+
+@frozen
+class Applied:
+    """The node has applied a command. Indices count from 1, and may repeat after a restart."""
+
+    index: int
+    command: Any
+
+
+@frozen
+class Reply:
+    """The node tells a client that its request has succeeded."""
+
+    id: int
+    value: Any = None
+
+
+@frozen
+class Raised:
+    """The implementation has raised an exception, or panicked."""
+
+    error: str
+    stack: str = field(default="", eq=False)
+
+
+Output = Applied | Reply | Raised
+
+
+@frozen
+class Transition:
+    """The result of booting a node, or of one event: the new state, and what the node has emitted."""
+
+    fingerprint: Hashable  # equal only for states that behave alike from now on, also after a restart
+    view: Any  # what properties and reports see
+    timers: tuple[str, ...]  # the timers that may fire now
+    operations: tuple[str, ...]  # the requests that the node accepts now
+    sends: tuple[tuple[int, Any], ...]  # pairs of a receiver and a message
+    outputs: tuple[Output, ...]
+    snapshot: Any = field(default=None, eq=False)  # None if the adapter has no `save`
+
+
+class Implementation(Protocol):
+    """A source of real nodes. Its methods raise `CallError` if the adapter is at fault."""
+
+    manifest: Manifest
+    nodes: int
+    steps: int  # the number of events that real nodes have handled so far
+
+    def run(self, me: int, events: Sequence[Event]) -> Transition:
+        """Boot a fresh node, give it the events, and return its last transition. Uses no snapshot."""
+
+    def resume(self, me: int, snapshot: Any, event: Event) -> Transition:
+        """Give one event to a node that is restored from a snapshot."""
+
+    def close(self) -> None:
+        """Release the implementation's resources."""
