@@ -58,10 +58,14 @@ def write_shiviz(journals: Sequence[Path], spec: type[Any] | None, file: str) ->
 
 @frozen
 class JournalReport:
-    """The result of checking journals. `failure` summarises a violation for the verdict line."""
+    """The result of checking journals. `failure` summarises a violation for the verdict line.
+
+    `is_partial` is true of a pass that assumes steps which no journal shows, or leaves invariants unchecked.
+    """
 
     text: str
     failure: str | None = None
+    is_partial: bool = False
 
 
 def explain(journals: Sequence[Path], spec: type[Any] | None) -> tuple[str, int]:
@@ -92,19 +96,21 @@ def check_journals(journals: Sequence[Path], spec: type[Any] | None) -> JournalR
             _format_mismatch(result, *sources[result.node]) + gaps, "the journals do not match the protocol"
         )
     unseen = f"; {result.unseen:,} messages have no send event in any journal" if result.unseen else ""
-    summary = f"the journals match the protocol: {result.steps:,} steps{unseen}"
+    assumption = ", with assumed steps that no line shows" if gaps else ""
+    summary = f"the journals match the protocol: {result.steps:,} steps{assumption}{unseen}"
+    assumes_steps = bool(gaps or unseen)
     if not read.runs_spec:
-        return JournalReport(summary + gaps)
-    text, violated = _check_invariants(read, result.order)
+        return JournalReport(summary + gaps, is_partial=assumes_steps)
+    text, violated, is_complete = _check_invariants(read, result.order)
     if violated:
         return JournalReport(text + gaps, f"the journals match the protocol, and violate {violated}")
-    return JournalReport(f"{summary}; {text}{gaps}")
+    return JournalReport(f"{summary}; {text}{gaps}", is_partial=assumes_steps or not is_complete)
 
 
-def _check_invariants(read: _Journals, order: Any) -> tuple[str, str | None]:
+def _check_invariants(read: _Journals, order: Any) -> tuple[str, str | None, bool]:
     """Check a spec's invariants on the global states of a real run, in which messages and nodes may be lost.
 
-    Returns the report, and the name of a violated invariant.
+    Returns the report, the name of a violated invariant, and whether the check reached a verdict.
     """
     from checker.cli.cluster_specs import format_violation
     from checker.library.node_specs import list_assumptions
@@ -112,19 +118,19 @@ def _check_invariants(read: _Journals, order: Any) -> tuple[str, str | None]:
 
     model = read.parts.node.protocol
     if not (invariants := invariants_of(model)):
-        return "the spec has no invariants", None
+        return "the spec has no invariants", None, True
     if len(read.logs) < len(read.parts.names) or not order:
-        return "invariants were not checked, which needs steps from the journals of all nodes", None
+        return "invariants were not checked, which needs steps from the journals of all nodes", None, False
     check = check_invariants(
         with_faults(model, lossy=True, crashes=True), order, read.digest, first_world(model)
     )
     if check.violated:
         notes = [f"note: the model assumes that {each}" for each in list_assumptions(model)]
-        return "\n".join([format_violation(check), *notes]), check.violated
+        return "\n".join([format_violation(check), *notes]), check.violated, True
     names, states = ", ".join(invariants), f"{check.states:,} global states"
     if check.stopped:
-        return f"invariants were checked only in the first {states}: {escape(check.stopped)}", None
-    return f"{names} held in {states}", None
+        return f"invariants were checked only in the first {states}: {escape(check.stopped)}", None, False
+    return f"{names} held in {states}", None, True
 
 
 def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:

@@ -10,17 +10,20 @@ from checker.cli import options
 from checker.cli.streams import Command
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Callable, Sequence
 
+    from checker.cli.watch import Watch
     from checker.lang.model import Model
-    from checker.traces.outcome import Validation
+    from checker.traces.outcome import BatchEntry, Validation
 
 
 @click.command(
     "validate", cls=Command, short_help="Check whether a spec explains the logs of a running system."
 )
 @options.spec
-@click.argument("logs", metavar="LOG...", nargs=-1, required=True, type=click.Path(dir_okay=False))
+@click.argument(
+    "logs", metavar="LOG...", nargs=-1, required=True, type=click.Path(dir_okay=False, readable=False)
+)
 @options.constants
 @click.option(
     "--skip",
@@ -33,6 +36,15 @@ if TYPE_CHECKING:
     "mapping",
     metavar="NAME",
     help="Translate another system's logs: `etcd` for its Raft library, or a Python file with your own mapping.",
+)
+@click.option(
+    "--strict", is_flag=True, help="Exit with 3 instead of 0 if steps had to be assumed that no line shows."
+)
+@click.option("--final", is_flag=True, help="Require the log to end in a final state of the spec.")
+@click.option(
+    "--each",
+    is_flag=True,
+    help="Validate each LOG as an independent run, with its own --timeout, instead of merging them.",
 )
 @options.timeout
 @options.memory
@@ -56,7 +68,7 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     """Search for a behaviour of SPEC that explains each LOG, a file of JSON lines that partly describe steps.
 
     The journals of a cluster's nodes (docs/running.md) are accepted too. Several logs are treated as separate
-    processes, whose lines may interleave in any order.
+    processes, whose lines may interleave in any order, unless --each is given.
 
     Exit codes: 0 such a behaviour exists; 1 none exists, or it violates a property; 3 inconclusive.
     """
@@ -70,6 +82,9 @@ def run(
     constants: tuple[str, ...],
     skip: int | None,
     mapping: str | None,
+    strict: bool,
+    final: bool,
+    each: bool,
     timeout: float | None,
     memory: float | None,
     form: str,
@@ -82,12 +97,15 @@ def run(
     from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import listening, read_in_time, watching
     from checker.explore.budget import Budget, Meter
+    from checker.lang.model import identify
+    from checker.library.constants import instantiate
     from checker.library.discovery import find
     from checker.library.node_specs import find_class
-    from checker.report.validation import render, render_json
+    from checker.report.validation import render, render_batch, render_batch_json, render_json
     from checker.traces.log_reader import read_log, split_by_container
     from checker.traces.mapped import validate_mapped as judge_mapped
     from checker.traces.mappings import find_mapping
+    from checker.traces.outcome import combine_exit_codes
     from checker.traces.validator import ValidationRequest, validate
 
     destination = Destination(trace_file=trace_file)
@@ -96,27 +114,56 @@ def run(
     cls = find_class(spec) if has_journals else find(spec)
     if mapping is not None and (trace_file or constants or skip is not None or shiviz):
         raise click.UsageError("--from cannot be combined with --save-trace, --shiviz, --skip or -c")
+    if mapping is not None and (strict or final):
+        raise click.UsageError(
+            "--strict and --final do not apply with --from: a mapping chooses the steps for each line itself, "
+            "and replays single nodes, which have no final state"
+        )
+    if each and trace_file:
+        raise click.UsageError("--save-trace writes one behaviour, so it cannot be combined with --each")
     if has_journals:
+        if each or final:
+            raise click.UsageError(
+                "--each and --final do not apply to node journals, which together record one run that has no end"
+            )
         if form == "json" or trace_file or constants or skip is not None:
             raise click.UsageError("--format, --save-trace, --skip and -c do not apply to node journals")
         with listening() as watch:
-            text, code = read_in_time(lambda: _validate_journals(cls, logs, shiviz), timeout, watch)
+            text, code = read_in_time(
+                lambda: _validate_journals(cls, logs, shiviz, strict=strict), timeout, watch
+            )
         destination.echo(text)
         return code
     if shiviz is not None:
         raise click.UsageError("--shiviz requires node journals, which record each message's sender")
-    with watching() as watch:
+    node_mapping = None if mapping is None else find_mapping(cls, mapping)
+
+    def validate_run(files: Sequence[str], watch: Watch[Any]) -> Validation:
         meter = Meter(Budget(timeout_s=timeout, memory_gib=memory), watch.sink, watch.stopped)
         parsed_logs = read_in_time(
-            lambda: tuple(each for log in logs for each in split_by_container(read_log(log))), timeout, watch
+            lambda: tuple(log for file in files for log in split_by_container(read_log(file))), timeout, watch
         )
-        if mapping is None:
-            result = validate(ValidationRequest(cls, parsed_logs, constants, skip, meter))
+        if node_mapping is not None:
+            return judge_mapped(node_mapping, parsed_logs, meter)
+        return validate(ValidationRequest(cls, parsed_logs, constants, skip, meter, final, strict))
+
+    stream = reports()
+    if each:
+        if node_mapping is None:
+            instantiate(cls, constants)  # a mistake in -c is not an error of each log
+        with watching() as watch:
+            entries = _validate_each(logs, validate_run, watch)
+        if form == "json":
+            destination.echo(render_batch_json(identify(cls), entries))
         else:
-            result = judge_mapped(find_mapping(cls, mapping), parsed_logs, meter)
+            destination.echo(
+                render_batch(identify(cls), entries, width=width_of(stream), colour=wants_colour(stream))
+            )
+        return combine_exit_codes(entries)
+    with watching() as watch:
+        result = validate_run(logs, watch)
     if trace_file is not None:
         _save_trace(result, trace_file)
-    stream = reports()
     if form == "json":
         destination.echo(render_json(result))
     else:
@@ -124,7 +171,32 @@ def run(
     return result.exit_code
 
 
-def _validate_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str | None) -> tuple[str, int]:
+def _validate_each(
+    logs: Sequence[str], validate_run: Callable[[Sequence[str], Watch[Any]], Validation], watch: Watch[Any]
+) -> list[BatchEntry]:
+    """Validate independent logs. An error in one of them does not stop the others."""
+    from checker.lang.errors import CallError, QuorateError
+    from checker.traces.outcome import BatchEntry
+
+    entries = []
+    for log in logs:
+        outcome: Validation | QuorateError
+        if watch.stopped():
+            outcome = CallError("run/unfinished", "the command was interrupted before this log was read")
+        else:
+            try:
+                outcome = validate_run([log], watch)
+            except QuorateError as error:
+                if error.problem.code == "call/no-final-state":
+                    raise  # the call is at fault, and not this log
+                outcome = error.with_traceback(None)  # the frames would keep the whole log in memory
+        entries.append(BatchEntry(log, outcome))
+    return entries
+
+
+def _validate_journals(
+    cls: type[Model[Any]], logs: Sequence[str], shiviz: str | None, *, strict: bool
+) -> tuple[str, int]:
     """Validate node journals, and return the report and the exit code. Also write the ShiViz file, if one is named."""
     from pathlib import Path
 
@@ -141,6 +213,8 @@ def _validate_journals(cls: type[Model[Any]], logs: Sequence[str], shiviz: str |
     code = int(report.failure is not None)
     if report.failure is None:
         evidence, *details = report.text.splitlines()  # a summary, then any gaps in the journals
+        if strict and report.is_partial:
+            code, evidence = 3, f"{evidence}; --strict requires a complete check"
     else:
         evidence, details = report.failure, [report.text]
     return "\n".join([*details, format_verdict_line(code, evidence), ""]), code

@@ -29,6 +29,8 @@ from checker.result.result import Verdict as Verdict
 from checker.result.trace import Trace as Trace
 from checker.testing.machine import state_machine as state_machine
 from checker.testing.strategies import values as values
+from checker.validation import ValidationResult as ValidationResult
+from checker.validation import validate_log as validate_log
 from impl.client.async_store import AsyncStore as AsyncStore
 from impl.client.async_store import connect_async as connect_async
 from impl.client.errors import ConditionFailed as ConditionFailed

@@ -60,6 +60,8 @@ SOURCES = {
     "Result": "checker.result.result:Result",
     "Verdict": "checker.result.result:Verdict",
     "Trace": "checker.result.trace:Trace",
+    "validate_log": "checker.validation:validate_log",
+    "ValidationResult": "checker.validation:ValidationResult",
     "state_machine": "checker.testing.machine:state_machine",
     "values": "checker.testing.strategies:values",
     **CLIENT,

@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
-from itertools import dropwhile
+from collections import Counter
+from collections.abc import Sequence
+from itertools import dropwhile, groupby
 from typing import Any
 
 from checker.display.escaping import escape
 from checker.display.show import show
 from checker.report.as_json import change_data, dump
+from checker.report.errors import render_error
 from checker.report.escaped import render_escaped
 from checker.report.trace import Line, change_lines, line, named_lines, wrapped
-from checker.report.verdict_line import format_verdict_line
+from checker.report.verdict_line import VERDICTS, format_verdict_line
 from checker.result.codec import encode_plain
-from checker.traces.outcome import LogViolation, Refusal, Validation
+from checker.traces.outcome import BatchEntry, LogViolation, Refusal, Validation, combine_exit_codes
 
 SCHEMA = "quorate.validation/1"
+BATCH_SCHEMA = "quorate.validations/1"
 
-STYLES = {0: "green", 1: "bold red", 3: "bold yellow"}
+STYLES = {0: "green", 1: "bold red", 2: "bold red", 3: "bold yellow"}
 """The style of the verdict line for each exit code."""
 
 MAX_UNLOGGED = 12
@@ -28,7 +32,7 @@ MAX_TEXT = 200
 
 def render(result: Validation, *, width: int = 100, colour: bool = False) -> str:
     """Format a validation result as text, ending with the verdict line."""
-    lines = _format_unlogged(result, width)
+    lines = _format_headline(result, width) + _format_unlogged(result, width)
     if result.broken is not None:
         lines += _format_violation(result.broken, width)
     for refusal in result.refusals:
@@ -40,8 +44,48 @@ def render(result: Validation, *, width: int = 100, colour: bool = False) -> str
         lines += wrapped(note, width)
     if lines:
         lines = [*dropwhile(lambda each: not each.text, lines), line()]
-    verdict = format_verdict_line(result.exit_code, escape(_summarise(result)))
-    return render_escaped([*lines, line(verdict, STYLES[result.exit_code])], width=width, colour=colour)
+    verdict = line(format_verdict(result), STYLES[result.exit_code])
+    return render_escaped([*lines, verdict], width=width, colour=colour)
+
+
+def format_verdict(result: Validation) -> str:
+    """Format the verdict line of a result."""
+    return format_verdict_line(result.exit_code, escape(_summarise(result)))
+
+
+def render_batch(spec: str, entries: Sequence[BatchEntry], *, width: int = 100, colour: bool = False) -> str:
+    """Format the results of independent logs: the details of those that did not pass, a line for each, and a verdict."""
+    details: dict[str, list[str]] = {}  # an error in the spec would otherwise be repeated for every log
+    rows = []
+    for entry in entries:
+        outcome, code = entry.outcome, entry.exit_code
+        summary = _summarise(outcome) if isinstance(outcome, Validation) else outcome.problem.what
+        row = f"{VERDICTS.get(code, 'ERROR')} {entry.file}: {' '.join(summary.split())}"
+        rows.append(line(escape(row), STYLES[code]))
+        if code != 0:
+            text = (
+                render(outcome, width=width, colour=colour)
+                if isinstance(outcome, Validation)
+                else render_error(outcome, width=width, colour=colour)
+            )
+            details.setdefault(text, []).append(entry.file)
+    sections = [f"== {escape(', '.join(files))}\n{text}\n" for text, files in details.items()]
+    code = combine_exit_codes(entries)
+    verdict = line(format_verdict_line(code, escape(_summarise_batch(spec, entries))), STYLES[code])
+    return "".join(sections) + render_escaped([*rows, line(), verdict], width=width, colour=colour)
+
+
+def _summarise_batch(spec: str, entries: Sequence[BatchEntry]) -> str:
+    codes = Counter(entry.exit_code for entry in entries)
+    assuming = sum(isinstance(entry.outcome, Validation) and bool(entry.outcome.assumed) for entry in entries)
+    counts = {
+        "failed": codes[1],
+        "could not be checked": codes[2],
+        "inconclusive": codes[3],
+        "needed assumed steps": assuming,
+    }
+    others = "".join(f"; {count} {label}" for label, count in counts.items() if count)
+    return f"{codes[0]} of {_count(len(entries), 'log')} passed against {spec}{others}"
 
 
 def _count(number: int, noun: str) -> str:
@@ -60,25 +104,38 @@ def _number_of_steps(result: Validation) -> int:
 
 def _summarise(result: Validation) -> str:
     """Summarise the validation for the final PASS, FAIL or INCONCLUSIVE line."""
+    assumption = f" with {_count(len(result.assumed), 'assumed step')}" if result.assumed else ""
     if result.verdict == "explained":
-        return (
-            f"{result.spec} explains the log: {_count(result.lines, 'line')}, by {_format_step_count(result)}"
-        )
+        size = f"{_count(result.lines, 'line')}, by {_format_step_count(result)}"
+        ending = ", ending in a final state" if result.final else ""
+        strict = "; --strict allows no assumed steps" if result.exit_code else ""
+        return f"{result.spec} explains the log{assumption}: {size}{ending}{strict}"
+    if result.verdict == "not final":
+        return f"the log does not end in a final state of {result.spec}: all its lines are explained, by {_format_step_count(result)}"
     if result.verdict == "violated":
         name = "a property" if result.broken is None else result.broken.name
         if result.broken is not None and not result.broken.sure:
-            return f"{result.spec} explains the log by a behaviour that violates {name}"
-        return f"{result.spec} explains the log only by violating {name}"
+            return f"{result.spec} explains the log{assumption} by a behaviour that violates {name}"
+        return f"{result.spec} explains the log{assumption} only by violating {name}"
     progress = (
         f"{result.explained} of {_count(result.lines, 'line')} explained, by {_format_step_count(result)}"
     )
     if result.verdict == "unknown":
         reason = result.stopped or "a bound was reached, and an explanation may lie beyond it"
-        return f"it is not known whether {result.spec} explains the log: {reason}; {progress}"
+        ending = " up to a final state" if result.final else ""
+        return f"it is not known whether {result.spec} explains the log{ending}: {reason}; {progress}"
     allowance = (
         f", even with up to {_count(result.skip, 'step')} missing before each line" if result.skip else ""
     )
     return f"{result.spec} does not explain the log{allowance}: {progress}"
+
+
+def _format_headline(result: Validation, width: int) -> list[Line]:
+    """Warn that the explanation depends on steps that the system may never have taken."""
+    if not result.assumed:
+        return []
+    text = f"assumed {_count(len(result.assumed), 'step')} that no line of the log shows"
+    return [*wrapped(text, width, 0, "bold yellow"), line()]
 
 
 def _format_unlogged(result: Validation, width: int) -> list[Line]:
@@ -86,8 +143,10 @@ def _format_unlogged(result: Validation, width: int) -> list[Line]:
     if not result.unlogged:
         return []
     lines = [line("steps missing from the log")]
-    for number, step in result.unlogged[:MAX_UNLOGGED]:
-        lines += wrapped(f"{number:>4}  {step}", width, 0, hang=8)
+    for before, steps in groupby(result.unlogged[:MAX_UNLOGGED], lambda unlogged: unlogged.before):
+        for unlogged in steps:
+            lines += wrapped(f"{unlogged.number:>4}  {unlogged.step}", width, 0, hang=8)
+        lines += wrapped(f"before {before}", width, 8)
     more = len(result.unlogged) - MAX_UNLOGGED
     return lines if more <= 0 else [*lines, line(f"      and {more} more")]
 
@@ -128,7 +187,7 @@ def _format_last_state(result: Validation, width: int) -> list[Line]:
         others = f" (other possible states: {result.others})" if result.others else ""
         lines += [line(), *wrapped(f"relevant state at that point{others}", width, 0, "bold")]
         lines += named_lines(result.state, width, 2)
-    if result.refusals and result.trace is not None:
+    if (result.refusals or result.state) and result.trace is not None:
         lines += [line(), line("enabled actions" if result.available else "no action is enabled", "bold")]
     for step in result.available:
         lines += wrapped(step, width, 2)
@@ -140,27 +199,53 @@ def _format_last_state(result: Validation, width: int) -> list[Line]:
 
 def render_json(result: Validation) -> str:
     """Format a validation result as JSON, with the schema `quorate.validation/1`."""
+    return dump(_result_data(result))
+
+
+def render_batch_json(spec: str, entries: Sequence[BatchEntry]) -> str:
+    """Format the results of independent logs as JSON, with the schema `quorate.validations/1`."""
     return dump(
         {
-            "schema": SCHEMA,
-            "spec": result.spec,
-            "constants": {name: encode_plain(value) for name, value in result.constants},
-            "verdict": result.verdict,
-            "exit_code": result.exit_code,
-            "lines": result.lines,
-            "explained": result.explained,
-            "skip": result.skip,
-            "steps": _number_of_steps(result),
-            "unlogged": [{"step": number, "taken": step} for number, step in result.unlogged],
-            "refusals": [_refusal_data(refusal) for refusal in result.refusals],
-            "state": {name: show(value) for name, value in result.state},
-            "available": list(result.available),
-            "violated": None if result.broken is None else _broken_data(result.broken),
-            "bounds_reached": [{"bound": bound, "first": step} for bound, step in result.bounds],
-            "stopped": result.stopped,
-            "notes": list(result.notes),
+            "schema": BATCH_SCHEMA,
+            "spec": spec,
+            "exit_code": combine_exit_codes(entries),
+            "logs": [_entry_data(entry) for entry in entries],
         }
     )
+
+
+def _entry_data(entry: BatchEntry) -> dict[str, Any]:
+    if isinstance(entry.outcome, Validation):
+        return {"file": entry.file, **_result_data(entry.outcome), "error": None}
+    error = {"code": entry.outcome.problem.code, "message": str(entry.outcome)}
+    return {"file": entry.file, "verdict": "error", "exit_code": entry.exit_code, "error": error}
+
+
+def _result_data(result: Validation) -> dict[str, Any]:
+    return {
+        "schema": SCHEMA,
+        "spec": result.spec,
+        "constants": {name: encode_plain(value) for name, value in result.constants},
+        "verdict": result.verdict,
+        "exit_code": result.exit_code,
+        "lines": result.lines,
+        "explained": result.explained,
+        "skip": result.skip,
+        "steps": _number_of_steps(result),
+        "unlogged": [
+            {"step": each.number, "taken": each.step, "before": each.before} for each in result.unlogged
+        ],
+        "assumed": len(result.assumed),
+        "final": result.final,
+        "strict": result.strict,
+        "refusals": [_refusal_data(refusal) for refusal in result.refusals],
+        "state": {name: show(value) for name, value in result.state},
+        "available": list(result.available),
+        "violated": None if result.broken is None else _broken_data(result.broken),
+        "bounds_reached": [{"bound": bound, "first": step} for bound, step in result.bounds],
+        "stopped": result.stopped,
+        "notes": list(result.notes),
+    }
 
 
 def _refusal_data(refusal: Refusal) -> dict[str, Any]:

@@ -9,7 +9,7 @@ any other.
 from __future__ import annotations
 
 import sys
-from collections.abc import Generator
+from collections.abc import Generator, MutableSequence
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
@@ -17,6 +17,7 @@ import pytest
 
 if TYPE_CHECKING:
     from checker.result.result import Result
+    from checker.validation import ValidationResult
 
 MAX_SHOWN = 2
 """Maximum number of results printed for a failed test; the most recent ones are chosen."""
@@ -28,6 +29,7 @@ WIDTH = 100
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Discard the results of the previous test."""
     _recent().clear()
+    _recent_validations().clear()
 
 
 @pytest.hookimpl(wrapper=True)
@@ -41,12 +43,20 @@ def pytest_runtest_makereport(
         relevant = relevant or [result for result in _recent() if result.warnings]
         for result in relevant[-MAX_SHOWN:]:
             _add(report, f"quorate: {result.spec}", _text(result))
+        for validation in [*_recent_validations()][-MAX_SHOWN:]:
+            _add(report, f"quorate validate: {validation.spec}", str(validation))
     return report
 
 
 def _recent() -> list[Result]:
     """Return the results of the current test; empty if `checker.api` has not been imported."""
     results: list[Result] = getattr(sys.modules.get("checker.api"), "recent", [])
+    return results
+
+
+def _recent_validations() -> MutableSequence[ValidationResult]:
+    """Return the logs that did not pass in the current test; empty if `checker.validation` has not been imported."""
+    results: MutableSequence[ValidationResult] = getattr(sys.modules.get("checker.validation"), "recent", [])
     return results
 
 

@@ -6,7 +6,10 @@ for the report.
 
 from __future__ import annotations
 
+import json
 import re
+from collections.abc import Iterable, Mapping, Set
+from typing import Any
 
 from checker.files.json_log import BadJson, JsonLog, find_container
 from checker.files.kinds import describe_json, describe_text
@@ -36,6 +39,35 @@ def read_log(file: str) -> Log:
     return parse_log(
         file, read_text(file, "log/no-file", "Give a text file with one JSON object on each line.")
     )
+
+
+def log_from_events(name: str, events: Iterable[Mapping[str, Any]]) -> Log:
+    """Build a log from events in memory, as if each were a line of a file. `name` is used in messages."""
+    lines = []
+    for number, event in enumerate(events, 1):
+        if not isinstance(event, Mapping):
+            raise CallError(
+                "log/no-object",
+                f"event {number} of {name} has the type `{type(event).__name__}`, and is not a dict",
+                instead="Pass each log as a separate argument: either a path, or a list of dicts.",
+            )
+        try:
+            lines.append(json.dumps(event, default=_convert_collection))
+        except (TypeError, ValueError, RecursionError) as error:
+            raise CallError(
+                "log/not-json",
+                f"event {number} of {name} cannot be written as JSON: {error}",
+                instead='Use the values that a log file would have, such as "rm1" or "PREPARED".',
+            ) from None
+    return parse_log(name, "\n".join(lines))
+
+
+def _convert_collection(value: object) -> object:
+    if isinstance(value, Mapping):
+        return dict(value)
+    if isinstance(value, Set):
+        return sorted(value, key=repr)
+    raise TypeError(f"it contains a value of the type `{type(value).__name__}`")
 
 
 def parse_log(file: str, text: str) -> Log:

@@ -34,6 +34,12 @@ def find_mapping(spec: type[Model[Any]], source: str) -> Mapping:
             at=on_command_line(source),
         )
     mapping: Mapping = mappings[name] if name else next(iter(mappings.values()))
+    require_mapping_for(spec, mapping, source)
+    return mapping
+
+
+def require_mapping_for(spec: type[Model[Any]], mapping: Mapping, source: str) -> None:
+    """Raise CallError if a mapping is for another spec. `source` names the mapping in the message."""
     if mapping.model is not spec:
         raise CallError(
             "call/unknown-spec",
@@ -42,7 +48,6 @@ def find_mapping(spec: type[Model[Any]], source: str) -> Mapping:
             instead=f"Validate {identify(mapping.model)}, or set `model` in a copy of the mapping.",
             at=on_command_line(source),
         )
-    return mapping
 
 
 def _is_mapping(value: Any, module: ModuleType) -> bool:

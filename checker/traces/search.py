@@ -83,7 +83,11 @@ No type bound is reached in that case, so the search has to record it separately
 
 
 class Search:
-    """A single search. `furthest` lists the nodes that explain the most lines, in order of discovery."""
+    """A single search. `furthest` lists the nodes that explain the most lines, in order of discovery.
+
+    With `final`, the behaviour must end in a final state. Only implicit steps may follow the last line, since
+    assuming others would let a truncated log pass.
+    """
 
     def __init__(
         self,
@@ -95,6 +99,7 @@ class Search:
         timed: bool,
         meter: Meter,
         allows: StepFilter = allow_all,
+        final: bool = False,
     ) -> None:
         self.system = system
         self.logs = logs
@@ -106,6 +111,7 @@ class Search:
         self._timed = timed
         self._meter = meter
         self._allows = allows
+        self._final = final
         self._parents: dict[Node, tuple[Node | None, SearchPath]] = {}
         self._everything = range(len(system.action_names))
         self._implicit = find_implicit_actions(system)
@@ -142,9 +148,12 @@ class Search:
             elif node not in self._parents:
                 self._parents[node] = parent, path
                 self._record_progress(node)
-                if node.positions == ends:
+                if node.positions != ends:
+                    stack.append((node, self.expand(node)))
+                elif not self._final or self.system.final(node.state):
                     return node
-                stack.append((node, self.expand(node)))
+                else:
+                    stack.append((node, self._expand_after_last_line(node)))
         return None
 
     def _record_progress(self, node: Node) -> None:
@@ -177,6 +186,11 @@ class Search:
                 places = (*node.positions[:log], node.positions[log] + 1, *node.positions[log + 1 :])
                 for taken, after in self._matching_steps(event, state):
                     yield (*unlogged, taken), Node(places, after)
+
+    def _expand_after_last_line(self, node: Node) -> Iterator[tuple[SearchPath, Node]]:
+        """Yield the implicit steps, by which a process may still finish."""
+        for move in self._moves(node.state, self._implicit):
+            yield (PathStep(move, None),), Node(node.positions, move.state)
 
     def next_lines(self, node: Node) -> Iterator[tuple[int, Event]]:
         """Return the next line of each log, with the log's index. If the lines have timestamps, return only

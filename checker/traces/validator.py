@@ -29,7 +29,7 @@ from checker.traces.events import (
     parse_initial_states,
 )
 from checker.traces.log_values import Line, Log
-from checker.traces.outcome import Validation
+from checker.traces.outcome import UnloggedStep, Validation
 from checker.traces.partial_values import PartialValue
 from checker.traces.refusal import (
     add_missing_steps,
@@ -60,16 +60,20 @@ DIAGNOSTIC_SKIP = 2
 
 @frozen
 class ValidationRequest:
-    """The logs to validate, the model class, and constants given as NAME=VALUE.
+    """The logs to validate, the spec, and constants given as NAME=VALUE.
 
-    `skip` is the number of unlogged steps allowed before each line; None selects the default.
+    A model class takes its other constants from the logs' headers, whereas an instance already has them all.
+    `skip` is the number of unlogged steps allowed before each line; None selects the default. With `final`,
+    the logs must end in a final state. With `strict`, a pass that assumes steps is inconclusive.
     """
 
-    cls: type[Model[Any]]
+    spec: type[Model[Any]] | Model[Any]
     logs: tuple[Log, ...]
     constants: tuple[str, ...]
     skip: int | None
     meter: Meter
+    final: bool = False
+    strict: bool = False
 
 
 def validate(request: ValidationRequest) -> Validation:
@@ -87,14 +91,25 @@ def _check_format(log: Log) -> None:
             "log/unknown-format",
             f"the format of the log is {name!r}, which is not known",
             why="The first line may declare the format of the log.",
-            instead=suggestion(str(name), [FORMAT]),
+            instead="Check node journals with `quorate validate SPEC JOURNAL...`."
+            if name == "quorate-journal"
+            else suggestion(str(name), [FORMAT]),
             at=first.root["format"].at,
         )
 
 
 @restart_if_outgrown
 def _validate(request: ValidationRequest) -> Validation:
-    declaration = declare(instantiate_from_logs(request.cls, request.logs, request.constants))
+    spec = request.spec
+    model = spec if isinstance(spec, Model) else instantiate_from_logs(spec, request.logs, request.constants)
+    declaration = declare(model)
+    if request.final and not declaration.final:
+        raise CallError(
+            "call/no-final-state",
+            f"`{declaration.name}` declares no final state, so a log cannot be required to end in one",
+            why="A state is final if a `@final` predicate holds in it, or if all processes have finished.",
+            instead="Add a `@final` method that is true where a run may end, or omit `--final` (`final=True`).",
+        )
     system = ReferenceSystem(declaration, poll=request.meter.poll)
     initial = parse_initial_states(declaration, request.logs)
     events = parse_events(declaration, request.logs, request.meter.poll)
@@ -118,12 +133,45 @@ class _Validator:
     timed: bool
 
     def validation(self) -> Validation:
-        """Search for a matching behaviour. If it violates a property, search again for one that does not."""
+        """Search for a matching behaviour, and prefer one that assumes no steps."""
         search = self._search()
         path = search.run()
         if path is None:
             with self.request.meter.grace_period():
-                return self._report_failure(search)
+                failure = self._report_failure(search)
+            if failure.explained == failure.lines and not search.stopped:
+                # Only the final state is lacking, which must not hide a violation on the way.
+                prefix = evolve(self, request=evolve(self.request, final=False)).validation()
+                if prefix.verdict == "violated":
+                    return prefix
+            return failure
+        result = self._check_safety(path)
+        return self._avoid_assumptions(result) if result.assumed else result
+
+    def _avoid_assumptions(self, result: Validation) -> Validation:
+        """Return an equally good result without assumed steps, if there is one.
+
+        The search is depth-first, so it assumes steps before it revises its choice for an earlier line.
+        """
+        exact = evolve(self, skip=0)
+        search = exact._search()
+        path = search.run()
+        if path is None:
+            if not (search.stopped or search.bounds):
+                return result
+            reason = search.stopped or "a bound was reached"
+            note = f"an explanation without assumed steps was not ruled out: {reason}"
+            return evolve(result, notes=(*result.notes, note))
+        other = evolve(exact._check_safety(path), skip=self.skip)
+        if other.broken is None:
+            return other
+        if result.broken is not None:
+            return evolve(other, broken=evolve(other.broken, sure=result.broken.sure))
+        note = f"without assumed steps, the log is explained by a behaviour that violates {other.broken.name}"
+        return evolve(result, notes=(*result.notes, note))
+
+    def _check_safety(self, path: SearchPath) -> Validation:
+        """Build the result for a path. If it violates a property, search again for one that does not."""
         checker = SafetyChecker(self.declaration, self.system)
         violation = checker.find_violation(path)
         if violation is None:
@@ -144,6 +192,7 @@ class _Validator:
             timed=self.timed,
             meter=self.request.meter,
             allows=allows,
+            final=self.request.final,
         )
 
     # -- reports --
@@ -151,8 +200,6 @@ class _Validator:
     def _report(self, path: SearchPath) -> Validation:
         """Build a passing result for a path. Callers override the verdict as needed."""
         moves = [taken.move for taken in path if taken.move is not None]
-        is_unlogged = [taken.event is None for taken in path if taken.move is not None]
-        implicit = find_implicit_actions(self.system)
         return Validation(
             spec=identify(type(self.declaration.model)),
             constants=tuple((constant.name, constant.value) for constant in self.declaration.constants),
@@ -161,16 +208,27 @@ class _Validator:
             explained=sum(taken.event is not None for taken in path),
             skip=self.skip,
             trace=trace_of(self.declaration, moves, "behaviour") if moves else None,
-            unlogged=tuple(
-                (number, describe_move(self.system, move))
-                for number, move in enumerate(moves)
-                if number and is_unlogged[number] and move.action not in implicit
-            ),
+            unlogged=tuple(self._find_unlogged(path)),
             notes=self._notes(),
+            final=self.request.final,
+            strict=self.request.strict,
         )
 
+    def _find_unlogged(self, path: SearchPath) -> Iterator[UnloggedStep]:
+        """Yield the steps of a path that no line shows, apart from implicit ones."""
+        implicit = find_implicit_actions(self.system)
+        pending: list[tuple[int, str]] = []
+        number = 0
+        for taken in path[1:]:
+            number += taken.move is not None
+            if taken.event is not None:
+                yield from (UnloggedStep(*step, str(taken.event.line)) for step in pending)
+                pending.clear()
+            elif taken.move is not None and taken.move.action not in implicit:
+                pending.append((number, describe_move(self.system, taken.move)))
+
     def _report_failure(self, search: Search) -> Validation:
-        """Build the result for logs that are only partly explained."""
+        """Build the result for logs that are only partly explained, or that end in no final state."""
         result = evolve(
             self._report(search.path_to(search.furthest[0]) if search.furthest else ()),
             verdict="unknown" if search.stopped or search.bounds else "not explained",
@@ -181,6 +239,8 @@ class _Validator:
             return result  # the search ended early, so the next line may still be explainable
         if not search.furthest:
             return evolve(result, refusals=explain_no_initial_state(self.system, self.beginnings))
+        if result.explained == result.lines and not search.bounds:
+            result = evolve(result, verdict="not final")
         try:
             return self._add_refusals(search, result)
         except OutOfBudget as error:
@@ -193,7 +253,7 @@ class _Validator:
         node = search.furthest[0]
         heads = [event for _, event in search.next_lines(node)]
         refusals = [explain_line(self.system, event, node.state) for event in heads]
-        if self.skip < DIAGNOSTIC_SKIP:
+        if refusals and self.skip < DIAGNOSTIC_SKIP:
             refusals = add_missing_steps(self._search(skip=DIAGNOSTIC_SKIP), node, refusals)
         return evolve(
             result,
