@@ -47,7 +47,7 @@ ALLOWED = {
                        "checker.temporal", "checker.lang", "attrs"},
     "checker.report": {"checker.result", "checker.traces.replay", "checker.traces.outcome", "checker.history.judgement",
                        "checker.history.operations", "checker.history.wording", "checker.lang", "attrs", "networkx", "rich"},
-    "checker.validation": {"checker.explore", "checker.library", "checker.report", "checker.traces", "checker.lang", "attrs"},
+    "checker.log_api": {"checker.explore", "checker.library", "checker.report", "checker.traces", "checker.lang", "attrs"},
     "checker.surveys": {"checker.api", "checker.checking", "checker.explore", "checker.library", "checker.result",
                         "checker.installation", "checker.temporal", "checker.lang", "attrs", "ray"},
     "checker.changes": {"checker.api", "checker.checking", "checker.compiler", "checker.explore", "checker.files", "checker.library",

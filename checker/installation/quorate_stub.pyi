@@ -22,6 +22,8 @@ from checker.lang.errors import CallError as CallError
 from checker.lang.errors import SpecError as SpecError
 from checker.lang.logged_node import Event as _LogEvent
 from checker.lang.logged_node import LoggedNode as LoggedNode
+from checker.log_api import ValidationResult as ValidationResult
+from checker.log_api import validate_log as validate_log
 from checker.result.result import Evidence as Evidence
 from checker.result.result import PropertyResult as PropertyResult
 from checker.result.result import Result as Result
@@ -29,8 +31,6 @@ from checker.result.result import Verdict as Verdict
 from checker.result.trace import Trace as Trace
 from checker.testing.machine import state_machine as state_machine
 from checker.testing.strategies import values as values
-from checker.validation import ValidationResult as ValidationResult
-from checker.validation import validate_log as validate_log
 from impl.client.async_store import AsyncStore as AsyncStore
 from impl.client.async_store import connect_async as connect_async
 from impl.client.errors import ConditionFailed as ConditionFailed

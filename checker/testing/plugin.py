@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 if TYPE_CHECKING:
+    from checker.log_api import ValidationResult
     from checker.result.result import Result
-    from checker.validation import ValidationResult
 
 MAX_SHOWN = 2
 """Maximum number of results printed for a failed test; the most recent ones are chosen."""
@@ -55,8 +55,8 @@ def _recent() -> list[Result]:
 
 
 def _recent_validations() -> MutableSequence[ValidationResult]:
-    """Return the logs that did not pass in the current test; empty if `checker.validation` has not been imported."""
-    results: MutableSequence[ValidationResult] = getattr(sys.modules.get("checker.validation"), "recent", [])
+    """Return the logs that did not pass in the current test; empty if `checker.log_api` has not been imported."""
+    results: MutableSequence[ValidationResult] = getattr(sys.modules.get("checker.log_api"), "recent", [])
     return results
 
 
