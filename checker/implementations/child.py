@@ -80,14 +80,14 @@ class Child:
             lines = []
         else:
             lines, done = [self._encode_boot(me)], 0
-        lines += map(_encode_event, history[done:])
+        lines += map(encode_event, history[done:])
         self.steps += len(history) - done
         self._held = me, history
         return self._step(lines)
 
     def resume(self, me: int, snapshot: Any, event: Event) -> Transition:
         """Give one event to a node that is restored from a snapshot."""
-        lines = [_encode({"type": "load", "me": me, "snapshot": snapshot}), _encode_event(event)]
+        lines = [_encode({"type": "load", "me": me, "snapshot": snapshot}), encode_event(event)]
         self.steps += 1
         self._held = None
         return self._step(lines)
@@ -163,7 +163,8 @@ def _encode_receive(event: Receive) -> str:
     return _encode({"type": "receive", "sender": event.sender, "message": thaw(event.message)})
 
 
-def _encode_event(event: Event) -> str:
+def encode_event(event: Event) -> str:
+    """Return the request line for an event."""
     match event:
         case Receive():
             return _encode_receive(event)

@@ -51,7 +51,7 @@ class ChildProcess:
         if not arguments:
             raise ValueError("the command is empty")
         # A session of its own lets `kill` reach the program behind a launcher such as `go run`.
-        process = subprocess.Popen(
+        process = subprocess.Popen(  # noqa: S603 -- the user's own command, without a shell
             arguments,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
@@ -60,7 +60,9 @@ class ChildProcess:
             start_new_session=True,
         )
         self._finalizer = weakref.finalize(self, _kill, process)
-        assert process.stdin and process.stdout and process.stderr
+        assert process.stdin is not None
+        assert process.stdout is not None
+        assert process.stderr is not None
         self._process, self._input = process, process.stdin
         self._stdin, self._stdout = process.stdin.fileno(), process.stdout.fileno()
         self._stderr = process.stderr.fileno()

@@ -112,7 +112,7 @@ def entry_type(kind: MapType) -> FiniteType:
     return options[0] if len(options) == 1 else UnionType(options)
 
 
-def _option_of(value: Any, kind: UnionType) -> FiniteType:
+def option_of(value: Any, kind: UnionType) -> FiniteType:
     """Return the option of a union that a value belongs to.
 
     A value that only exceeds an option's bounds still matches, because the last state of a counterexample may
@@ -125,7 +125,7 @@ def _option_of(value: Any, kind: UnionType) -> FiniteType:
 
 
 def _encode_union(value: Any, kind: UnionType, itf: bool) -> Any:
-    option = _option_of(value, kind)
+    option = option_of(value, kind)
     if itf:
         return _encode_tagged(value, kind, option)
     encoded = encode(value, option)
