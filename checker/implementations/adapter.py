@@ -2,16 +2,32 @@
 
 from __future__ import annotations
 
+import inspect
+import os
+import threading
+import time
 import traceback
-from collections.abc import Hashable, Iterable, Mapping, Sequence
-from typing import Any, ClassVar
+import weakref
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from copy import deepcopy
+from typing import Any, ClassVar, TypeVar
 
+import attrs
+
+from checker.implementations.adapter_timer import CallTimer, Overrun
+from checker.implementations.adapter_values import (
+    Malformed,
+    NotJson,
+    parse_data,
+    parse_manifest,
+    parse_names,
+    parse_positive,
+    parse_send,
+)
 from checker.implementations.interface import (
     Applied,
     Event,
-    Family,
     Manifest,
-    Network,
     Output,
     Raised,
     Receive,
@@ -20,9 +36,18 @@ from checker.implementations.interface import (
     Restart,
     Timeout,
     Transition,
-    freeze,
     thaw,
 )
+from checker.lang import source
+from checker.lang.errors import CallError, Location, suggestion
+
+T = TypeVar("T")
+
+CALL_S = 10.0
+"""Time limit for one call of an adapter's method."""
+
+_SHOWN_FRAMES = 6
+_CHECKER = os.path.dirname(os.path.dirname(__file__)) + os.sep
 
 
 class Adapter:
@@ -45,20 +70,21 @@ class Adapter:
         self.peers = [node for node in range(nodes) if node != me]
         self._sends: list[tuple[int, Any]] = []
         self._outputs: list[Output] = []
+        self._mistake: CallError | None = None
 
     # -- to implement --
 
     def boot(self, **options: Any) -> None:
         """Start the node on an empty disk."""
-        raise NotImplementedError
+        raise _MissingMethod("boot")
 
     def restart(self) -> None:
         """Discard the node, and start it again from its disk."""
-        raise NotImplementedError
+        raise _MissingMethod("restart")
 
     def receive(self, sender: int, message: Any) -> None:
         """Deliver a message."""
-        raise NotImplementedError
+        raise _MissingMethod("receive")
 
     def timers(self) -> Iterable[str]:
         """Return the timers that may fire now."""
@@ -66,7 +92,7 @@ class Adapter:
 
     def timeout(self, timer: str) -> None:
         """Fire a timer."""
-        raise NotImplementedError
+        raise _MissingMethod("timeout")
 
     def operations(self) -> Iterable[str]:
         """Return the requests that the node accepts now, such as "write" and "read"."""
@@ -74,11 +100,11 @@ class Adapter:
 
     def request(self, id: int, operation: str, value: Any) -> None:
         """Submit a client's request."""
-        raise NotImplementedError
+        raise _MissingMethod("request")
 
     def fingerprint(self) -> Hashable:
         """Return everything that can influence later steps, including the disk."""
-        raise NotImplementedError
+        raise _MissingMethod("fingerprint")
 
     def view(self) -> Any:
         """Return what properties and reports see of the node, as JSON data."""
@@ -90,64 +116,101 @@ class Adapter:
 
     def load(self, snapshot: Any) -> None:
         """Restore a snapshot of this node. It is loaded many times, so it must stay unchanged."""
-        raise NotImplementedError
+        raise _MissingMethod("load")
 
     # -- to call --
 
     def send(self, to: int, message: Any) -> None:
         """Put a message, which is JSON data, on the network."""
-        self._sends.append((to, freeze(message)))
+        try:
+            self._sends.append(parse_send(to, message, self.nodes))
+        except Malformed as error:
+            self._record_mistake(error)
 
     def applied(self, index: int, command: Any) -> None:
         """Report that the node has applied a command. Indices count from 1."""
-        self._outputs.append(Applied(index, freeze(command)))
+        try:
+            self._outputs.append(Applied(parse_positive("an index", index), parse_data("a command", command)))
+        except Malformed as error:
+            self._record_mistake(error)
 
     def reply(self, id: int, value: Any = None) -> None:
         """Report that a request has succeeded."""
-        self._outputs.append(Reply(id, freeze(value)))
+        try:
+            self._outputs.append(Reply(parse_positive("a request's id", id), parse_data("a reply", value)))
+        except Malformed as error:
+            self._record_mistake(error)
+
+    def _record_mistake(self, error: Malformed) -> None:
+        """Keep the error for the end of the step. If it were raised here, the node might catch it."""
+        caller = traceback.extract_stack(limit=3)[0]
+        self._mistake = self._mistake or _explain_malformed(type(self), error, _locate(caller))
+
+
+class _MissingMethod(NotImplementedError):
+    """The adapter does not override a method that the search needs. The argument is its name."""
 
 
 class InProcess:
-    """Runs the nodes of an `Adapter` subclass."""
+    """Runs the nodes of an `Adapter` subclass.
+
+    An exception in a handler of an event is an output of the node. Any other failure is an error in the adapter.
+    """
 
     def __init__(self, cls: type[Adapter], nodes: int | None, options: Mapping[str, Any]) -> None:
-        self.manifest = Manifest(
-            cls.name or cls.__name__,
-            Network(cls.network),
-            tuple(cls.fakes),
-            None if cls.family is None else Family(cls.family),
-            cls.nodes,
-            cls.restarts,
-            tuple(cls.retries),
-            cls.object,
-        )
-        self.nodes, self.steps = nodes or cls.nodes, 0
-        self._cls, self._options = cls, options
+        declared = {field.name: getattr(cls, field.name, None) for field in attrs.fields(Manifest)}
+        try:
+            self.manifest = parse_manifest({**declared, "name": cls.name or cls.__name__})
+        except Malformed as error:
+            raise _explain_malformed(cls, error, source.at_class(cls)) from None
+        _check_options(cls, options)
+        self.nodes, self.steps = nodes or self.manifest.nodes, 0
+        self._cls, self._options = cls, dict(options)
         self._restored: dict[int, Adapter] = {}
+        self._timers: dict[int, CallTimer] = {}
+        weakref.finalize(self, _stop_timers, self._timers)
 
     def run(self, me: int, events: Sequence[Event]) -> Transition:
         """Boot a fresh node, give it the events, and return its last transition."""
-        node = self._boot(me)
+        node = self._call(self._boot, me)
         for event in events:
-            self._step(node, event)
-        return _describe(node)
+            self._call(self._step, node, event)
+        return self._call(_describe, node)
 
     def resume(self, me: int, snapshot: Any, event: Event) -> Transition:
         """Give one event to a node that is restored from a snapshot."""
         if me not in self._restored:
-            self._restored[me] = self._boot(me)
+            self._restored[me] = self._call(self._boot, me)
         node = self._restored[me]
-        node.load(snapshot)
-        self._step(node, event)
-        return _describe(node)
+        self._call(node.load, snapshot)
+        self._call(self._step, node, event)
+        return self._call(_describe, node)
 
     def close(self) -> None:
         """Drop the nodes."""
         self._restored.clear()
+        _stop_timers(self._timers)
+
+    def _call(self, function: Callable[..., T], *arguments: Any) -> T:
+        """Run the adapter's code under a time limit, and turn its failures into errors."""
+        thread = threading.get_ident()
+        timer = self._timers.get(thread) or self._timers.setdefault(thread, CallTimer(CALL_S))
+        try:
+            try:
+                timer.started = time.monotonic()
+                return function(*arguments)
+            finally:
+                timer.started = None
+        except (CallError, MemoryError):
+            raise
+        except (Exception, SystemExit, Overrun) as error:
+            raise _explain_failure(self._cls, error) from error
 
     def _boot(self, me: int) -> Adapter:
         node = self._cls(me, self.nodes)
-        node.boot(**self._options)
+        node.boot(**deepcopy(self._options))  # the node may keep an option and modify it
+        if node._mistake:
+            raise node._mistake
         return node
 
     def _step(self, node: Adapter, event: Event) -> None:
@@ -163,17 +226,111 @@ class InProcess:
                     node.request(id, operation, thaw(value))
                 case Restart():
                     node.restart()
+        except (_MissingMethod, MemoryError):
+            raise
         except Exception as error:
-            node._outputs.append(Raised(repr(error), traceback.format_exc()))
+            frames = _list_frames(error)
+            if not frames:  # the call itself has failed: the handler has the wrong parameters
+                raise
+            stack = ["Traceback (most recent call last):\n", *traceback.format_list(frames)]
+            node._outputs.append(Raised(repr(error), "".join(stack + traceback.format_exception_only(error))))
+        if node._mistake:
+            raise node._mistake
+
+
+def _stop_timers(timers: dict[int, CallTimer]) -> None:
+    while timers:
+        timers.popitem()[1].stop()
 
 
 def _describe(node: Adapter) -> Transition:
+    fingerprint = node.fingerprint()
+    if fingerprint is None:
+        raise Malformed("`fingerprint` returned None")
+    try:
+        hash(fingerprint)
+    except TypeError as error:
+        raise Malformed(
+            f"the fingerprint cannot be hashed ({error}): use tuples, or return its `repr`"
+        ) from None
     return Transition(
-        node.fingerprint(),
-        freeze(node.view()),
-        tuple(node.timers()),
-        tuple(node.operations()),
+        fingerprint,
+        parse_data("the view", node.view()),
+        _list_names("the result of `timers`", node.timers()),
+        _list_names("the result of `operations`", node.operations()),
         tuple(node._sends),
         tuple(node._outputs),
         node.save(),
     )
+
+
+def _list_names(what: str, names: Any) -> tuple[str, ...]:
+    if isinstance(names, str) or not isinstance(names, Iterable):
+        return parse_names(what, names)
+    # The order of a set of strings changes from one process to the next.
+    return parse_names(what, sorted(names, key=str) if isinstance(names, set | frozenset) else list(names))
+
+
+# -- errors --
+
+
+def _check_options(cls: type[Adapter], options: Mapping[str, Any]) -> None:
+    parameters = list(inspect.signature(cls.boot).parameters.values())[1:]
+    if any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters):
+        return
+    known = [parameter.name for parameter in parameters]
+    for name in options:
+        if name not in known:
+            raise CallError(
+                "adapter/unknown-option",
+                f"`{cls.__name__}` has no option `{name}`",
+                why="The options of an adapter are the parameters of its `boot` method.",
+                instead=suggestion(name, known),
+                at=source.at_class(cls),
+            )
+
+
+def _explain_malformed(cls: type[Adapter], error: Malformed, at: Location | None) -> CallError:
+    advice = (
+        "Use None, booleans, numbers, strings, lists, and dicts with string keys. "
+        "Send bytes as `data.hex()`, and restore them with `bytes.fromhex`."
+    )
+    return CallError(
+        "adapter/invalid",
+        f"in `{cls.__name__}`, {error}",
+        instead=advice if isinstance(error, NotJson) else "See docs/test-your-implementation.md.",
+        at=at,
+    )
+
+
+def _explain_failure(cls: type[Adapter], error: BaseException) -> CallError:
+    frames = _list_frames(error)
+    at = _locate(frames[0]) if frames else source.at_class(cls)
+    method = f"`{cls.__name__}.{frames[0].name}`" if frames else f"a call of `{cls.__name__}`"
+    notes = ["".join(traceback.format_list(frames[-_SHOWN_FRAMES:])).rstrip()] if frames[1:] else []
+    match error:
+        case Malformed():
+            return _explain_malformed(cls, error, at)
+        case _MissingMethod(args=(name,)):
+            code, what = "adapter/invalid", f"`{cls.__name__}` does not define `{name}`"
+            instead = "Define it, or set `restarts = False`." if name == "restart" else "Define it."
+        case Overrun():
+            code, what = "adapter/hangs", f"{method} did not return within {CALL_S:g} s"
+            instead = "Run the node only until it is idle. Nothing else happens while a handler waits."
+        case SystemExit():
+            code, what = "adapter/exited", f"{method} tried to exit the process"
+            instead = "If the node gives up on purpose, catch SystemExit and raise another exception."
+        case _:
+            code, what = "adapter/raised", f"{method} raised {type(error).__name__}: {error}"
+            instead = "Fix the adapter. Only an exception inside the handler of an event is a finding."
+    return CallError(code, what, notes=notes, instead=instead, at=at)
+
+
+def _list_frames(error: BaseException) -> list[traceback.FrameSummary]:
+    """Return the frames of an exception, without those of the checker."""
+    frames = traceback.extract_tb(error.__traceback__)
+    return [frame for frame in frames if not frame.filename.startswith(_CHECKER)]
+
+
+def _locate(frame: traceback.FrameSummary) -> Location:
+    return Location(frame.filename, frame.lineno or 1, (frame.colno or 0) + 1)

@@ -18,6 +18,10 @@ class Malformed(Exception):
     """A value breaks the contract between Quorate and an adapter."""
 
 
+class NotJson(Malformed):
+    """A value that must be JSON data is something else."""
+
+
 def parse_manifest(fields: Mapping[str, Any]) -> Manifest:
     """Build a manifest. A field that is None counts as missing."""
     given = {name: value for name, value in fields.items() if value is not None}
@@ -51,7 +55,7 @@ def parse_data(what: str, data: Any) -> Any:
     try:
         return freeze(data)
     except TypeError as error:
-        raise Malformed(f"{what} must be JSON data, but {error}") from None
+        raise NotJson(f"{what} is invalid: {error}") from None
     except RecursionError:
         raise Malformed(f"{what} is nested too deeply, or contains itself") from None
 

@@ -6,11 +6,15 @@ Every message, command, value and view is JSON data, frozen by `freeze` so that 
 
 from __future__ import annotations
 
+import math
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from enum import StrEnum
 from typing import Any, Protocol
 
 from attrs import field, frozen
+
+_SCALARS = frozenset({type(None), bool, int, str})
+_LOOK_ALIKES = frozenset({bool, float})
 
 
 class Object(Mapping[str, Any]):
@@ -35,24 +39,58 @@ class Object(Mapping[str, Any]):
         return self._hash
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, Object) and self._items == other._items
+        return (
+            isinstance(other, Object)
+            and self._items == other._items
+            and all(_is_same_type(value, other._items[key]) for key, value in self._items.items())
+        )
 
     def __repr__(self) -> str:
         return repr(self._items)
 
 
+class _StrictArray(tuple[Any, ...]):
+    """An array with a boolean or a float in it, which a plain tuple would confuse with an integer."""
+
+    __slots__ = ()
+    __hash__ = tuple.__hash__
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, tuple) and tuple.__eq__(self, other) and all(map(_is_same_type, self, other))
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+
+def _is_same_type(one: Any, other: Any) -> bool:
+    """Tell apart the values that Python considers equal: True, 1 and 1.0."""
+    return type(one) is type(other) or not isinstance(one, int | float)
+
+
 def freeze(data: Any) -> Any:
     """Return a hashable copy of JSON data: arrays become tuples, and objects become `Object`s.
+
+    Inside an array or an object, true, 1 and 1.0 are three different values.
 
     Raises:
         TypeError: if `data` contains anything else.
     """
-    if data is None or isinstance(data, str | int | float):
+    if type(data) in _SCALARS:
         return data
     if isinstance(data, list | tuple):
-        return tuple(map(freeze, data))
-    if isinstance(data, Mapping) and all(isinstance(key, str) for key in data):
+        items = tuple(map(freeze, data))
+        return items if _LOOK_ALIKES.isdisjoint(map(type, items)) else _StrictArray(items)
+    if isinstance(data, Mapping):
+        if not all(isinstance(key, str) for key in data):
+            raise TypeError(f"{data!r:.60} has a key that is not a string")
         return Object({key: freeze(value) for key, value in data.items()})
+    # A subclass, such as an IntEnum, becomes what a saved trace would contain.
+    if isinstance(data, str):
+        return str.__str__(data)
+    if isinstance(data, int):
+        return int(data)
+    if isinstance(data, float) and math.isfinite(data):
+        return float(data)
     raise TypeError(f"{data!r:.60} is not JSON data")
 
 
