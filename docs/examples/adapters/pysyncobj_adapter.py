@@ -8,7 +8,6 @@ from types import SimpleNamespace
 from pysyncobj import SyncObj, SyncObjConf, journal, pickle, replicated, syncobj, version
 from pysyncobj.node import Node
 from pysyncobj.transport import Transport
-
 from quorate import Adapter
 
 syncobj.monotonicTime = lambda: 100.0  # a timer fires when `timeout` moves its deadline into the past
