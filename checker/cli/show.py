@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from checker.lang.types import FiniteType
     from checker.report.text import Section
 
+MAX_EXPORTED_STATES = 100_000
+
 
 @click.command("show", cls=Command, short_help="Show the constants, state, actions and properties of a spec.")
 @options.spec
@@ -22,16 +24,22 @@ if TYPE_CHECKING:
 @click.option(
     "--graph",
     type=click.Path(dir_okay=False),
-    metavar="FILE.svg",
-    help="Draw all states of a small model with the steps between them, and violations in red.",
+    metavar="FILE",
+    help="Write the state graph to FILE: a drawing of a small model (.svg), Graphviz source (.dot) or data (.json).",
+)
+@click.option(
+    "--max-states",
+    type=options.POSITIVE,
+    metavar="N",
+    help=f"With --graph: refuse a model with more states. [default: 150 for SVG, otherwise {MAX_EXPORTED_STATES:,}]",
 )
 def command(**given: Any) -> None:
     """Show the constants of SPEC with their bounds, its state, its actions and its properties."""
     run(**given)
 
 
-def run(*, spec: str, constants: tuple[str, ...], graph: str | None) -> None:
-    """Print a spec's declarations, or draw its state graph."""
+def run(*, spec: str, constants: tuple[str, ...], graph: str | None, max_states: int | None = None) -> None:
+    """Print a spec's declarations, or write its state graph."""
     from checker.cli.output import Destination
     from checker.cli.report_files import check_writable
     from checker.cli.streams import wants_colour, width_of
@@ -43,12 +51,16 @@ def run(*, spec: str, constants: tuple[str, ...], graph: str | None) -> None:
 
     cls = find(spec)
     if graph is not None:
-        if not graph.endswith(".svg"):
-            raise click.UsageError(f"--graph writes SVG, and `{graph}` does not end in .svg")
+        if not graph.endswith((".svg", ".dot", ".json")):
+            raise click.UsageError(
+                f"--graph writes SVG, DOT or JSON, and `{graph}` does not end in .svg, .dot or .json"
+            )
         check_writable("--graph", graph)
+    elif max_states is not None:
+        raise click.UsageError("--max-states requires --graph")
     declaration = declare(instantiate(cls, constants))
     if graph is not None:
-        draw(declaration, graph)
+        write_graph(declaration, graph, max_states)
         return
     stream = reports()
     text = render_sections(
@@ -61,8 +73,8 @@ def run(*, spec: str, constants: tuple[str, ...], graph: str | None) -> None:
     Destination().echo(text)
 
 
-def draw(declaration: Declaration, file: str) -> None:
-    """Write the state graph to an SVG file. Raises UsageError if the model has too many states."""
+def write_graph(declaration: Declaration, file: str, max_states: int | None) -> None:
+    """Write the state graph in the format of the file's suffix. Raises UsageError if the model has too many states."""
     from attrs import evolve
 
     from checker.cli.report_files import write_file
@@ -70,19 +82,28 @@ def draw(declaration: Declaration, file: str) -> None:
     from checker.frontend.declarations import redeclare
     from checker.lang.guesses import restart_if_outgrown
     from checker.report.state_graph import render
+    from checker.report.state_graph_export import render_dot, render_json
     from checker.surveys.state_graph import MAX_STATES, state_graph
 
-    graph = restart_if_outgrown(lambda: state_graph(redeclare(declaration)))()
+    is_drawing = file.endswith(".svg")
+    limit = max_states or (MAX_STATES if is_drawing else MAX_EXPORTED_STATES)
+    graph = restart_if_outgrown(lambda: state_graph(redeclare(declaration), limit))()
     if graph is None:
         constants = ", ".join(f"{constant.name}={constant.value}" for constant in declaration.constants)
         raise click.UsageError(
-            f"--graph draws at most {MAX_STATES} states, and {declaration.name} has more with {constants}: "
-            "choose smaller constants with -c"
+            f"--graph writes at most {limit:,} states, and {declaration.name} has more with {constants}: "
+            "choose smaller constants with -c, or raise --max-states"
         )
-    view = ProcessView(redeclare(declaration))
-    nodes = tuple(evolve(node, state=view.visible(node.state)) for node in graph.nodes)
-    write_file(file, render(evolve(graph, nodes=nodes)))
-    click.echo(f"{len(graph.nodes)} states and {len(graph.steps)} steps are in {file}", err=True)
+    declaration = redeclare(declaration)
+    if file.endswith(".json"):
+        values = [(constant.name, constant.value) for constant in declaration.constants]
+        write_file(file, render_json(graph, values, declaration.state))
+    else:
+        view = ProcessView(declaration)
+        nodes = tuple(evolve(node, state=view.visible(node.state)) for node in graph.nodes)
+        write_file(file, (render if is_drawing else render_dot)(evolve(graph, nodes=nodes)))
+    steps = graph.steps if is_drawing else graph.edges
+    click.echo(f"{len(graph.nodes)} states and {len(steps)} steps are in {file}", err=True)
 
 
 def build_sections(declaration: Declaration) -> list[Section]:

@@ -60,6 +60,8 @@ _SCHEMAS = {
     "quorate.assumptions/": "a table of assumptions",
     "quorate.comparison/": "a comparison of specs",
     "quorate.history/": "the verdict on a history",
+    "quorate.conformance/": "the result of `quorate test --conforms`",
+    "quorate.graph/": "a state graph",
     "quorate.export/": "an export of a store, for `quorate cluster init --from`",
     "quorate-journal": "the journal of a node",
     "quorate-log": "a log of steps",

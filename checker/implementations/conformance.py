@@ -287,7 +287,7 @@ class _Encoder:
         self._message_type: FiniteType = world["links"].value.item
         self._timer_type: FiniteType = world["timers"].value.item
         self._reply_type: FiniteType = world["replies"].item
-        self._command_type = graph.command_type
+        self._actions = {action.name: action for action in declaration.actions}
         self._constants = {constant.name: encode_plain(constant.value) for constant in declaration.constants}
         self._options: dict[Edge | None, dict[str, Any]] = {None: {"constants": self._constants}}
         self._events: dict[Edge, interface.Event] = {}
@@ -333,8 +333,8 @@ class _Encoder:
                 case protocol.Timeout(timer):
                     event = interface.Timeout(encode_name(timer, self._timer_type))
                 case protocol.Request(command):
-                    assert self._command_type is not None
-                    event = interface.Request(1, OPERATION, freeze(encode(command, self._command_type)))
+                    kind = self._actions["client_requests"].parameters[1].type
+                    event = interface.Request(1, OPERATION, freeze(encode(command, kind)))
                 case protocol.Start():
                     event = interface.Restart()
             self._events[edge] = event

@@ -23,7 +23,6 @@ from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError
 from checker.lang.model import identify
 from checker.lang.protocol import CancelTimer, Receive, Request, SetTimer, Start, Timeout
-from checker.lang.types import FiniteType
 from checker.lang.world import Asking, Copy, Firing, Packet, Unwritten
 
 NodeEvent = Start | Receive[Any, Any] | Timeout[Any] | Request[Any]
@@ -87,8 +86,6 @@ class NodeGraph:
         self._seen: set[Any] = set()
         self._locals: dict[tuple[Any, Any, frozenset[Any]], LocalState] = {}
         self._boots: dict[LocalState, Edge] = {}
-        self.command_type = _find_command_type(declaration)
-        self._commands = list(self.command_type.members()) if self.command_type else []
         self._expanded: set[LocalState] = set()
         try:
             self._explore(meter)
@@ -162,15 +159,22 @@ class NodeGraph:
                 self.edges.append(self._boots[local])
 
     def _add_refusals(self, index: int) -> None:
-        visit = self._visits[index]
-        for me, local in visit.locals.items():
-            if local not in self._expanded and me not in visit.move.state.down:
-                self._expanded.add(local)
-                for command in self._commands:
-                    if self.model.request(me, local.state, command) is None:
-                        edge = Edge(Request(command), local, (), index, refused=True)
-                        local.edges[edge.event] = edge
-                        self.edges.append(edge)
+        """Record the requests that the nodes refuse, in local states that are reached for the first time."""
+        visit, names = self._visits[index], self._system.action_names
+        world = visit.move.state
+        new = {
+            me: local
+            for me, local in visit.locals.items()
+            if local not in self._expanded and me not in world.down
+        }
+        if not new or "client_requests" not in names:
+            return
+        self._expanded.update(new.values())
+        for me, command, *_ in self._system.available(names.index("client_requests"), world):
+            if (local := new.get(me)) and self.model.request(me, local.state, command) is None:
+                edge = Edge(Request(command), local, (), index, refused=True)
+                if local.edges.setdefault(edge.event, edge) is edge:
+                    self.edges.append(edge)
 
     def _add_step(self, index: int, move: Move) -> None:
         """Record the node transitions of a step, even if the step exceeds the bounds of the cluster."""
@@ -258,12 +262,6 @@ class NodeGraph:
     def _intern(self, me: Any, state: Any, timers: frozenset[Any]) -> LocalState:
         key = me, state, timers
         return self._locals.get(key) or self._locals.setdefault(key, LocalState(*key))
-
-
-def _find_command_type(declaration: Declaration) -> FiniteType | None:
-    """Return the type of the clients' commands; None if the model has no requests."""
-    requests = [action for action in declaration.actions if action.name == "client_requests"]
-    return requests[0].parameters[1].type if requests else None
 
 
 def _find_node(occurrence: Any) -> Any:

@@ -6,6 +6,8 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.lang.types import FiniteType
+
 
 @frozen
 class StateNode:
@@ -17,6 +19,17 @@ class StateNode:
 
 
 @frozen
+class GraphEdge:
+    """One transition between two states, by their indices. Each argument has a name, a value and a type."""
+
+    source: int
+    target: int
+    action: str
+    arguments: tuple[tuple[str, Any, FiniteType], ...]
+    label: str
+
+
+@frozen
 class StateGraph:
     """All reachable states of a model and the edges between them, each labelled with its actions.
 
@@ -25,5 +38,14 @@ class StateGraph:
 
     spec: str
     nodes: tuple[StateNode, ...]
-    steps: tuple[tuple[int, int, tuple[str, ...]], ...]
+    edges: tuple[GraphEdge, ...]
     beyond: int = 0
+
+    @property
+    def steps(self) -> tuple[tuple[int, int, tuple[str, ...]], ...]:
+        """The arrows of a drawing: each pair of different states that edges connect, with their labels."""
+        labels: dict[tuple[int, int], dict[str, None]] = {}
+        for edge in self.edges:
+            if edge.source != edge.target:
+                labels.setdefault((edge.source, edge.target), {})[edge.label] = None
+        return tuple((source, target, tuple(texts)) for (source, target), texts in labels.items())

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import re
 from pathlib import Path
 from typing import Annotated, Any
 from xml.etree import ElementTree as ET
@@ -11,10 +13,13 @@ from click.testing import CliRunner
 
 from checker import check
 from checker.cli.app import group
+from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.declarations import declare
 from checker.lang import Between, Model, action, boundary, frozen, initial
 from checker.report.state_graph import render
-from checker.result.state_graph import StateGraph
+from checker.report.state_graph_export import render_dot
+from checker.result.codec import decode
+from checker.result.state_graph import GraphEdge, StateGraph, StateNode
 from checker.surveys.state_graph import MAX_STATES, state_graph
 from specs.transactions.two_phase_commit import State, TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 
@@ -104,3 +109,38 @@ def test_a_model_with_more_states_than_anybody_can_follow_is_refused(tmp_path: P
     assert not file.exists()
     assert CliRunner().invoke(group, [*shown, "-c", "rms=1"]).exit_code == 0
     assert "phase {rm1: WORKING}" in file.read_text()
+
+
+def test_an_export_has_every_transition_that_a_search_generates(tmp_path: Path) -> None:
+    shown = ["show", "two-phase-commit", "-c", "rms=2", "--graph"]
+    for name in ("states.json", "states.dot"):
+        assert CliRunner().invoke(group, [*shown, str(tmp_path / name)]).exit_code == 0
+    data = json.loads((tmp_path / "states.json").read_text())
+    assert (data["schema"], data["constants"]["rms"]) == ("quorate.graph/1", 2)
+    declaration = declare(TwoPhaseCommit(rms=2))
+    system = ReferenceSystem(declaration)
+    states = [decode(node["state"], declaration.state) for node in data["states"]]
+    assert [(states[t["source"]], t["action"], states[t["target"]]) for t in data["transitions"]] == [
+        (state, system.action_names[action], after)
+        for state in states
+        for action, _, after in system.successors(state)
+    ]
+    assert {"rm": "rm1"} in [transition["arguments"] for transition in data["transitions"]]
+    arrows = re.findall(
+        r'^  (\d+) -> (\d+) \[label="(.*)"\];$', (tmp_path / "states.dot").read_text(), re.MULTILINE
+    )
+    assert arrows == [(str(t["source"]), str(t["target"]), t["label"]) for t in data["transitions"]]
+
+
+def test_an_export_is_never_partial(tmp_path: Path) -> None:
+    file = tmp_path / "states.json"
+    refused = CliRunner().invoke(
+        group, ["show", "two-phase-commit", "--max-states", "9", "--graph", str(file)]
+    )
+    assert (refused.exit_code, file.exists()) == (2, False)
+
+
+def test_dot_labels_are_escaped() -> None:
+    graph = StateGraph("spec", (StateNode(0, 0, ("safe",)),), (GraphEdge(0, 0, "act", (), 'say("a\\b")'),))
+    assert r'0 -> 0 [label="say(\"a\\b\")"];' in render_dot(graph)
+    assert r'0 [label="0\nviolates safe", style=bold, color=red];' in render_dot(graph)
