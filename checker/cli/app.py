@@ -33,6 +33,7 @@ SECTIONS = {
         "mutate": "checker.cli.mutate",
     },
     "Check what a real system did": {
+        "test": "checker.cli.test",
         "validate": "checker.cli.validate",
         "history": "checker.cli.history",
     },

@@ -1,0 +1,164 @@
+"""`quorate test`: model-checks a real implementation through an adapter."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from checker.cli import options
+from checker.cli.streams import Command
+
+if TYPE_CHECKING:
+    from checker.cli.report_files import ReportFiles
+    from checker.implementations.api import Outcome, Settings
+    from checker.implementations.runner import StageResult
+
+_FILE = click.Path(dir_okay=False)
+
+
+def _parse_options(ctx: click.Context, parameter: click.Parameter, texts: tuple[str, ...]) -> dict[str, Any]:
+    values = {}
+    for text in texts:
+        name, equals, value = text.partition("=")
+        if not name or not equals:
+            raise click.BadParameter(f"`{text}` is not of the form NAME=VALUE")
+        try:
+            values[name] = json.loads(value)
+        except ValueError:
+            values[name] = value
+    return values
+
+
+@click.command("test", cls=Command, short_help="Model-check a real implementation through an adapter.")
+@click.argument("adapter", required=False)
+@click.option(
+    "--command", "program", metavar="COMMAND", help="Test a program that speaks the adapter protocol."
+)
+@click.option(
+    "--nodes", type=options.POSITIVE, metavar="N", help="The cluster size. [default: the adapter's]"
+)
+@click.option(
+    "-o",
+    "--option",
+    "adapter_options",
+    multiple=True,
+    callback=_parse_options,
+    metavar="NAME=VALUE",
+    help="Pass an option to the adapter. VALUE is JSON, or else a string. May be repeated.",
+)
+@click.option(
+    "--property",
+    "properties",
+    multiple=True,
+    metavar="NAME",
+    help="Check only this property, and `no_exception`. May be repeated.",
+)
+@click.option(
+    "--properties",
+    "properties_from",
+    type=_FILE,
+    metavar="FILE",
+    help="Also check the @always methods of the classes in this Python file.",
+)
+@click.option("--restarts/--no-restarts", default=True, help="Let nodes crash and restart. [default: yes]")
+@click.option(
+    "--effort",
+    type=options.POSITIVE_REAL,
+    default=1,
+    show_default=True,
+    metavar="X",
+    help="Multiply each stage's budget of states and real steps by X.",
+)
+@click.option(
+    "--seed", type=int, default=0, show_default=True, metavar="N", help="The seed of walks and audit."
+)
+@options.timeout
+@options.memory
+@click.option("--save", type=_FILE, metavar="FILE", help="Write the counterexample to FILE, for --replay.")
+@click.option(
+    "--replay", type=_FILE, metavar="FILE", help="Run the trace that --save wrote, instead of searching."
+)
+@options.report_of_runs
+@click.option("--verbose", is_flag=True, help="In text reports, show each step of a counterexample in full.")
+@click.pass_context
+def command(
+    ctx: click.Context,
+    /,
+    *,
+    program: str | None,
+    adapter_options: dict[str, Any],
+    timeout: float | None,
+    memory: float | None,
+    save: str | None,
+    form: str,
+    output: str | None,
+    reports: tuple[tuple[str, str], ...],
+    verbose: bool,
+    **given: Any,
+) -> None:
+    """Search the behaviours of real nodes under message loss, timers, client requests and restarts.
+
+    ADAPTER is path/to/file.py[:ClassName], a subclass of `quorate.Adapter`. For other languages, use --command.
+
+    The exit code is 1 for a violation, which is always replayed on fresh nodes first, and 0 if there is none within
+    the bounds that the report lists. It is 2 for a faulty adapter, and 3 if the run was stopped, if nothing happened
+    that could violate a property, or if a replayed trace no longer applies.
+    """
+    from checker.cli.report_files import ReportFiles, check_writable
+    from checker.implementations.api import Settings
+
+    files = ReportFiles(form, output, reports)
+    files.prepare()
+    if save is not None:
+        check_writable("--save", save)
+    settings = Settings(command=program, options=adapter_options, **given)
+    ctx.exit(_run(settings, files, timeout=timeout, memory=memory, save=save, verbose=verbose))
+
+
+def _run(
+    settings: Settings,
+    files: ReportFiles,
+    *,
+    timeout: float | None,
+    memory: float | None,
+    save: str | None,
+    verbose: bool,
+) -> int:
+    from contextlib import ExitStack
+
+    from checker.cli.watch import watching
+    from checker.explore.budget import Budget, Meter
+    from checker.implementations.api import run_test
+    from checker.report.checks import Checked
+    from checker.report.implementation import ImplementationReport
+
+    with ExitStack() as stack:
+        with watching() as watch:
+            meter = Meter(Budget(timeout_s=timeout, memory_gib=memory), watch.sink, watch.stopped)
+            outcome = stack.enter_context(run_test(settings, meter, _announce))
+        result = outcome.result
+        if save is not None:
+            _save(outcome, save)
+        is_brief = bool(result.violated) and not verbose
+        report = ImplementationReport((Checked(result, result.exit_code),), brief=is_brief)
+        files.write(report, report.verdict_line)
+    return result.exit_code
+
+
+def _announce(result: StageResult) -> None:
+    from checker.implementations.results import describe_stage
+
+    click.echo(describe_stage(result), err=True)
+
+
+def _save(outcome: Outcome, file: str) -> None:
+    from checker.cli.report_files import write_file
+    from checker.implementations.traces import format_saved_trace
+
+    if outcome.saved is None:
+        click.echo(f"no counterexample, so {file} was not written", err=True)
+        return
+    write_file(file, format_saved_trace(outcome.saved))
+    click.echo(f"the counterexample to {outcome.saved.property} is in {file}", err=True)

@@ -1,0 +1,205 @@
+"""The entry points of `quorate test`: `check_implementation` for Python, and `run_test` for the command line."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import Any
+
+from attrs import field, frozen
+
+from checker.api import recent
+from checker.explore.budget import Budget, Meter
+from checker.explore.options import require_integer, require_number
+from checker.implementations.adapter import InProcess
+from checker.implementations.interface import Implementation
+from checker.implementations.loading import open_implementation
+from checker.implementations.model import System
+from checker.implementations.plan import build_plan
+from checker.implementations.properties import Monitor, list_invariants
+from checker.implementations.results import build_plan_result, build_replay_result, build_violation_result
+from checker.implementations.runner import Runner, StageResult
+from checker.implementations.search import MAX_NODES
+from checker.implementations.table import Table
+from checker.implementations.traces import Action, Player, SavedTrace, format_saved_trace, read_saved_trace
+from checker.lang.errors import CallError
+from checker.library.discovery import load_file
+from checker.result.result import Result
+
+File = str | os.PathLike[str]
+
+
+@frozen(kw_only=True)
+class Settings:
+    """What to test, and how. The fields are the parameters of `check_implementation`."""
+
+    adapter: str | type | None = None
+    command: str | None = None
+    nodes: int | None = None
+    options: Mapping[str, Any] = field(factory=dict)
+    properties: Sequence[str] = ()
+    properties_from: File | type | None = None
+    restarts: bool = True
+    effort: float = 1
+    seed: int = 0
+    replay: File | None = None
+
+
+@frozen
+class Outcome:
+    """A result. If there is a violation, `player` has reached it and `saved` is its trace."""
+
+    result: Result
+    player: Player | None = None
+    saved: SavedTrace | None = None
+
+
+def check_implementation(
+    adapter: File | type | None = None,
+    *,
+    command: str | None = None,
+    nodes: int | None = None,
+    options: Mapping[str, Any] | None = None,
+    properties: Sequence[str] = (),
+    properties_from: File | type | None = None,
+    restarts: bool = True,
+    effort: float = 1,
+    seed: int = 0,
+    timeout_s: float | None = None,
+    memory_gib: float | None = None,
+    save: File | None = None,
+    replay: File | None = None,
+) -> Result:
+    """Search the behaviours of real nodes for a violation, as `quorate test` does.
+
+    `adapter` is a subclass of `Adapter` or "file.py[:Class]"; `command` starts a program instead. `options` go to
+    each node's boot. `properties` selects properties by name, and `properties_from` is a class with further
+    `@always` methods, or a file of such classes. `effort` scales the budgets. `save` is a file for a
+    counterexample, and `replay` runs such a file instead of searching.
+
+    The result is true only for a pass. Raises CallError for invalid arguments or a faulty adapter.
+    """
+    settings = Settings(
+        adapter=os.fspath(adapter) if isinstance(adapter, os.PathLike) else adapter,
+        command=command,
+        nodes=nodes,
+        options=options or {},
+        properties=[properties] if isinstance(properties, str) else properties,
+        properties_from=properties_from,
+        restarts=restarts,
+        effort=effort,
+        seed=seed,
+        replay=replay,
+    )
+    with run_test(settings, Meter(Budget(timeout_s=timeout_s, memory_gib=memory_gib))) as outcome:
+        if save is not None and outcome.saved is not None:
+            Path(save).write_text(format_saved_trace(outcome.saved), encoding="utf-8")
+        recent.append(outcome.result)
+        return outcome.result
+
+
+@contextmanager
+def run_test(
+    settings: Settings, meter: Meter, on_stage: Callable[[StageResult], None] | None = None
+) -> Iterator[Outcome]:
+    """Run the plan or the replay. The implementation stays open inside the block, for the explorer."""
+    require_number("effort", settings.effort, 0)
+    require_integer("seed", settings.seed)
+    require_integer("nodes", settings.nodes, 1)
+    saved = None if settings.replay is None else read_saved_trace(os.fspath(settings.replay))
+    nodes = settings.nodes or (saved.nodes if saved else None)
+    options = {**(saved.options if saved else {}), **settings.options}
+    with closing(open_implementation(settings.adapter, settings.command, nodes, options)) as implementation:
+        system = _build_system(implementation, settings, merging=saved is None)
+        if saved is None:
+            runner = Runner(system, meter, settings.seed)
+            player = runner.run(
+                build_plan(system, restarts=settings.restarts, effort=settings.effort), on_stage
+            )
+            result = build_plan_result(runner, player, meter.seconds)
+        else:
+            player, result = _replay(system, saved, meter)
+        if player is None or not player.violations:
+            yield Outcome(result)
+            return
+        manifest = system.manifest
+        trace = SavedTrace(
+            manifest.name, player.violations[0], system.nodes, manifest.network, options, tuple(player.steps)
+        )
+        yield Outcome(result, player, trace)
+
+
+def _build_system(implementation: Implementation, settings: Settings, *, merging: bool) -> System:
+    if implementation.nodes > MAX_NODES:
+        raise CallError(
+            "call/invalid-option",
+            f"`quorate test` supports at most {MAX_NODES} nodes, not {implementation.nodes}",
+            instead="Use 3 nodes: few bugs need more, and every node multiplies the states.",
+        )
+    owners = _load_owners(settings.properties_from)
+    if isinstance(implementation, InProcess):
+        owners.insert(0, implementation._cls(0, implementation.nodes))
+    monitor = Monitor(implementation.manifest, implementation.nodes, owners, settings.properties)
+    return System(Table(implementation, merging=merging), monitor)
+
+
+def _load_owners(source: File | type | None) -> list[object]:
+    """Return an instance of each class that has the user's further properties."""
+    if source is None:
+        return []
+    if isinstance(source, type):
+        classes = [source]
+    else:
+        module = load_file(Path(source))
+        classes = [
+            cls
+            for cls in vars(module).values()
+            if isinstance(cls, type) and cls.__module__ == module.__name__
+        ]
+    leaves = [
+        cls
+        for cls in classes
+        if list_invariants(cls) and not any(cls in other.__mro__[1:] for other in classes)
+    ]
+    instead = (
+        "Define a class without constructor arguments, with methods such as `@always def name(self, views)`."
+    )
+    if not leaves:
+        raise CallError("test/property", f"`{source}` defines no property", instead=instead)
+    try:
+        return [cls() for cls in leaves]
+    except Exception as error:
+        raise CallError(
+            "test/property", f"a class of `{source}` cannot be created: {error!r}", instead=instead
+        ) from error
+
+
+def _replay(system: System, saved: SavedTrace, meter: Meter) -> tuple[Player, Result]:
+    if (saved.nodes, saved.network) != (system.nodes, system.manifest.network):
+        raise CallError(
+            "test/trace-file",
+            f"the trace has {saved.nodes} nodes and the network {saved.network}, "
+            f"but this run has {system.nodes} and {system.manifest.network}",
+            instead="Replay it with the cluster size and the network that it was found with.",
+        )
+    if saved.property not in (prop.name for prop in system.monitor.properties):
+        raise CallError(
+            "test/trace-file",
+            f"the trace violates `{saved.property}`, which this run does not check",
+            instead="Select that property, or give the file that defines it.",
+        )
+    player, obstacle = Player(system), None
+    for number, step in enumerate(saved.steps, 1):
+        # This version may have nothing to lose in a reset, or nothing to send at its start.
+        if player.play([step]) is not None and step.action not in (Action.RESET, Action.START):
+            obstacle = (
+                f"the trace of {saved.implementation} no longer applies: step {number} of {len(saved.steps)} "
+                f"({step}) is not possible, and no earlier step violates a property"
+            )
+            break
+    if player.violations:
+        note = f"the saved trace of {saved.implementation} was replayed on fresh nodes"
+        return player, build_violation_result(player, meter.seconds, [note])
+    return player, build_replay_result(player, obstacle, meter.seconds)

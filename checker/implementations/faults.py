@@ -1,0 +1,68 @@
+"""Explains why real nodes disagree with the table: nondeterminism, a faulty snapshot or an incomplete fingerprint."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from checker.implementations.interface import Event, Implementation, Transition
+from checker.implementations.labels import format_data, format_event
+from checker.lang.errors import CallError
+
+Run = tuple[Sequence[Event], Transition]
+"""The events that one node was given since it booted, and its last transition."""
+
+REPETITIONS = 8
+"""How often a history is run again to see whether it is deterministic."""
+
+
+def diagnose_merge(implementation: Implementation, node: int, first: Run, second: Run) -> CallError:
+    """Return the error for two runs of a node that should have ended alike, but did not."""
+    for events, recorded in (first, second):
+        fresh = [implementation.run(node, events) for _ in range(REPETITIONS)]
+        other = next((transition for transition in fresh if transition != fresh[0]), None)
+        if other is not None:
+            return _nondeterminism_error(node, (events, fresh[0]), (events, other))
+        if fresh[0] != recorded and recorded.snapshot is None:
+            return _nondeterminism_error(node, (events, recorded), (events, fresh[0]))
+        if fresh[0] != recorded:
+            return CallError(
+                "test/snapshot",
+                f"node {node} behaves differently after `load` than after running the same events from boot",
+                why="A snapshot omits part of the state or changes after `save`, or nodes share state.",
+                instead="Copy the whole state in `save` and again in `load`, or remove both methods.",
+                notes=_compare(("with snapshots", (events, recorded)), ("from boot", (events, fresh[0]))),
+            )
+    return CallError(
+        "test/fingerprint",
+        f"the fingerprint of node {node} is incomplete",
+        why="Two histories reach the same fingerprint but behave differently, so the search would skip states.",
+        instead="Add the state in which these histories differ to the fingerprint, including the disk.",
+        notes=_compare(("first history", first), ("second history", second)),
+    )
+
+
+def _nondeterminism_error(node: int, first: Run, second: Run) -> CallError:
+    return CallError(
+        "test/nondeterministic",
+        f"node {node} is not deterministic",
+        why="The same events gave two different results.",
+        instead="Fake the clock and random numbers, iterate in a fixed order, and share no state between nodes.",
+        notes=_compare(("first run", first), ("second run", second)),
+    )
+
+
+def _compare(*runs: tuple[str, Run]) -> tuple[str, ...]:
+    """Describe each run by its events and the first part of the result in which the runs differ."""
+    parts = ("view", "timers", "operations", "sends", "outputs", "fingerprint")
+    one, other = (transition for _, (_, transition) in runs)
+    part = next((name for name in parts if getattr(one, name) != getattr(other, name)), parts[-1])
+    return tuple(
+        f"{title}: {'; '.join(['boot', *map(_format_with_sender, events)])} => "
+        f"{part} {format_data(getattr(transition, part)):.400}"
+        for title, (events, transition) in runs
+    )
+
+
+def _format_with_sender(event: Event) -> str:
+    sender = getattr(event, "sender", None)
+    return format_event(event) + ("" if sender is None else f" from node {sender}")

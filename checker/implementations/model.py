@@ -1,0 +1,312 @@
+"""The definition of what `quorate test` explores: a `Cluster` whose nodes are rows of a `Table`.
+
+Replays, traces and the explorer run this model. search.c is a faster search of the same system, and a test
+compares their counts. As in any `Cluster`, a message is lost when it is sent. The differences are:
+
+- `in_flight` bounds the messages on all links together.
+- With TCP, losing a message resets its connection, which empties both directions. A connection may also reset
+  between steps, and a restart drops the messages to the node.
+- A restart is one step. A node that is down for a while behaves like one whose messages are lost.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Annotated, Any, ClassVar, Never
+
+from checker.implementations.bounds import READ, Bounds, Offer, Stimulus, Usage
+from checker.implementations.interface import Event, Network, Receive, Restart, Timeout
+from checker.implementations.labels import format_event, format_fields
+from checker.implementations.properties import Monitor
+from checker.implementations.table import Numbering, Row, Start, Table
+from checker.lang import (
+    Between,
+    Cluster,
+    Durable,
+    Packet,
+    Send,
+    Size,
+    World,
+    action,
+    evolve,
+    frozen,
+    one_of,
+    subset_of,
+)
+from checker.lang.model import ROLE, LaneEvent, Role
+from checker.lang.values import number_of
+from checker.lang.world import Outgoing
+from specs.consensus.raft import Node
+
+Id = Annotated[int, Between(0, 2**31 - 1)]
+
+
+class System:
+    """Real nodes with their properties, and the numberings that the model and the native search share."""
+
+    def __init__(self, table: Table, monitor: Monitor) -> None:
+        self.table, self.monitor = table, monitor
+        self.manifest, self.nodes = table.implementation.manifest, table.implementation.nodes
+        self.events: Numbering[Event | Start] = Numbering()
+        self.usages = Numbering(Usage())
+        self._offers: dict[int, tuple[Offer, ...]] = {}
+
+    def list_offers(self, local: int) -> tuple[Offer, ...]:
+        """Return the local events that a node accepts in a state."""
+        if local not in self._offers:
+            state = self.table.states[local]
+            offers = [Offer(state.node, Stimulus.START)]
+            if state.started:
+                offers = [
+                    Offer(state.node, self._classify(local, name), name) for name in state.transition.timers
+                ]
+                for name in state.transition.operations:
+                    offers.append(Offer(state.node, Stimulus.READ if name == READ else Stimulus.WRITE, name))
+                offers += [Offer(state.node, Stimulus.RESTART)] * self.manifest.restarts
+            self._offers[local] = tuple(dict.fromkeys(offers))
+        return self._offers[local]
+
+    def admit(self, bounds: Bounds, usage: int, offer: Offer) -> list[tuple[int, int]]:
+        """Return the numbers of the events that an offer allows, each with that of the next usage."""
+        admitted = bounds.admit(self.usages.values[usage], offer, self.manifest)
+        return [(self.events.number(event), self.usages.number(after)) for event, after in admitted]
+
+    def step(self, local: int, event: Event | Start) -> tuple[Row, int]:
+        """Return the row for an event, and the number of its observation."""
+        table = self.table
+        row = table.step(local, event)
+        views = table.view(local), table.view(row.target)
+        return row, self.monitor.observe(table.states[local].node, event, views, row)
+
+    def empties_inbox(self, event: Event | Start) -> bool:
+        """True if an event drops the messages in flight to its node."""
+        return isinstance(event, Restart) and self.manifest.network is Network.TCP
+
+    def _classify(self, local: int, timer: str) -> Stimulus:
+        """Classify a timer by its effect, unless it has a conventional name."""
+        if timer in ("election", "heartbeat"):
+            return Stimulus.TIMEOUT if timer == "election" else Stimulus.ROUTINE
+        row = self.table.step(local, Timeout(timer))
+        before, after = (self.monitor.parse(self.table.view(each)) for each in (local, row.target))
+        is_new = row.target != local and self.monitor.family.starts_something(
+            before, after, sends=bool(row.sends)
+        )
+        return Stimulus.TIMEOUT if is_new else Stimulus.ROUTINE
+
+
+@frozen
+class Local:
+    """A node's state: its number in the table."""
+
+    id: Durable[Id]
+
+
+@frozen
+class Message:
+    """A message: the number of the event that delivers it."""
+
+    id: Id
+
+
+@frozen
+class Trigger:
+    """A timer, a request, a start or a restart at a node, with the usage of the bounds after it."""
+
+    node: Node
+    event: Id
+    usage: Id
+
+
+@frozen
+class Connection:
+    """The two links between a pair of nodes."""
+
+    low: Node
+    high: Node
+
+
+@frozen
+class Ledger:
+    """The numbers of the monitor's history and of the usage of the bounds."""
+
+    history: Id
+    usage: Id
+
+
+State = World[Node, Local, Message, Never, Never, Ledger]
+Losses = frozenset[Outgoing[Node]]
+
+
+def index_of(node: Node) -> int:
+    """Return the number by which an adapter knows a node."""
+    return number_of(node) - 1
+
+
+@frozen(slots=False)
+class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
+    """Real nodes on a network that loses messages."""
+
+    system: ClassVar[System]
+    bounds: ClassVar[Bounds]
+
+    nodes: Size[Node] = 3
+    requests: Annotated[int, Between(0, 9)] = 0
+
+    # The offers of real nodes are known only as the search goes, so `node_acts` replaces these actions.
+    timer_fires = client_requests = node_crashes = node_restarts = None  # type: ignore[assignment]
+    network_loses = network_delivers_a_copy = node_crashes_while_sending = None  # type: ignore[assignment]
+
+    def boot(self, me: Node) -> Local:
+        """Return a node's first state."""
+        return Local(self.system.table.initial[index_of(me)])
+
+    def begin_history(self) -> Ledger:
+        """Return the empty history, with nothing of the bounds used."""
+        return Ledger(0, 0)
+
+    # -- choices --
+
+    def arrivals(self, w: State) -> frozenset[Packet[Node, Message]]:
+        """Return the messages that can be delivered next. Those to a node that has not started wait."""
+        states = self.system.table.states
+        return frozenset(packet for packet in self.deliverable(w) if states[w.nodes[packet.to].id].started)
+
+    def triggers(self, w: State) -> frozenset[Trigger]:
+        """Return the local events that the nodes accept and the bounds allow."""
+        return frozenset(
+            Trigger(node, event, usage)
+            for node in w.nodes
+            for offer in self.system.list_offers(w.nodes[node].id)
+            for event, usage in self.system.admit(self.bounds, w.history.usage, offer)
+        )
+
+    def busy_connections(self, w: State) -> frozenset[Connection]:
+        """Return the TCP connections that have messages in flight."""
+        if self.system.manifest.network is not Network.TCP:
+            return frozenset()
+        return frozenset(Connection(*sorted(link, key=index_of)) for link in w.links if w.links[link])
+
+    def losable(self, w: State, node: Node, event: int) -> Losses:
+        """Return the messages of a step that can be lost. With TCP, the first to each peer stands for all."""
+        row, _ = self.system.step(w.nodes[node].id, self.system.events.values[event])
+        peers = [to for to, _ in row.sends]
+        return frozenset(
+            Outgoing(node, position, Node(to + 1))
+            for position, to in enumerate(peers)
+            if self.system.manifest.network is not Network.TCP or peers.index(to) == position
+        )
+
+    def losable_on_delivery(self, w: State, packet: Packet[Node, Message]) -> Losses:
+        """Return the messages that can be lost when a packet is delivered."""
+        return self.losable(w, packet.to, packet.message.id)
+
+    def losable_on_trigger(self, w: State, trigger: Trigger) -> Losses:
+        """Return the messages that can be lost when a node handles a local event."""
+        return self.losable(w, trigger.node, trigger.event)
+
+    # -- actions --
+
+    @action
+    def network_delivers(  # type: ignore[override]
+        self,
+        w: State,
+        packet: Packet[Node, Message] = one_of(arrivals),
+        lost: Losses = subset_of(losable_on_delivery),
+    ) -> State | None:
+        """A message is delivered, and some of what the receiver sends may be lost."""
+        return self.handle(self.without(w, packet), packet.to, packet.message.id, lost)
+
+    @action
+    def node_acts(
+        self, w: State, trigger: Trigger = one_of(triggers), lost: Losses = subset_of(losable_on_trigger)
+    ) -> State | None:
+        """A timer fires, a request arrives or a node restarts, and some of what the node sends may be lost."""
+        spent = evolve(w, history=Ledger(w.history.history, trigger.usage))
+        return self.handle(spent, trigger.node, trigger.event, lost)
+
+    @action(fault=True)
+    def connection_resets(self, w: State, connection: Connection = one_of(busy_connections)) -> State | None:
+        """A TCP connection breaks and is opened again."""
+        return self.reset(w, connection.low, connection.high)
+
+    def reset(self, w: State, a: Node, b: Node) -> State:
+        """Return the world without the messages between two nodes."""
+        return evolve(w, links=w.links.set((a, b), ()).set((b, a), ()))
+
+    def handle(self, w: State, node: Node, number: int, lost: Losses) -> State | None:
+        """Return the world after a node's step, or None if too many messages would be in flight."""
+        system = self.system
+        event = system.events.values[number]
+        row, observation = system.step(w.nodes[node].id, event)
+        if system.empties_inbox(event):
+            w = self.without_messages_to(w, node)
+        sends = tuple(
+            Send(Node(to + 1), Message(system.events.number(Receive(index_of(node), message))))
+            for to, message in row.sends
+        )
+        w = self.after(w, node, self.losing(node, (Local(row.target), sends), lost))
+        if system.manifest.network is Network.TCP:
+            for message in lost:
+                w = self.reset(w, node, message.to)
+        if self.count_in_flight(w) > self.bounds.in_flight:
+            return None
+        return evolve(
+            w, history=Ledger(system.monitor.record(w.history.history, observation), w.history.usage)
+        )
+
+    def count_in_flight(self, w: State) -> int:
+        """Return the number of messages on all links."""
+        return len(list(w.in_flight.elements())) + sum(len(w.links[link]) for link in w.links)
+
+    # -- properties and traces --
+
+    def find_violations(self, w: State) -> tuple[str, ...]:
+        """Return the names of the properties that a state violates."""
+        monitor = self.system.monitor
+        return monitor.find_violations((*self.number_views(w), monitor.summarise(w.history.history)))
+
+    def number_views(self, w: State) -> list[int]:
+        """Return the monitor's number for the view of each node."""
+        return [self.system.monitor.number_view(self.system.table.view(w.nodes[node].id)) for node in w.nodes]
+
+    def lane_state(self, lane: Node, s: State) -> tuple[object, ...]:
+        """Summarise a node by its view."""
+        return self.system.monitor.family.draw(self.system.table.view(s.nodes[lane].id))
+
+    def label(self, value: object) -> str | None:
+        """Label a number with what it stands for."""
+        if isinstance(value, Local):
+            return format_fields(self.system.table.view(value.id))
+        if isinstance(value, Message | Trigger):
+            event = self.system.events.values[value.id if isinstance(value, Message) else value.event]
+            return "starts" if isinstance(event, Start) else format_event(event)
+        return None
+
+    def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
+        """Draw a delivery as an arrow, and any other step in the lane of its node."""
+        if "connection" in arguments:
+            return arguments["connection"].low, f"connection to {arguments['connection'].high} resets"
+        peers = ", ".join(str(each.to) for each in sorted(arguments["lost"], key=lambda each: each.place))
+        verb = "reset" if self.system.manifest.network is Network.TCP else "lost"
+        losses = f" ({verb}: to {peers})" if peers else ""
+        if "packet" in arguments:
+            return arguments["packet"].to, (arguments["packet"].message, losses), arguments["packet"].sender
+        return arguments["trigger"].node, (arguments["trigger"], losses)
+
+
+def build_model(system: System, bounds: Bounds) -> RealCluster:
+    """Return the model of a system within bounds, with one invariant for each of its properties."""
+    invariants = {prop.name: _build_invariant(prop.name, prop.doc) for prop in system.monitor.properties}
+    members = {"system": system, "bounds": bounds, "__doc__": RealCluster.__doc__, "__module__": __name__}
+    cls: type[RealCluster] = frozen(type("Implementation", (RealCluster,), {**invariants, **members}))
+    is_ordered = system.manifest.network is not Network.UNORDERED
+    return cls(nodes=system.nodes, fifo=is_ordered, max_in_flight=bounds.in_flight)
+
+
+def _build_invariant(name: str, doc: str) -> Callable[[RealCluster, State], bool]:
+    def invariant(self: RealCluster, w: State) -> bool:
+        return name not in self.find_violations(w)
+
+    invariant.__name__, invariant.__doc__ = name, doc
+    setattr(invariant, ROLE, Role("always"))
+    return invariant

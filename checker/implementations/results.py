@@ -1,0 +1,126 @@
+"""Builds the `Result` of a plan or a replay. A verdict claims no more than the stages have covered."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from attrs import evolve
+
+from checker.diagnostics import Diagnostic, NoteCode
+from checker.implementations.bounds import Bounds
+from checker.implementations.counterexamples import build_trace, explain
+from checker.implementations.model import System
+from checker.implementations.plan import Origin
+from checker.implementations.properties import NO_EXCEPTION, Property
+from checker.implementations.runner import Runner, StageResult
+from checker.implementations.traces import Player
+from checker.lang.errors import counted
+from checker.result.result import Counts, Evidence, PropertyResult, Result, Verdict
+from specs.consensus.raft import Node
+
+
+def build_plan_result(runner: Runner, violation: Player | None, seconds: float) -> Result:
+    """Return the result of a plan. `violation` has reached one on fresh nodes, if any was found."""
+    system, stages = runner.system, runner.results
+    counts = Counts(
+        sum(stage.states for stage in stages),
+        sum(stage.generated for stage in stages),
+        max((stage.depth for stage in stages), default=0),
+    )
+    if violation is not None:
+        notes = [f"found by {describe_stage(stages[-1])}", "the counterexample was replayed on fresh nodes"]
+        return evolve(build_violation_result(violation, seconds, notes), states=counts)
+    exhaustive = sum(stage.is_exhaustive and stage.generated > 0 for stage in stages)
+    evidence = Evidence.WITHIN_BOUNDS if exhaustive else Evidence.SAMPLED
+    grounds = f"no violation in {counted(len(stages), 'stage')}, {exhaustive} of them exhaustive within their bounds"
+    applicable = system.monitor.list_applicable()
+    properties = []
+    for prop in applicable:
+        doubt = runner.stop or system.monitor.explain_vacuity(prop)
+        if prop.name == NO_EXCEPTION and not counts.generated:
+            doubt = doubt or "no node took a step"
+        properties.append(_build_property(prop, Evidence.UNKNOWN if doubt else evidence, doubt or grounds))
+    audit = (
+        f"{counted(system.table.size, 'real step')} reached {counted(len(system.table.states), 'local state')}. "
+        f"The result assumes deterministic nodes and complete fingerprints; the audit compared "
+        f"{counted(len(system.table.merges), 'merge')}, and {counted(runner.auditor.comparisons, 'step')} of fresh nodes"
+    )
+    result = _build_result(system, properties, seconds, [*map(describe_stage, stages), audit])
+    return evolve(result, states=counts, stopped=runner.stop)
+
+
+def build_violation_result(player: Player, seconds: float, notes: Sequence[str]) -> Result:
+    """Return the result for the violation that a player has reached."""
+    trace, properties = build_trace(player), []
+    for prop in player.system.monitor.list_applicable():
+        if prop.name in player.violations:
+            violated = _build_property(
+                prop, Evidence.VIOLATED, f"a counterexample of {counted(len(player.taken), 'step')}"
+            )
+            properties.append(evolve(violated, why=tuple(explain(player, prop)), trace=trace))
+        else:
+            properties.append(_build_property(prop, Evidence.UNKNOWN, "a violation ended the search"))
+    return _build_result(player.system, properties, seconds, notes)
+
+
+def build_replay_result(player: Player, obstacle: str | None, seconds: float) -> Result:
+    """Return the result of a replay without a violation. `obstacle` says why it did not reach its end."""
+    evidence = Evidence.UNKNOWN if obstacle else Evidence.WITHIN_BOUNDS
+    grounds = obstacle or f"no violation in the {counted(len(player.taken), 'step')} of the saved trace"
+    properties = [
+        _build_property(prop, evidence, grounds) for prop in player.system.monitor.list_applicable()
+    ]
+    return _build_result(player.system, properties, seconds, ["only the saved trace was run, on fresh nodes"])
+
+
+def _build_property(prop: Property, evidence: Evidence, grounds: str) -> PropertyResult:
+    return PropertyResult(
+        prop.name, "step" if prop.is_step else "always", prop.doc, Verdict(evidence), str(grounds)
+    )
+
+
+def _build_result(
+    system: System, properties: Sequence[PropertyResult], seconds: float, notes: Sequence[str]
+) -> Result:
+    manifest = system.manifest
+    levels = {prop.verdict.evidence for prop in properties}
+    order = (Evidence.VIOLATED, Evidence.UNKNOWN, Evidence.SAMPLED, Evidence.WITHIN_BOUNDS)
+    setting = f"network: {manifest.network}; faked: {', '.join(manifest.fakes) or 'nothing declared'}; {Node(1)} is node 0"
+    return Result(
+        spec=manifest.name,
+        constants=(("nodes", system.nodes),),
+        engine="native",
+        mode="check",
+        verdict=Verdict(next(level for level in order if level in levels)),
+        states=None,
+        seconds=seconds,
+        properties=tuple(properties),
+        actions=(),
+        bounds_reached=(),
+        stopped=None,
+        notes=[Diagnostic(NoteCode.OTHER, text) for text in (setting, *notes)],
+    )
+
+
+def describe_stage(result: StageResult) -> str:
+    """Return one line with the bounds of a stage and what it has covered."""
+    stage = result.stage
+    origin = "" if stage.origin is Origin.BOOT else f"after {stage.origin}; "
+    if stage.walk_length:
+        covered = f"{counted(result.walks, 'walk')}, {counted(result.generated, 'step')}"
+    else:
+        extent = "exhaustive" if result.is_exhaustive else f"stopped at depth {result.depth}"
+        covered = f"{counted(result.states, 'state')}, {extent}"
+    return f"{stage.name} ({origin}{_describe_bounds(stage.bounds)}): {covered}"
+
+
+def _describe_bounds(bounds: Bounds) -> str:
+    schedule = ", ".join(f"{name} {Node(node + 1)}" for name, node in bounds.schedule)
+    limits = {
+        "timeout": bounds.timeouts,
+        "request": bounds.requests,
+        "retry": bounds.retries,
+        "restart": bounds.restarts,
+    }
+    parts = [counted(limit, noun) for noun, limit in limits.items() if limit]
+    return "; ".join(filter(None, [schedule, ", ".join([*parts, f"{bounds.in_flight} in flight"])]))

@@ -1,0 +1,152 @@
+"""Runs the stages of a plan, audits the table after each, and confirms any violation on fresh nodes."""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable, Sequence
+from contextlib import closing
+
+from attrs import evolve, frozen
+
+from checker.diagnostics import Diagnostic, StopReason
+from checker.explore.budget import Meter
+from checker.implementations.audit import Auditor
+from checker.implementations.bounds import Bounds, Stimulus
+from checker.implementations.interface import Event
+from checker.implementations.model import System
+from checker.implementations.plan import Stage, prepare_start
+from checker.implementations.search import MAX_IN_FLIGHT, Report, Search, Status
+from checker.implementations.table import Start, Table
+from checker.implementations.traces import Player, Step, shorten
+from checker.lang.errors import CallError
+
+SLICE_STATES, SLICE_ROWS = 20_000, 200
+"""How much a search does between two looks at its budgets, its progress display and Ctrl-C."""
+
+AUDIT_STEPS = 300
+"""The number of steps that the audit compares after each stage."""
+
+
+@frozen
+class StageResult:
+    """What a stage has covered. `depth` counts levels, as elsewhere, and `real_steps` its new rows."""
+
+    stage: Stage
+    status: Status
+    states: int
+    generated: int
+    pruned: int
+    depth: int
+    walks: int
+    real_steps: int
+
+    @property
+    def is_exhaustive(self) -> bool:
+        """True if the stage has visited every state within its bounds."""
+        return self.status is Status.FINISHED and not self.stage.walk_length
+
+
+class Runner:
+    """Runs stages on one system. `stop` says why the plan was abandoned, if it was."""
+
+    def __init__(self, system: System, meter: Meter, seed: int = 0) -> None:
+        self.system = system
+        self.auditor = Auditor(system.table, seed)
+        self.results: list[StageResult] = []
+        self.stop: Diagnostic | None = None
+        self._meter, self._seed = meter, seed
+
+    def run(
+        self, plan: Sequence[Stage], on_stage: Callable[[StageResult], None] | None = None
+    ) -> Player | None:
+        """Run stages until one finds a violation. Return a player that has reached it on fresh nodes."""
+        for stage in plan:
+            start = prepare_start(self.system, stage)
+            if start is None:
+                continue
+            result, steps = self.search(stage, start)
+            self.results.append(result)
+            if on_stage is not None:
+                on_stage(result)
+            if steps is not None:
+                return self._confirm(self._shorten(steps) if stage.walk_length else steps)
+            if self.stop is not None:
+                break
+            self.auditor.sample(AUDIT_STEPS)
+        return None
+
+    def search(self, stage: Stage, start: Player) -> tuple[StageResult, list[Step] | None]:
+        """Run one stage from a player's state. Return its counts, and the trace to a violation if it finds one."""
+        table = self.system.table
+        rows_before, status = table.size, Status.PAUSED
+        seed = random.Random(f"{self._seed} {len(self.results)}").getrandbits(64)  # noqa: S311
+        with closing(Search(start, stage.bounds, stage.walk_length, seed)) as search:
+            report = search.report
+            while status is Status.PAUSED and self.stop is None:
+                done = report.generated if stage.walk_length else report.states
+                if done >= stage.states or table.size - rows_before >= stage.real_steps:
+                    break
+                status = search.advance(min(stage.states, done + SLICE_STATES), SLICE_ROWS)
+                self.stop = self._poll(report, status)
+            steps = search.read_trace() if status is Status.VIOLATED else None
+            counts = report.states, report.generated, report.pruned, report.depth, report.walks
+        return StageResult(stage, status, *counts, table.size - rows_before), steps
+
+    def _poll(self, report: Report, status: Status) -> Diagnostic | None:
+        """Show the progress of the whole plan, and return the reason to stop, if any."""
+        if status is Status.OUT_OF_MEMORY:
+            return Diagnostic(StopReason.OUT_OF_MEMORY, "memory ran out")
+        if status is Status.VIOLATED or not self._meter.due():
+            return None
+        states = report.states + sum(result.states for result in self.results)
+        generated = report.generated + sum(result.generated for result in self.results)
+        return self._meter.look(states, generated, report.depth, report.states - report.expanded)
+
+    def _shorten(self, steps: list[Step]) -> list[Step]:
+        """Drop needless steps of a walk, and then search breadth first along the schedule of what remains."""
+        player = Player(self.system)
+        player.play(steps)
+        name = player.violations[0]
+        steps = shorten(self.system, steps, name)
+        stage = Stage("shortening", _measure_bounds(player, steps))
+        _, shortest = self.search(stage, Player(self.system))
+        self.stop = None  # the violation stands, even if this search was cut short
+        return steps if shortest is None or len(shortest) >= len(steps) else shortest
+
+    def _confirm(self, steps: list[Step]) -> Player:
+        """Replay a violation on fresh nodes. Raises CallError, with the adapter's fault, if it does not occur."""
+        fresh = Player(System(Table(self.system.table.implementation, merging=False), self.system.monitor))
+        if fresh.play(steps) is None and fresh.violations:
+            return fresh
+        memoised = Player(self.system)
+        memoised.play(steps)
+        histories: dict[int, list[Event]] = {}
+        for taken in memoised.taken:
+            if taken.event is not None and not isinstance(taken.event, Start):
+                histories.setdefault(taken.step.node, []).append(taken.event)
+                self.auditor.compare(taken.step.node, histories[taken.step.node])
+        raise CallError(
+            "test/nondeterministic",
+            f"a violation of {memoised.violations[0]} did not occur again on fresh nodes",
+            why="The nodes behaved differently in two runs of the same trace.",
+            instead="Fake the clock and random numbers, iterate in a fixed order, and share no state between nodes.",
+        )
+
+
+def _measure_bounds(player: Player, steps: Sequence[Step]) -> Bounds:
+    """Return the schedule of a trace, with the smallest bounds that allow it."""
+    player.rewind()
+    bounds, system = Bounds(1), player.system
+    for step in steps:
+        offers = system.list_offers(player.local(step.node))
+        player.take(step)
+        taken = player.taken[-1]
+        if step.retry is not None:
+            bounds = evolve(bounds, retries=bounds.retries + 1)
+        elif taken.action == "node_acts":
+            stimulus = next(offer.stimulus for offer in offers if offer.name == step.name)
+            if stimulus not in (Stimulus.ROUTINE, Stimulus.START):
+                bounds = evolve(bounds, schedule=(*bounds.schedule, (stimulus, step.node)))
+        in_flight = min(MAX_IN_FLIGHT, player.model.count_in_flight(player.state))
+        bounds = evolve(bounds, in_flight=max(bounds.in_flight, in_flight))
+    return bounds
