@@ -11,6 +11,7 @@ from attrs import asdict
 from checker.cli.output import Destination
 from checker.cli.report_files import check_writable, write_file
 from checker.cli.streams import loaded, reports, wants_colour, width_of
+from checker.cli.watch import watching
 from checker.frontend.declarations import declare
 from checker.implementations.child import encode_event
 from checker.implementations.conformance import MAX_FINGERPRINTS, Conformance, Difference, check_conformance
@@ -40,6 +41,7 @@ def run(
     constants: Sequence[str],
     max_states: int | None,
     timeout: float | None,
+    memory: float | None,
     form: str,
     output: str | None,
 ) -> int:
@@ -48,12 +50,16 @@ def run(
         check_writable("--output", output)
     declaration = declare(instantiate(find(spec), constants))
     loaded()
-    result = check_conformance(
-        declaration,
-        lambda nodes, given: open_implementation(adapter, command, nodes, {**options, **given}),
-        max_states=max_states or MAX_STATES,
-        timeout_s=timeout,
-    )
+    with watching() as watch:
+        result = check_conformance(
+            declaration,
+            lambda nodes, given: open_implementation(adapter, command, nodes, {**options, **given}),
+            max_states=max_states or MAX_STATES,
+            timeout_s=timeout,
+            memory_gib=memory,
+            sink=watch.sink,
+            stopped=watch.stopped,
+        )
     stream = None if output else reports()
     text = (
         render_json(result)

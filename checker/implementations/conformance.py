@@ -16,19 +16,20 @@ from attrs import evolve, frozen
 from checker.checking.drawn_trace import trace_of
 from checker.diagnostics import Diagnostic
 from checker.display.show import show
-from checker.explore.budget import Budget, Meter
+from checker.explore.budget import Budget, Meter, ProgressSink
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration, redeclare
 from checker.implementations import interface
 from checker.implementations.conformance_graph import Edge, History, LocalState, NodeGraph
+from checker.implementations.conformance_handlers import Handlers
 from checker.implementations.conformance_values import Mismatch, Unordered, compare, encode, encode_name
 from checker.implementations.interface import Implementation, Manifest, Transition, freeze, thaw
 from checker.lang import protocol
 from checker.lang.errors import CallError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import identify
-from checker.lang.types import FiniteType, RecordType
+from checker.lang.types import RecordType
 from checker.result.codec import encode_plain
 from checker.result.trace import Trace
 
@@ -93,19 +94,15 @@ def check_conformance(
     *,
     max_states: int | None = None,
     timeout_s: float | None = None,
+    memory_gib: float | None = None,
+    sink: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
 ) -> Conformance:
     """Compare a port with a `Cluster` model. `max_states` limits the search of the model."""
-    meter = Meter(Budget(max_states=max_states, timeout_s=timeout_s), stopped=stopped)
-
-    @restart_if_outgrown
-    def explore() -> tuple[Declaration, NodeGraph]:
-        current = redeclare(declaration)
-        return current, NodeGraph(current, meter)
-
+    meter = Meter(Budget(max_states=max_states, timeout_s=timeout_s, memory_gib=memory_gib), sink, stopped)
     with meter.share(2):
-        declaration, graph = explore()
-    with closing(_Tester(declaration, graph, open_port, meter)) as tester:
+        graph = restart_if_outgrown(lambda: NodeGraph(redeclare(declaration), meter))()
+    with closing(_Tester(graph, open_port, meter)) as tester:
         return tester.run()
 
 
@@ -119,9 +116,9 @@ class _Differs(Exception):
 class _Tester:
     """Drives a port along histories, and compares each step with the spec."""
 
-    def __init__(self, declaration: Declaration, graph: NodeGraph, open_port: OpenPort, meter: Meter) -> None:
-        self._declaration, self._graph, self._open_port, self._meter = declaration, graph, open_port, meter
-        self._encoder = _Encoder(declaration, graph)
+    def __init__(self, graph: NodeGraph, open_port: OpenPort, meter: Meter) -> None:
+        self._graph, self._open_port, self._meter = graph, open_port, meter
+        self._encoder = _Encoder(graph.handlers)
         self._ports: dict[Any, Implementation] = {}
         self._results: dict[History, Transition] = {}
         self._covered: set[Edge] = set()
@@ -179,7 +176,9 @@ class _Tester:
                     return (
                         found.difference
                     )  # hidden state: an earlier transition has matched by another history
-                trace = trace_of(self._declaration, self._graph.find_behaviour(edge), "counterexample")
+                trace = trace_of(
+                    self._graph.handlers.declaration, self._graph.find_behaviour(edge), "counterexample"
+                )
                 return evolve(found.difference, trace=trace)
         return None
 
@@ -279,16 +278,11 @@ class _Tester:
 class _Encoder:
     """Translates the states, events and effects of a model into what its port sends and receives."""
 
-    def __init__(self, declaration: Declaration, graph: NodeGraph) -> None:
-        self._model = graph.model
-        world: dict[str, Any] = dict(declaration.state.fields)
-        self.nodes = list(world["nodes"].key.members())
-        self._state_type: FiniteType = world["nodes"].value
-        self._message_type: FiniteType = world["links"].value.item
-        self._timer_type: FiniteType = world["timers"].value.item
-        self._reply_type: FiniteType = world["replies"].item
-        self._actions = {action.name: action for action in declaration.actions}
-        self._constants = {constant.name: encode_plain(constant.value) for constant in declaration.constants}
+    def __init__(self, handlers: Handlers) -> None:
+        self._spec, self.nodes = handlers, handlers.nodes
+        self._constants = {
+            constant.name: encode_plain(constant.value) for constant in handlers.declaration.constants
+        }
         self._options: dict[Edge | None, dict[str, Any]] = {None: {"constants": self._constants}}
         self._events: dict[Edge, interface.Event] = {}
 
@@ -298,17 +292,17 @@ class _Encoder:
 
     def encode_state(self, state: Any) -> Any:
         """Return the expected view."""
-        return encode(state, self._state_type)
+        return encode(state, self._spec.state_type)
 
     def encode_options(self, boot: Edge | None) -> dict[str, Any]:
         """Return the options of a boot: the constants, and whatever the model's initial state adds to `boot`."""
         if boot not in self._options:
             assert boot is not None
             me, options = boot.target.me, {"constants": self._constants}
-            default = self.encode_state(self._model.start(me, self._model.boot(me))[0])
+            default = self.encode_state(self._spec.boot(me)[0])
             initial = self.encode_state(boot.target.state)
             if initial != default:
-                if isinstance(self._state_type, RecordType):
+                if isinstance(self._spec.state_type, RecordType):
                     initial = {name: data for name, data in initial.items() if data != default[name]}
                 options["initial"] = thaw(freeze(initial))
             self._options[boot] = options
@@ -328,12 +322,12 @@ class _Encoder:
             match edge.event:
                 case protocol.Receive(sender, message):
                     event = interface.Receive(
-                        self.encode_node(sender), freeze(encode(message, self._message_type))
+                        self.encode_node(sender), freeze(encode(message, self._spec.message_type))
                     )
                 case protocol.Timeout(timer):
-                    event = interface.Timeout(encode_name(timer, self._timer_type))
+                    event = interface.Timeout(encode_name(timer, self._spec.timer_type))
                 case protocol.Request(command):
-                    kind = self._actions["client_requests"].parameters[1].type
+                    kind = self._spec.command_type
                     event = interface.Request(1, OPERATION, freeze(encode(command, kind)))
                 case protocol.Start():
                     event = interface.Restart()
@@ -343,17 +337,17 @@ class _Encoder:
     def encode_sends(self, edge: Edge, to: int) -> list[Any]:
         """Return the messages to one node. Their order matters only on FIFO links."""
         messages = [
-            encode(effect.message, self._message_type)
+            encode(effect.message, self._spec.message_type)
             for effect in edge.effects
             if isinstance(effect, protocol.Send) and effect.to == self.nodes[to]
         ]
-        return messages if self._model.fifo else Unordered(messages)
+        return messages if self._spec.model.fifo else Unordered(messages)
 
     def encode_replies(self, edge: Edge) -> Unordered:
         """Return the values of the replies."""
         replies = [effect.value for effect in edge.effects if isinstance(effect, protocol.Reply)]
-        return Unordered(encode(reply, self._reply_type) for reply in replies)
+        return Unordered(encode(reply, self._spec.reply_type) for reply in replies)
 
     def encode_timers(self, local: LocalState) -> Unordered:
         """Return the names of the timers that are set."""
-        return Unordered(sorted(encode_name(timer, self._timer_type) for timer in local.timers))
+        return Unordered(sorted(encode_name(timer, self._spec.timer_type) for timer in local.timers))

@@ -19,14 +19,10 @@ from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Arguments, OutOfBudget
 from checker.frontend.declarations import Declaration
-from checker.lang.cluster import Cluster
+from checker.implementations.conformance_handlers import Handlers, NodeEvent
 from checker.lang.errors import CallError
-from checker.lang.model import identify
 from checker.lang.protocol import CancelTimer, Receive, Request, SetTimer, Start, Timeout
 from checker.lang.world import Asking, Copy, Firing, Packet, Unwritten
-
-NodeEvent = Start | Receive[Any, Any] | Timeout[Any] | Request[Any]
-"""`Start` is the first boot, or a crash together with the restart after it."""
 
 
 @define(eq=False)
@@ -43,7 +39,8 @@ class LocalState:
 class Edge:
     """A node transition. `refused` marks a request that the node does not accept, and which must change nothing.
 
-    Its shortest trace leads to the cluster state with the index `world`, and continues with `move`, if any.
+    The event `Start` is the first boot, or a crash together with the restart after it. The edge's shortest trace
+    leads to the cluster state with the index `world`, and continues with `move`, if any.
     """
 
     event: NodeEvent
@@ -64,6 +61,7 @@ class _Visit:
 
     move: Move
     parent: int | None
+    depth: int
     locals: dict[Any, LocalState]
 
 
@@ -71,14 +69,8 @@ class NodeGraph:
     """The reachable node transitions of a model. `edges` lists them in the order of their traces' lengths."""
 
     def __init__(self, declaration: Declaration, meter: Meter) -> None:
-        if not isinstance(declaration.model, Cluster):
-            raise CallError(
-                "conformance/not-a-cluster",
-                f"`{identify(type(declaration.model))}` is not a cluster of nodes",
-                why="A port is compared with the handlers of a node protocol.",
-                instead="Name a model that derives from Cluster, such as paxos-nodes.",
-            )
-        self.model: Cluster[Any, Any, Any, Any, Any, Any, Any] = declaration.model
+        self.handlers = Handlers(declaration)
+        self.model = self.handlers.model
         self.edges: list[Edge] = []
         self.stopped: Diagnostic | None = None
         self._system = ReferenceSystem(declaration, poll=meter.poll)
@@ -142,19 +134,22 @@ class NodeGraph:
         for index, visit in enumerate(self._visits):
             if limit is not None and self.states > limit:
                 raise OutOfBudget(out_of_states(limit))
-            meter.poll()
+            if meter.due() and (
+                reason := meter.look(self.states, len(self.edges), visit.depth, self.states - index)
+            ):
+                raise OutOfBudget(reason)
             if self._system.inside(visit.move.state):
-                self._add_refusals(index)
                 for action, arguments, successor in self._system.successors(visit.move.state):
                     self._add_step(index, Move(successor, action, arguments))
+                self._add_refusals(index)
 
     def _add_initial(self, world: Any) -> None:
         index, locals = self.states, self._read_locals(world)
         self._seen.add(world)
-        self._visits.append(_Visit(Move(world), None, locals))
+        self._visits.append(_Visit(Move(world), None, 0, locals))
         for me, local in locals.items():
             if local not in self._boots:
-                _, effects = self.model.start(me, self.model.boot(me))
+                _, effects = self.handlers.boot(me)
                 self._boots[local] = Edge(Start(), local, effects, index)
                 self.edges.append(self._boots[local])
 
@@ -171,7 +166,7 @@ class NodeGraph:
             return
         self._expanded.update(new.values())
         for me, command, *_ in self._system.available(names.index("client_requests"), world):
-            if (local := new.get(me)) and self.model.request(me, local.state, command) is None:
+            if (local := new.get(me)) and self.handlers.step(me, local.state, Request(command)) is None:
                 edge = Edge(Request(command), local, (), index, refused=True)
                 if local.edges.setdefault(edge.event, edge) is edge:
                     self.edges.append(edge)
@@ -180,6 +175,13 @@ class NodeGraph:
         """Record the node transitions of a step, even if the step exceeds the bounds of the cluster."""
         assert move.action is not None
         visit, world = self._visits[index], move.state
+        try:
+            is_new = world not in self._seen
+        except TypeError:
+            raise self._system.unhashable(world, visit.move.state, move.action, move.arguments) from None
+        fault = self._system.fault(world, visit.move.state) if is_new else None
+        if fault is not None and fault.bound is None:
+            raise self._system.not_in_type(fault, world, visit.move.state, move.action, move.arguments)
         predicted = dict(visit.locals)
         for me, event in self._find_events(move):
             source = predicted[me]
@@ -190,14 +192,9 @@ class NodeGraph:
         locals = self._read_locals(world)
         if any(predicted.get(me) is not local for me, local in locals.items()):
             raise self._reject(move.action, move.arguments)
-        if world in self._seen:
-            return
-        fault = self._system.fault(world, visit.move.state)
-        if fault is None:
+        if is_new and fault is None:
             self._seen.add(world)
-            self._visits.append(_Visit(move, index, locals))
-        elif fault.bound is None:
-            raise self._system.not_in_type(fault, world, visit.move.state, move.action, move.arguments)
+            self._visits.append(_Visit(move, index, visit.depth + 1, locals))
 
     def _reject(self, action: int, arguments: Arguments) -> CallError:
         return CallError(
@@ -232,7 +229,7 @@ class NodeGraph:
         me, state, timers = source.me, source.state, source.timers
         match event:
             case Start():
-                state, timers = self.model.recover(me, state), frozenset()
+                state, timers = self.handlers.recover(me, state), frozenset()
             case Timeout(timer):
                 timers -= {timer}
         return self._step(me, state, timers, event)
@@ -240,7 +237,7 @@ class NodeGraph:
     def _step(
         self, me: Any, state: Any, timers: frozenset[Any], event: NodeEvent
     ) -> tuple[LocalState, tuple[Any, ...]]:
-        state, effects = self.model.step(me, state, event) or (state, ())
+        state, effects = self.handlers.step(me, state, event) or (state, ())
         for effect in effects:
             match effect:
                 case SetTimer(timer):
