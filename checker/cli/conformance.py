@@ -6,7 +6,9 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+import click
 from attrs import asdict
+from click.core import ParameterSource
 
 from checker.cli.output import Destination
 from checker.cli.report_files import check_writable, write_file
@@ -30,6 +32,31 @@ MAX_STATES = 100_000
 
 _VERDICTS = {0: "conforms", 1: "differs", 3: "inconclusive"}
 _STYLES = {0: "bold green", 1: "bold red", 3: "bold yellow"}
+_PARAMETERS = {
+    "adapter",
+    "program",
+    "adapter_options",
+    "conforms",
+    "constants",
+    "max_states",
+    "timeout",
+    "memory",
+    "form",
+    "output",
+}
+
+
+def validate_options(ctx: click.Context) -> None:
+    """Reject the options of `quorate test` that only apply to a search."""
+    for parameter in ctx.command.params:
+        name = parameter.name or ""
+        if name not in _PARAMETERS and ctx.get_parameter_source(name) is ParameterSource.COMMANDLINE:
+            option = "/".join([parameter.opts[-1], *parameter.secondary_opts])
+            raise click.UsageError(
+                f"{option} cannot be combined with --conforms, where the spec and its constants (-c) decide what is tested"
+            )
+    if ctx.params["form"] not in ("text", "json"):
+        raise click.UsageError("with --conforms, --format is text or json")
 
 
 def run(
@@ -70,6 +97,7 @@ def run(
         Destination().echo(text)
     else:
         write_file(output, text)
+        click.echo(f"{_format_verdict(result)}; the report is in {output}", err=True)
     return result.exit_code
 
 
@@ -86,12 +114,16 @@ def render_text(result: Conformance, width: int, *, colour: bool) -> str:
         lines += [*_format_difference(difference, width), line()]
     for note in _list_notes(result):
         lines += wrapped(note, width)
+    lines.append(line(_format_verdict(result), _STYLES[result.exit_code]))
+    return "\n".join([*sections, render_lines(lines, width=width, colour=colour)])
+
+
+def _format_verdict(result: Conformance) -> str:
     total = f"{'at least ' if result.stopped else ''}{result.transitions:,}"
     verdict = f"{_VERDICTS[result.exit_code]}: {result.covered:,} of {total} transitions covered"
     if result.omitted_fields:
         verdict += f"; {counted(len(result.omitted_fields), 'field')} not compared"
-    lines.append(line(verdict, _STYLES[result.exit_code]))
-    return "\n".join([*sections, render_lines(lines, width=width, colour=colour)])
+    return verdict
 
 
 def _format_difference(difference: Difference, width: int) -> list[Line]:

@@ -74,6 +74,18 @@ def _parse_options(ctx: click.Context, parameter: click.Parameter, texts: tuple[
 @click.option(
     "--seed", type=int, default=0, show_default=True, metavar="N", help="The seed of walks and audit."
 )
+@click.option(
+    "--conforms",
+    metavar="SPEC",
+    help="Instead of searching, compare a port with every reachable node transition of this cluster model.",
+)
+@options.constants
+@click.option(
+    "--max-states",
+    type=options.POSITIVE,
+    metavar="N",
+    help="With --conforms: explore at most N states of the spec. [default: 100,000]",
+)
 @options.timeout
 @options.memory
 @click.option("--save", type=_FILE, metavar="FILE", help="Write the counterexample to FILE, for --replay.")
@@ -96,6 +108,9 @@ def command(
     output: str | None,
     reports: tuple[tuple[str, str], ...],
     verbose: bool,
+    conforms: str | None,
+    constants: tuple[str, ...],
+    max_states: int | None,
     **given: Any,
 ) -> None:
     """Search the behaviours of real nodes under message loss, timers, client requests and restarts.
@@ -105,7 +120,30 @@ def command(
     The exit code is 1 for a violation, which is always replayed on fresh nodes first, and 0 if there is none within
     the bounds that the report lists. It is 2 for a faulty adapter, and 3 if the run was stopped, if nothing happened
     that could violate a property, or if a replayed trace no longer applies.
+
+    With --conforms, it is 0 if the port matches the spec, 1 if it differs, and 3 if a limit cut the test short.
     """
+    if conforms is not None:
+        from checker.cli import conformance
+
+        conformance.validate_options(ctx)
+        ctx.exit(
+            conformance.run(
+                adapter=given["adapter"],
+                command=program,
+                options=adapter_options,
+                spec=conforms,
+                constants=constants,
+                max_states=max_states,
+                timeout=timeout,
+                memory=memory,
+                form=form,
+                output=output,
+            )
+        )
+    if constants or max_states:
+        raise click.UsageError("-c and --max-states require --conforms; to configure an adapter, use -o")
+
     from checker.cli.report_files import ReportFiles, check_writable
     from checker.implementations.api import Settings
 

@@ -207,7 +207,7 @@ class _Tester:
         if mismatches := list(self._compare(history, result)):
             if self._execute(history) != result:
                 raise CallError(
-                    "conformance/nondeterministic",
+                    "test/nondeterministic",
                     "the port gave different answers to the same events",
                     notes=[f"The answers differed from the spec in `{mismatches[0].path}`."],
                     instead="Remove clocks, random numbers and state that survives a boot.",

@@ -11,7 +11,9 @@ from pathlib import Path
 from typing import Annotated, Any
 
 import pytest
+from click.testing import CliRunner
 
+from checker.cli.app import group
 from checker.cli.conformance import render_json, render_text
 from checker.frontend.declarations import declare
 from checker.implementations.adapter import Adapter
@@ -101,6 +103,26 @@ def test_a_seeded_bug_is_found(old: str, new: str, constants: str, path: str, tm
     assert result.difference.trace is not None
     assert (result.exit_code, result.difference.mismatches[0].path) == (1, path)
     assert result.covered < result.transitions
+
+
+@pytest.mark.slow
+def test_the_command_reports_json_and_its_exit_code() -> None:
+    arguments = ["test", "--command", shlex.join(["node", str(PAXOS)]), "--conforms", "paxos-nodes"]
+    run = CliRunner().invoke(
+        group, [*arguments, "-c", "acceptors=1", "--max-states", "20", "--format", "json"]
+    )
+    data = json.loads(run.stdout)
+    assert (run.exit_code, data["verdict"], data["constants"]["acceptors"]) == (3, "inconclusive", 1)
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    ["--conforms raft --nodes 3", "--conforms raft --format junit", "-c nodes=3", "--max-states 9"],
+)
+def test_an_option_of_the_other_mode_is_rejected(arguments: str) -> None:
+    run = CliRunner().invoke(group, ["test", "port.py", *arguments.split()])
+    assert run.exit_code == 2
+    assert "--conforms" in run.stderr
 
 
 # -- a small protocol with replies, ordered links and a port in Python --
@@ -334,7 +356,7 @@ def test_a_spec_may_change_plain_values_in_place(word: str, exit_code: int) -> N
 def test_what_cannot_be_compared_is_an_error() -> None:
     ticks = count()
     for code, members, model in [
-        ("conformance/nondeterministic", {"view": lambda self: {"asked": next(ticks)}}, None),
+        ("test/nondeterministic", {"view": lambda self: {"asked": next(ticks)}}, None),
         ("call/contradiction", {"restarts": False}, None),
         ("conformance/unsupported-step", {}, ForgetfulGreeters()),
         ("conformance/not-a-cluster", {}, instantiate(find("two-phase-commit"), [])),
