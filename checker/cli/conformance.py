@@ -167,7 +167,7 @@ def _list_notes(result: Conformance) -> list[str]:
         )
     if result.stopped and not result.difference:
         notes.append(
-            f"Stopped early: {result.stopped}. Choose smaller constants with -c, or raise the limit."
+            f"Stopped early: {result.stopped}. A complete test needs a larger budget, or smaller constants (-c)."
         )
     return notes
 

@@ -22,6 +22,9 @@ EXIT_S = 1.0
 
 _CHUNK_BYTES = 1 << 16
 
+_GUARD = ("/bin/sh", "-c", "read line; kill -s KILL 0")
+"""Kills its own process group when its stdin closes, so the child ends even if a signal kills Quorate."""
+
 
 class ChildFailure(Exception):
     """The child did not produce exactly one line. The message is a predicate whose subject is the child."""
@@ -50,16 +53,23 @@ class ChildProcess:
         arguments = shlex.split(command)
         if not arguments:
             raise ValueError("the command is empty")
-        # A session of its own lets `kill` reach the program behind a launcher such as `go run`.
-        process = subprocess.Popen(  # noqa: S603 -- the user's own command, without a shell
-            arguments,
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            bufsize=0,
-            start_new_session=True,
-        )
-        self._finalizer = weakref.finalize(self, _kill, process)
+        # A process group lets `kill` reach the program behind a launcher such as `go run`.
+        guard = subprocess.Popen(_GUARD, stdin=subprocess.PIPE, process_group=0)  # noqa: S603 -- a constant
+        group = [guard]
+        self._finalizer = weakref.finalize(self, _kill, group)
+        try:
+            process = subprocess.Popen(  # noqa: S603 -- the user's own command, without a shell
+                arguments,
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                bufsize=0,
+                process_group=guard.pid,
+            )
+        except BaseException:
+            self.kill()
+            raise
+        group.append(process)
         assert process.stdin is not None
         assert process.stdout is not None
         assert process.stderr is not None
@@ -166,8 +176,10 @@ class ChildProcess:
         return f"exited with code {code}" if code >= 0 else f"was killed by signal {-code}"
 
 
-def _kill(process: subprocess.Popen[bytes]) -> None:
+def _kill(group: list[subprocess.Popen[bytes]]) -> None:
+    """Kill the process group that the first process leads, and release the listed processes."""
     with suppress(ProcessLookupError, PermissionError):  # macOS refuses if only zombies are left
-        os.killpg(process.pid, signal.SIGKILL)
-    with process:  # closes the pipes, and waits
-        pass
+        os.killpg(group[0].pid, signal.SIGKILL)
+    for process in group:
+        with process:  # closes the pipes, and waits
+            process.kill()  # it may have left the group

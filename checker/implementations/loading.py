@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeGuard
 
 from checker.implementations.adapter import Adapter, InProcess
 from checker.implementations.child import Child
@@ -42,7 +42,7 @@ def _find_adapter(reference: str) -> type[Adapter]:
     if not file.endswith(".py") or not Path(file).is_file():
         raise CallError("adapter/not-found", f"there is no Python file `{file}`", instead=_USAGE, at=at)
     module = load_file(Path(file), reference)
-    classes = {key: cls for key, cls in vars(module).items() if _is_adapter(cls)}
+    classes: dict[str, type[Adapter]] = {key: cls for key, cls in vars(module).items() if _is_adapter(cls)}
     if name:
         if name not in classes:
             what = f"`{file}` has no adapter `{name}`"
@@ -66,5 +66,5 @@ def _find_adapter(reference: str) -> type[Adapter]:
     )
 
 
-def _is_adapter(value: object) -> bool:
+def _is_adapter(value: object) -> TypeGuard[type[Adapter]]:
     return isinstance(value, type) and issubclass(value, Adapter) and value is not Adapter

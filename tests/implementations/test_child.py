@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import json
 import shlex
+import subprocess
 import sys
+import time
 from contextlib import closing, suppress
 from random import Random
 from typing import Any
@@ -123,6 +125,27 @@ def test_an_interrupt_kills_the_child(monkeypatch: pytest.MonkeyPatch) -> None:
         with pytest.raises(KeyboardInterrupt):
             nodes.run(0, [])
         assert not psutil.pid_exists(pid)
+
+
+@pytest.mark.slow
+def test_a_stuck_child_does_not_outlive_a_killed_checker() -> None:
+    script = (
+        "from checker.implementations.child_process import ChildProcess\n"
+        "child = ChildProcess(\"sh -c 'echo $$; exec sleep 600'\")\n"
+        "print(child.exchange(b'', 60).decode(), flush=True)\n"
+        "input()"
+    )
+    with subprocess.Popen(
+        [sys.executable, "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+    ) as checker:
+        assert checker.stdout is not None
+        stuck = psutil.Process(int(checker.stdout.readline()))
+        checker.kill()
+    deadline = time.monotonic() + 60
+    with suppress(psutil.NoSuchProcess):
+        while stuck.status() != psutil.STATUS_ZOMBIE:
+            assert time.monotonic() < deadline
+            time.sleep(0.01)
 
 
 @pytest.mark.parametrize("command", ["", "'", "/no/such/program"])

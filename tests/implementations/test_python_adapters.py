@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import sys
+import threading
+import time
 from contextlib import closing, suppress
 from enum import IntEnum
 from pathlib import Path
@@ -110,12 +112,13 @@ def test_a_node_cannot_change_the_options_of_the_next() -> None:
         assert nodes.run(0, [Receive(1, 1)]) == nodes.run(0, [Receive(1, 1)])
 
 
-def test_a_handler_that_never_returns_is_interrupted(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("wait", [int, lambda: time.sleep(600), lambda: threading.Event().wait(600)])
+def test_a_handler_that_never_returns_is_interrupted(wait: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     def receive(self: Adapter, sender: int, message: Any) -> None:
         monkeypatch.setattr(next(iter(nodes._timers.values())), "_limit_s", 0.0)
         while True:
             with suppress(Exception):
-                self.peers.sort()
+                wait()
 
     nodes = adapter.InProcess(type("Stuck", (Echo,), {"receive": receive}), None, {})
     with closing(nodes), pytest.raises(CallError, match=r"`Stuck\.receive` did not return"):
