@@ -56,7 +56,8 @@ ALLOWED = {
                         "checker.report", "checker.traces", "checker.lang", "attrs", "ipywidgets", "starlette", "uvicorn"},
     "checker.exercises": {"checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files", "checker.library",
                           "checker.report", "checker.result", "checker.surveys", "checker.traces", "checker.lang", "attrs"},
-    "checker.implementations": {"checker.lang", "attrs"},
+    "checker.implementations": {"specs", "checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files",
+                                "checker.history", "checker.library", "checker.native", "checker.result", "checker.lang", "attrs"},
     "checker.testing": {"checker.api", "checker.checking.selection", "checker.explore", "checker.result", "checker.report",
                         "checker.lang", "attrs", "hypothesis", "pytest"},
 }  # fmt: skip

@@ -90,9 +90,9 @@ def run(
     link = _find_initial_link(explorer, trace_file, name)
     explorer.look({"run": link})  # report errors in the spec in the terminal, not on the page
     if save is not None:
-        _save(explorer, link, save)
+        save_page(explorer, link, save)
     else:
-        _serve(explorer, f"#at=0&run={link}" if link else "", port, no_open)
+        serve(explorer, f"#at=0&run={link}" if link else "", port, no_open)
 
 
 def _write_site(spec: str | None, folder: Path, pyodide: Path | None) -> None:
@@ -117,14 +117,16 @@ def _find_initial_link(explorer: Explorer, trace_file: str | None, name: str | N
     return "" if name is None else explorer.link_of_property(name)
 
 
-def _save(explorer: Explorer, link: str, save: str) -> None:
+def save_page(explorer: Explorer, link: str, save: str) -> None:
+    """Write the trace of a link as a standalone HTML page."""
     from checker.browser.saved import render_saved_page
     from checker.cli.report_files import write_file
 
     write_file(save, render_saved_page(explorer, link))
 
 
-def _serve(explorer: Explorer, link: str, port: int | None, no_open: bool) -> None:
+def serve(explorer: Explorer, link: str, port: int | None, no_open: bool) -> None:
+    """Serve the explorer until Ctrl-C. `link` is the fragment of the address to open."""
     import webbrowser
 
     from checker.browser.server import server

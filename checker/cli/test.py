@@ -92,6 +92,10 @@ def _parse_options(ctx: click.Context, parameter: click.Parameter, texts: tuple[
 @click.option(
     "--replay", type=_FILE, metavar="FILE", help="Run the trace that --save wrote, instead of searching."
 )
+@click.option("--explore", is_flag=True, help="Open the counterexample in the explorer, with the real nodes.")
+@click.option(
+    "--page", type=_FILE, metavar="FILE", help="Write the counterexample as a standalone HTML page."
+)
 @options.report_of_runs
 @click.option("--verbose", is_flag=True, help="In text reports, show each step of a counterexample in full.")
 @click.pass_context
@@ -104,6 +108,8 @@ def command(
     timeout: float | None,
     memory: float | None,
     save: str | None,
+    explore: bool,
+    page: str | None,
     form: str,
     output: str | None,
     reports: tuple[tuple[str, str], ...],
@@ -149,10 +155,22 @@ def command(
 
     files = ReportFiles(form, output, reports)
     files.prepare()
-    if save is not None:
-        check_writable("--save", save)
+    for option, file in (("--save", save), ("--page", page)):
+        if file is not None:
+            check_writable(option, file)
     settings = Settings(command=program, options=adapter_options, **given)
-    ctx.exit(_run(settings, files, timeout=timeout, memory=memory, save=save, verbose=verbose))
+    ctx.exit(
+        _run(
+            settings,
+            files,
+            timeout=timeout,
+            memory=memory,
+            save=save,
+            explore=explore,
+            page=page,
+            verbose=verbose,
+        )
+    )
 
 
 def _run(
@@ -162,6 +180,8 @@ def _run(
     timeout: float | None,
     memory: float | None,
     save: str | None,
+    explore: bool,
+    page: str | None,
     verbose: bool,
 ) -> int:
     from contextlib import ExitStack
@@ -182,6 +202,8 @@ def _run(
         is_brief = bool(result.violated) and not verbose
         report = ImplementationReport((Checked(result, result.exit_code),), brief=is_brief)
         files.write(report, report.verdict_line)
+        if explore or page is not None:
+            _explore(outcome, page, is_served=explore)
     return result.exit_code
 
 
@@ -200,3 +222,17 @@ def _save(outcome: Outcome, file: str) -> None:
         return
     write_file(file, format_saved_trace(outcome.saved))
     click.echo(f"the counterexample to {outcome.saved.property} is in {file}", err=True)
+
+
+def _explore(outcome: Outcome, page: str | None, *, is_served: bool) -> None:
+    from checker.cli.explore import save_page, serve
+    from checker.implementations.exploration import open_explorer
+
+    if outcome.player is None:
+        click.echo("no counterexample, so there is nothing to explore", err=True)
+        return
+    explorer, link = open_explorer(outcome.player)
+    if page is not None:
+        save_page(explorer, link, page)
+    if is_served:
+        serve(explorer, f"#at=0&run={link}", port=None, no_open=False)

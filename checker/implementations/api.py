@@ -202,4 +202,6 @@ def _replay(system: System, saved: SavedTrace, meter: Meter) -> tuple[Player, Re
     if player.violations:
         note = f"the saved trace of {saved.implementation} was replayed on fresh nodes"
         return player, build_violation_result(player, meter.seconds, [note])
+    if not player.taken:
+        obstacle = obstacle or "the trace has no step that this version can take"
     return player, build_replay_result(player, obstacle, meter.seconds)

@@ -23,7 +23,7 @@ class Auditor:
     def __init__(self, table: Table, seed: int) -> None:
         self.comparisons = 0
         self._table = table
-        self._random = random.Random(seed)  # noqa: S311
+        self._random = random.Random(seed)
         self._unchecked: list[tuple[int, Event]] = []
         self._merges_seen = self._states_seen = 0
 

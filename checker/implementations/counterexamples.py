@@ -17,7 +17,7 @@ from checker.implementations.table import Start
 from checker.implementations.traces import Player, Taken
 from checker.lang import Bag, Map, Packet
 from checker.lang.plain import text_class
-from checker.lang.types import BagType, EnumType, MapType, RecordType, SortType
+from checker.lang.types import BagType, EnumType, FiniteType, MapType, RecordType, SortType
 from checker.result.trace import Event, Step, Trace
 from checker.result.why.explain import format_reason
 from checker.result.why.walker import walk
@@ -54,7 +54,7 @@ def build_trace(player: Player) -> Trace:
             continue
         action, event = player.taken[number - 1].step.action.value, events[number - 1]
         arguments = (("node", event.at), *[("sender", event.sender)] * (event.sender is not None))
-        types = (*[node_type] * len(arguments), text_type)
+        types: tuple[FiniteType, ...] = (*[node_type] * len(arguments), text_type)
         steps.append(Step(action, (*arguments, ("event", text(event.label))), state, event, types, summaries))
     capacity = max(map(len, packets))
     fields = ("views", MapType(node_type, text_type)), ("in_flight", BagType(text_type, capacity, capacity))
@@ -97,7 +97,8 @@ def explain(player: Player, prop: Property) -> list[str]:
         ]
     else:
         row = player.taken[-1].row
-        assert row is not None and row.raised is not None
+        assert row is not None
+        assert row.raised is not None
         lines = [
             f"{Node(player.taken[-1].step.node + 1)} raised {row.raised.error}",
             *row.raised.stack.splitlines(),

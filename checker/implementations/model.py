@@ -207,7 +207,7 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
     # -- actions --
 
     @action
-    def network_delivers(  # type: ignore[override]
+    def network_delivers(
         self,
         w: State,
         packet: Packet[Node, Message] = one_of(arrivals),

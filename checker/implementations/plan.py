@@ -47,16 +47,13 @@ def build_plan(system: System, *, restarts: bool, effort: float) -> list[Stage]:
     stages: dict[tuple[Bounds, Origin], Stage] = {}
     for stage in _list_stages(system):
         bounds = stage.bounds
-        if any(
-            node >= system.nodes or (name is Stimulus.RESTART and not restarts)
-            for name, node in bounds.schedule
-        ):
+        if any(node >= system.nodes for _, node in bounds.schedule):
             continue
-        bounds = evolve(
-            bounds,
-            restarts=bounds.restarts * restarts,
-            retries=bounds.retries * bool(system.manifest.retries),
-        )
+        if not restarts:
+            schedule = tuple(event for event in bounds.schedule if event[0] is not Stimulus.RESTART)
+            bounds = evolve(bounds, restarts=0, schedule=schedule)
+        if not system.manifest.retries:
+            bounds = evolve(bounds, retries=0)
         states, real_steps = (max(1, round(budget * effort)) for budget in (stage.states, stage.real_steps))
         stages.setdefault(
             (bounds, stage.origin), evolve(stage, bounds=bounds, states=states, real_steps=real_steps)

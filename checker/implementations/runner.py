@@ -14,7 +14,7 @@ from checker.implementations.audit import Auditor
 from checker.implementations.bounds import Bounds, Stimulus
 from checker.implementations.interface import Event
 from checker.implementations.model import System
-from checker.implementations.plan import Stage, prepare_start
+from checker.implementations.plan import Origin, Stage, prepare_start
 from checker.implementations.search import MAX_IN_FLIGHT, Report, Search, Status
 from checker.implementations.table import Start, Table
 from checker.implementations.traces import Player, Step, shorten
@@ -23,8 +23,8 @@ from checker.lang.errors import CallError
 SLICE_STATES, SLICE_ROWS = 20_000, 200
 """How much a search does between two looks at its budgets, its progress display and Ctrl-C."""
 
-AUDIT_STEPS = 300
-"""The number of steps that the audit compares after each stage."""
+MIN_AUDIT_STEPS, ROWS_PER_AUDIT_STEP = 40, 10
+"""How many steps the audit compares after a stage: a minimum, and a share of the stage's new rows."""
 
 
 @frozen
@@ -69,17 +69,18 @@ class Runner:
             if on_stage is not None:
                 on_stage(result)
             if steps is not None:
-                return self._confirm(self._shorten(steps) if stage.walk_length else steps)
+                is_shortest = stage.origin is Origin.BOOT and not stage.walk_length
+                return self._confirm(steps if is_shortest else self._shorten(steps))
             if self.stop is not None:
                 break
-            self.auditor.sample(AUDIT_STEPS)
+            self.auditor.sample(max(MIN_AUDIT_STEPS, result.real_steps // ROWS_PER_AUDIT_STEP))
         return None
 
     def search(self, stage: Stage, start: Player) -> tuple[StageResult, list[Step] | None]:
         """Run one stage from a player's state. Return its counts, and the trace to a violation if it finds one."""
         table = self.system.table
         rows_before, status = table.size, Status.PAUSED
-        seed = random.Random(f"{self._seed} {len(self.results)}").getrandbits(64)  # noqa: S311
+        seed = random.Random(f"{self._seed} {len(self.results)}").getrandbits(64)
         with closing(Search(start, stage.bounds, stage.walk_length, seed)) as search:
             report = search.report
             while status is Status.PAUSED and self.stop is None:
@@ -103,7 +104,7 @@ class Runner:
         return self._meter.look(states, generated, report.depth, report.states - report.expanded)
 
     def _shorten(self, steps: list[Step]) -> list[Step]:
-        """Drop needless steps of a walk, and then search breadth first along the schedule of what remains."""
+        """Drop the needless steps of a trace, and then search breadth first along the schedule of what remains."""
         player = Player(self.system)
         player.play(steps)
         name = player.violations[0]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import operator
 from collections.abc import Collection, Iterable, Sequence
 from enum import StrEnum
 from typing import Any
@@ -36,7 +37,7 @@ class Action(StrEnum):
 
 
 def _as_pairs(pairs: Iterable[Sequence[int]]) -> tuple[tuple[int, int], ...]:
-    return tuple((to, position) for to, position in pairs)
+    return tuple((operator.index(to), operator.index(position)) for to, position in pairs)
 
 
 @frozen
@@ -54,9 +55,7 @@ class Step:
     position: int = field(default=0, validator=_NUMBER)
     name: str = field(default="", validator=validators.instance_of(str))
     retry: int | None = field(default=None, validator=validators.optional(_NUMBER))
-    lost: tuple[tuple[int, int], ...] = field(
-        default=(), converter=_as_pairs, validator=validators.deep_iterable(validators.deep_iterable(_NUMBER))
-    )
+    lost: tuple[tuple[int, int], ...] = field(default=(), converter=_as_pairs)
 
     def __attrs_post_init__(self) -> None:
         if self.action in (Action.DELIVER, Action.RESET) and self.peer is None:
@@ -286,8 +285,8 @@ def read_saved_trace(file: str) -> SavedTrace:
         data = json.loads(text)
         if not isinstance(data, dict) or data.get("schema") != SCHEMA:
             raise ValueError(f'its "schema" is not "{SCHEMA}"')
-        head = [data[key] for key in ("implementation", "property", "nodes", "network", "options")]
-        return SavedTrace(*head, tuple(Step(**step) for step in data["steps"]))
+        head = {key: data[key] for key in ("implementation", "property", "nodes", "network", "options")}
+        return SavedTrace(**head, steps=tuple(Step(**step) for step in data["steps"]))
     except (KeyError, TypeError, ValueError, RecursionError) as error:
         reason = f"the key {error} is missing" if isinstance(error, KeyError) else str(error.args[0])
         raise CallError(

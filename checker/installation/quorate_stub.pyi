@@ -17,6 +17,7 @@ from checker.history import Verdict as _HistoryVerdict
 from checker.history import read_history as read_history
 from checker.history.judge import check_history as check_history
 from checker.implementations.adapter import Adapter as Adapter
+from checker.implementations.api import check_implementation as check_implementation
 from checker.lang import *  # noqa: F403  # its __all__ lists the language
 from checker.lang.errors import CallError as CallError
 from checker.lang.errors import SpecError as SpecError

@@ -1,0 +1,25 @@
+"""Opens a counterexample of real nodes in the explorer."""
+
+from __future__ import annotations
+
+from checker.browser.explorer import Explorer
+from checker.browser.links import LinkedTrace, NamedStep, encode_link
+from checker.frontend.declarations import declare
+from checker.implementations.traces import Player
+from checker.result.codec import encode
+
+
+def open_explorer(player: Player) -> tuple[Explorer, str]:
+    """Return an explorer of the player's nodes, and the link to its trace."""
+    model = player.model
+    actions = {action.name: action for action in declare(model).actions}
+    steps: list[NamedStep] = [("boots", {"lost": {"#set": []}})]
+    for taken in player.taken:
+        parameters = actions[taken.action].parameters
+        steps.append(
+            (taken.action, {each.name: encode(taken.arguments[each.name], each.type) for each in parameters})
+        )
+    constants = [f"{name}={getattr(model, name)}" for name in ("nodes", "fifo", "max_in_flight")]
+    return Explorer(player.system.manifest.name, type(model), constants), encode_link(
+        LinkedTrace(tuple(steps))
+    )

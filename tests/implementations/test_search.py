@@ -1,0 +1,300 @@
+"""`quorate test`: the native search against its definition, the plan, the audit, replays and reports."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+from xml.etree import ElementTree
+
+import pytest
+from click.testing import CliRunner, Result
+
+from checker.api import check
+from checker.cli.app import group
+from checker.diagnostics import StopReason
+from checker.explore.budget import Budget, Meter
+from checker.implementations.adapter import Adapter, InProcess
+from checker.implementations.api import check_implementation
+from checker.implementations.bounds import Bounds, Stimulus
+from checker.implementations.model import System, build_model
+from checker.implementations.plan import Stage, build_plan
+from checker.implementations.properties import Monitor
+from checker.implementations.runner import Runner
+from checker.implementations.schedules import derive_scenario, list_variants, load_scenarios
+from checker.implementations.table import Table
+from checker.implementations.traces import Player
+from checker.lang import always
+from checker.lang.errors import CallError
+from checker.lang.model import identify
+from tests.implementations import toys
+
+pytestmark = pytest.mark.slow
+
+TOYS = toys.__file__
+QUICK = 0.01
+
+
+def build_system(adapter: type[Adapter], nodes: int | None = None) -> System:
+    implementation = InProcess(adapter, nodes, {})
+    return System(Table(implementation), Monitor(implementation.manifest, implementation.nodes, (), ()))
+
+
+def run(adapter: str, *arguments: object) -> Result:
+    return CliRunner().invoke(
+        group, ["test", f"{TOYS}:{adapter}", "--effort", str(QUICK), *map(str, arguments)]
+    )
+
+
+@pytest.mark.parametrize("network", ["tcp", "fifo", "unordered"])
+@pytest.mark.parametrize(
+    ("adapter", "nodes", "bounds"),
+    [
+        (toys.ToyRaft, 2, Bounds(2, requests=1, restarts=1, schedule=((Stimulus.TIMEOUT, 0),))),
+        (toys.TwoPhase, 3, Bounds(3, timeouts=1, restarts=1)),
+        (toys.Register, 2, Bounds(2, requests=2, retries=1, restarts=1)),
+    ],
+)
+def test_the_native_search_counts_what_the_cluster_does(
+    adapter: type[Adapter], nodes: int, bounds: Bounds, network: str
+) -> None:
+    variant = type("Variant", (adapter,), {"network": network})
+    system = build_system(variant, nodes)
+    native, trace = Runner(system, Meter(Budget())).search(Stage("", bounds), Player(system))
+    model = build_model(build_system(variant, nodes), bounds)
+    defined = check(model, engine="python", symmetry=False, deadlock=False)
+    assert trace is None
+    assert native.is_exhaustive
+    assert defined.holds
+    assert defined.states is not None
+    assert native.states == defined.states.distinct > 50
+    assert (native.generated + 1, native.depth) == (defined.states.generated, defined.states.depth)
+    resets = next(action.taken for action in defined.actions if action.name == "connection_resets")
+    assert (resets > 0) == (network == "tcp")
+
+
+@pytest.mark.parametrize("adapter", [toys.ToyRaft, toys.TwoPhase, toys.Register])
+def test_a_correct_implementation_passes(adapter: type[Adapter]) -> None:
+    result = check_implementation(adapter, effort=QUICK)
+    assert result
+    assert result.exit_code == 0
+
+
+@pytest.mark.parametrize(
+    ("adapter", "name", "steps", "effort"),
+    [
+        (toys.ForgetsVote, "election_safety", 7, 0.1),
+        (toys.CommitsOnFirstYes, "ac3_a_commit_needs_every_yes", 4, QUICK),
+        (toys.ForgetsDecision, "ac2_decisions_are_kept", 4, QUICK),
+        (toys.ReadsLocally, "linearizable", 2, QUICK),
+        (toys.RetriesWrites, "linearizable", 4, 0.1),
+        (toys.CopiesAreEqual, "copies_are_equal", 1, QUICK),
+        (toys.Raises, "no_exception", 2, QUICK),
+    ],
+)
+def test_a_bug_is_found_with_a_shortest_trace(
+    adapter: type[Adapter], name: str, steps: int, effort: float
+) -> None:
+    result = check_implementation(adapter, effort=effort)
+    assert not result
+    assert [prop.name for prop in result.violated] == [name]
+    trace = result[name].trace
+    assert trace is not None
+    assert len(trace.steps) == steps + 1
+
+
+def test_applied_commands_are_compared_without_a_view() -> None:
+    (violated,) = check_implementation(toys.AppliesAtOnce, effort=QUICK).violated
+    assert violated.name == "applied_commands_agree"
+    assert "at index 1" in violated.why[0]
+
+
+def test_a_schedule_of_the_library_finds_figure_8() -> None:
+    system = build_system(toys.CommitsEarlierTerms)
+    plan = [stage for stage in build_plan(system, restarts=True, effort=1) if "earlier-terms" in stage.name]
+    player = Runner(system, Meter(Budget())).run(plan)
+    assert player is not None
+    assert player.violations == ("committed_entries_are_safe",)
+
+
+def test_a_walk_is_shortened() -> None:
+    result = check_implementation(toys.Counter, effort=QUICK)
+    trace = result["stays_small"].trace
+    assert trace is not None
+    assert len(trace.steps) == 9
+    assert any("random walks" in note for note in result.notes)
+
+
+def test_faults_and_properties_can_be_left_out() -> None:
+    assert check_implementation(toys.ForgetsDecision, restarts=False, effort=QUICK)
+    result = check_implementation(
+        toys.ForgetsDecision, properties=["ac3_a_commit_needs_every_yes"], effort=QUICK
+    )
+    assert result
+    assert [prop.name for prop in result.properties] == [
+        "ac3_a_commit_needs_every_yes",
+        "no_exception",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("adapter", "reason"),
+    [
+        ("NeverCampaigns", "no leader was elected"),
+        ("TakesNoWrites", "no entry was committed"),
+        ("Silent", "no command was applied"),
+    ],
+)
+def test_a_run_that_checks_nothing_is_inconclusive(adapter: str, reason: str) -> None:
+    result = run(adapter)
+    assert (result.exit_code, result.stdout.splitlines()[-1]) == (3, f"INCONCLUSIVE: {reason}")
+
+
+def test_a_stopped_run_is_inconclusive() -> None:
+    result = check_implementation(toys.ToyRaft, memory_gib=0.001)
+    assert (result.exit_code, result.stop_reason) == (3, StopReason.MEMORY_LIMIT)
+
+
+@pytest.mark.parametrize(
+    ("adapter", "code"),
+    [
+        (toys.Nondeterministic, "test/nondeterministic"),
+        (toys.FailsOnce, "test/nondeterministic"),
+        (toys.HidesValue, "test/fingerprint"),
+        (toys.OmitsVote, "test/fingerprint"),
+        (toys.LosesSnapshots, "test/snapshot"),
+    ],
+)
+def test_the_audit_shows_two_runs_that_differ(adapter: type[Adapter], code: str) -> None:
+    with pytest.raises(CallError) as caught:
+        check_implementation(adapter, effort=0.1)
+    first, second = caught.value.problem.notes
+    assert caught.value.problem.code == code
+    assert first.partition("=>")[2] != second.partition("=>")[2]
+
+
+class Raising:
+    @always
+    def divides(self, views: list[Any]) -> bool:
+        return 1 / len(views[2:]) > 0
+
+
+class Vague:
+    @always
+    def forgets_to_return(self, views: list[Any]) -> Any:
+        pass
+
+
+@pytest.mark.parametrize(
+    ("adapter", "arguments", "code"),
+    [
+        (toys.HasNoLog, {}, "test/view"),
+        (toys.TwoPhase, {"options": {"last_vote": "maybe"}}, "test/view"),
+        (toys.AnswersNobody, {}, "test/unknown-request"),
+        (toys.Floods, {}, "test/too-many-messages"),
+        (toys.Register, {"properties": ["linearisable"]}, "test/property"),
+        (toys.Register, {"properties_from": Raising}, "test/property"),
+        (toys.Register, {"properties_from": Vague}, "test/property"),
+        (toys.Register, {"properties_from": object}, "test/property"),
+        (toys.Register, {"nodes": 10}, "call/invalid-option"),
+    ],
+)
+def test_mistakes_are_errors(adapter: type[Adapter], arguments: dict[str, Any], code: str) -> None:
+    with pytest.raises(CallError) as caught:
+        check_implementation(adapter, effort=QUICK, **arguments)
+    assert caught.value.problem.code == code
+
+
+def test_a_step_property_comes_from_a_file(tmp_path: Path) -> None:
+    file = tmp_path / "rules.py"
+    file.write_text(
+        "from quorate import always\n"
+        "class Rules:\n"
+        "    @always\n"
+        "    def value_grows(self, before, after):\n"
+        "        return (before or 0) <= after\n"
+    )
+    result = run("Register", "--properties", file)
+    assert result.exit_code == 1
+    assert "FAIL: value_grows is violated" in result.stdout
+
+
+def test_a_pass_names_its_bounds_network_fakes_and_audit() -> None:
+    result = run("TwoPhase", "-o", "last_vote=no")
+    text = " ".join(result.stdout.split())
+    assert result.exit_code == 0
+    assert "correct" not in text
+    for part in (
+        "network: unordered",
+        "faked: transport",
+        "1 restart, 1 in flight",
+        "the audit compared",
+        "PASS: no",
+    ):
+        assert part in text
+
+
+def test_a_failure_has_every_report(tmp_path: Path) -> None:
+    files = {form: tmp_path / form for form in ("json", "junit", "svg")}
+    options = [part for form, file in files.items() for part in ("--report", f"{form}={file}")]
+    result = run("Raises", "--page", tmp_path / "page.html", *options)
+    assert result.exit_code == 1
+    for text in (result.stdout, files["junit"].read_text()):
+        assert "LookupError" in text
+        assert "toys.py" in text
+    assert "replayed on fresh nodes" in result.stdout
+    (trace,) = (
+        prop["trace"] for prop in json.loads(files["json"].read_text())["properties"] if prop["trace"]
+    )
+    assert [step["action"] for step in trace["steps"]] == [None, "request", "deliver"]
+    assert ElementTree.parse(files["junit"]).find(".//failure") is not None
+    assert "request 1: write" in (tmp_path / "page.html").read_text()
+
+
+def test_a_saved_trace_is_a_regression_test(tmp_path: Path) -> None:
+    file = tmp_path / "trace.json"
+    assert check_implementation(toys.ForgetsVote, effort=0.1, save=file).violated
+    assert check_implementation(toys.ForgetsVote, replay=file)["election_safety"].trace is not None
+    assert check_implementation(toys.ToyRaft, replay=file)
+    result = run("NeverCampaigns", "--replay", file)
+    assert result.exit_code == 3
+    assert "no longer applies: step 1 of 7" in result.stdout
+
+
+def test_a_trace_of_an_unordered_network_is_replayed(tmp_path: Path) -> None:
+    file = tmp_path / "trace.json"
+    assert run("CommitsOnFirstYes", "--save", file).exit_code == 1
+    assert run("CommitsOnFirstYes", "--replay", file).exit_code == 1
+    assert run("TwoPhase", "--replay", file).exit_code == 3  # there is no commit message to deliver
+    assert "test/trace-file" in run("TwoPhase", "--replay", file, "--nodes", 4).stderr
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"schema": "quorate.implementation-trace/2"},
+        {"steps": [{"action": "deliver", "node": 0}]},
+        {"steps": [{"action": "restart", "node": 2}]},
+        {"steps": [{"action": "fly", "node": 0}]},
+        {"steps": [{"action": "restart", "node": 0, "lost": [1]}]},
+        {"steps": 3},
+        {"property": "unknown"},
+    ],
+)
+def test_a_damaged_trace_is_an_error(tmp_path: Path, change: dict[str, Any]) -> None:
+    file = tmp_path / "trace.json"
+    check_implementation(toys.Raises, save=file)
+    file.write_text(json.dumps(json.loads(file.read_text()) | change))
+    with pytest.raises(CallError) as caught:
+        check_implementation(toys.Register, replay=file)
+    assert caught.value.problem.code == "test/trace-file"
+
+
+def test_every_broken_variant_has_a_stored_schedule() -> None:
+    assert [scenario.variant for scenario in load_scenarios()] == list(map(identify, list_variants()))
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("variant", list_variants(), ids=identify)
+def test_a_stored_schedule_is_that_of_the_counterexample(variant: Any) -> None:
+    assert derive_scenario(variant) in load_scenarios()

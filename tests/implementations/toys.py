@@ -1,0 +1,312 @@
+"""Small adapters for the tests of `quorate test`. Each correct one is followed by its faulty variants."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Hashable, Iterable
+from typing import Any, ClassVar
+
+from attrs import asdict, evolve
+
+from checker.implementations.adapter import Adapter
+from checker.lang import Send, always
+from checker.lang.values import number_of
+from specs.consensus import raft
+
+
+class Toy(Adapter):
+    """A node whose whole state is the immutable value `state`."""
+
+    network = "fifo"
+    fakes = ("transport",)
+    state: Any
+
+    def fingerprint(self) -> Hashable:
+        return repr(self.state)
+
+    def save(self) -> Any:
+        return (self.state,)
+
+    def load(self, snapshot: Any) -> None:
+        (self.state,) = snapshot
+
+
+class ToyRaft(Toy):
+    """The library's Raft server. Its timers have unconventional names."""
+
+    family: ClassVar[str | None] = "raft"
+    spec: ClassVar[type[raft.Raft]] = raft.Raft
+
+    def boot(self, **options: Any) -> None:
+        self.server, self.node = self.spec(nodes=self.nodes), raft.Node(self.me + 1)
+        self.state = self.server.boot(self.node)
+
+    def restart(self) -> None:
+        self.state = self.server.recover(self.node, self.state)
+
+    def receive(self, sender: int, message: Any) -> None:
+        if "entries" in message:
+            message["entries"] = tuple(raft.Entry(**entry) for entry in message["entries"])
+        decoded = getattr(raft, message.pop("type"))(**message)
+        self.finish(self.server.receive(self.node, self.state, raft.Node(sender + 1), decoded))
+
+    def timers(self) -> Iterable[str]:
+        return ["ping" if self.state.role is raft.Role.LEADER else "campaign"]
+
+    def timeout(self, timer: str) -> None:
+        self.finish(
+            self.server.timeout(
+                self.node, self.state, raft.Timer.HEARTBEAT if timer == "ping" else raft.Timer.ELECTION
+            )
+        )
+
+    def operations(self) -> Iterable[str]:
+        return ["write"] if self.state.role is raft.Role.LEADER else []
+
+    def request(self, id: int, operation: str, value: Any) -> None:
+        self.finish(self.server.request(self.node, self.state, value))
+
+    def finish(self, step: Any) -> None:
+        applied = self.state.commit_index
+        self.state, effects = step
+        for effect in effects:
+            if isinstance(effect, Send):
+                self.send(
+                    number_of(effect.to) - 1,
+                    {"type": type(effect.message).__name__, **asdict(effect.message)},
+                )
+        for index, entry in list(enumerate(self.state.log, 1))[applied : self.state.commit_index]:
+            self.applied(index, entry.command)
+
+    def fingerprint(self) -> Hashable:
+        state: Hashable = self.state
+        return state
+
+    def view(self) -> Any:
+        state = self.state
+        log = [[entry.term, entry.command] for entry in state.log]
+        return {
+            "role": state.role.value,
+            "term": state.current_term,
+            "log": log,
+            "commit": state.commit_index,
+        }
+
+
+class ForgetsVote(ToyRaft):
+    spec = raft.RaftForgetsVote
+
+
+class CommitsEarlierTerms(ToyRaft):
+    spec = raft.RaftCommitsEarlierTerms
+
+
+class OmitsVote(ToyRaft):
+    def fingerprint(self) -> Hashable:
+        state: Hashable = evolve(self.state, voted_for=None)
+        return state
+
+
+class NeverCampaigns(ToyRaft):
+    def timers(self) -> Iterable[str]:
+        return ()
+
+
+class TakesNoWrites(ToyRaft):
+    def operations(self) -> Iterable[str]:
+        return ()
+
+
+class HasNoLog(ToyRaft):
+    def view(self) -> Any:
+        return {"role": "follower", "term": 0, "commit": 0}
+
+
+class TwoPhase(Toy):
+    """Node 0 coordinates, and asks for the votes as it boots. The last participant votes as the option says."""
+
+    network = "unordered"
+    family = "atomic-commit"
+    votes_needed: ClassVar[int] = 2
+
+    def boot(self, **options: Any) -> None:
+        self.vote = options.get("last_vote", "yes") if self.me == self.nodes - 1 else "yes"
+        self.state = None, None, ()  # the vote, the decision, and the yes votes that the coordinator has
+        if self.me == 0:
+            self.broadcast("prepare")
+
+    def broadcast(self, message: str) -> None:
+        for peer in self.peers:
+            self.send(peer, message)
+
+    def restart(self) -> None:
+        self.state = *self.state[:2], ()
+
+    def receive(self, sender: int, message: Any) -> None:
+        vote, decision, yes = self.state
+        if message == "prepare":
+            vote = self.vote
+            self.send(0, vote)
+        elif message in ("commit", "abort"):
+            decision = message
+        elif decision is None:
+            yes = tuple(sorted({*yes, sender})) if message == "yes" else yes
+            if message == "no" or len(yes) >= self.votes_needed:
+                decision = "abort" if message == "no" else "commit"
+                self.broadcast(decision)
+        self.state = vote, decision, yes
+
+    def timers(self) -> Iterable[str]:
+        return ["deadline"] if self.me == 0 and self.state[1] is None else []
+
+    def timeout(self, timer: str) -> None:
+        self.state = None, "abort", ()
+        self.broadcast("abort")
+
+    def view(self) -> Any:
+        return None if self.me == 0 else {"vote": self.state[0], "decision": self.state[1]}
+
+
+class CommitsOnFirstYes(TwoPhase):
+    votes_needed = 1
+
+
+class ForgetsDecision(TwoPhase):
+    def restart(self) -> None:
+        self.state = self.state[0], None, ()
+
+
+class Register(Toy):
+    """Node 0 holds the value, and the other node forwards requests to it."""
+
+    nodes = 2
+    object = "register"
+    retries = ("read",)
+
+    def boot(self, **options: Any) -> None:
+        self.state = None
+
+    def restart(self) -> None:
+        pass
+
+    def operations(self) -> Iterable[str]:
+        return ["write", "read"]
+
+    def request(self, id: int, operation: str, value: Any) -> None:
+        if self.me:
+            self.send(0, [id, operation, value])
+            return
+        if operation == "write":
+            self.state = value
+            self.send(1, [id, "copy", value])
+        self.reply(id, self.state if operation == "read" else None)
+
+    def receive(self, sender: int, message: Any) -> None:
+        if self.me:
+            self.state = message[2]
+        else:
+            self.request(*message)
+
+    def view(self) -> Any:
+        return self.state
+
+
+class ReadsLocally(Register):
+    def request(self, id: int, operation: str, value: Any) -> None:
+        if operation == "read":
+            self.reply(id, self.state)
+        else:
+            super().request(id, operation, value)
+
+
+class RetriesWrites(Register):
+    retries = ("write",)
+
+
+class AnswersNobody(Register):
+    def request(self, id: int, operation: str, value: Any) -> None:
+        self.reply(id + 7)
+
+
+class Raises(Register):
+    def receive(self, sender: int, message: Any) -> None:
+        raise LookupError("no such key")
+
+
+class Nondeterministic(Register):
+    clock = itertools.count()
+
+    def request(self, id: int, operation: str, value: Any) -> None:
+        super().request(id, operation, value)
+        self.send(1 - self.me, [id, "read", next(self.clock) % 3] if self.me else [id, "copy", None])
+
+
+class FailsOnce(Register):
+    calls = itertools.count()
+
+    def receive(self, sender: int, message: Any) -> None:
+        assert next(self.calls) > 0
+        super().receive(sender, message)
+
+    def save(self) -> Any:
+        return None
+
+
+class HidesValue(Register):
+    def fingerprint(self) -> Hashable:
+        return 0
+
+
+class LosesSnapshots(Register):
+    def load(self, snapshot: Any) -> None:
+        self.state = None
+
+
+class Silent(Register):
+    object = None
+
+
+class AppliesAtOnce(Silent):
+    def request(self, id: int, operation: str, value: Any) -> None:
+        self.applied(1, id)
+
+    def view(self) -> Any:
+        return None
+
+
+class Floods(Register):
+    def request(self, id: int, operation: str, value: Any) -> None:
+        for _ in range(33):
+            self.send(1 - self.me, [id, "read", None])
+
+
+class CopiesAreEqual(Silent):
+    @always
+    def copies_are_equal(self, views: list[Any]) -> bool:
+        """Both nodes have the same value."""
+        return bool(views[0] == views[1])
+
+
+class Counter(Toy):
+    """Counts restarts and timeouts. Only the walks have bounds that reach a count of 8."""
+
+    nodes = 1
+
+    def boot(self, **options: Any) -> None:
+        self.state = 0
+
+    def restart(self) -> None:
+        self.state += 1
+
+    def timers(self) -> Iterable[str]:
+        return ["tick", "idle"]
+
+    def timeout(self, timer: str) -> None:
+        self.state += timer == "tick"
+
+    def view(self) -> Any:
+        return self.state
+
+    @always
+    def stays_small(self, views: list[int]) -> bool:
+        return views[0] < 8
