@@ -14,7 +14,16 @@ from checker.cli.streams import Command, reports
 if TYPE_CHECKING:
     from checker.history import Judgement
 
-MODELS = ["linearizable", "sequential", "causal", "serialisable", "strict-serialisable"]
+MODELS = [
+    "linearizable",
+    "sequential",
+    "causal",
+    "serialisable",
+    "strict-serialisable",
+    "snapshot-isolation",
+    "read-committed",
+    "eventual",
+]
 OBJECTS = [
     "register", "cas-register", "kv", "counter", "set", "queue", "text", "lock", "bank", "unique-ids", "transactions", "store",
 ]  # fmt: skip
@@ -59,9 +68,10 @@ def command() -> None:
     "model",
     alias="--model",
     type=ConsistencyChoice(MODELS),
+    metavar="MODEL",
     default="linearizable",
     show_default=True,
-    help="The consistency model.",
+    help="The consistency model: one of those listed above.",
 )
 @click.option(
     "--object",
@@ -101,6 +111,9 @@ def check(ctx: click.Context, /, **given: Any) -> None:
     causal               every operation sees its causal past
     serializable         transactions in any total order
     strict-serializable  transactions in a total order that respects real time
+    snapshot-isolation   transactions read a snapshot; concurrent ones write different keys
+    read-committed       transactions read only committed values
+    eventual             the final reads agree and reflect every acknowledged update
 
     \b
     register      read, write
@@ -147,7 +160,7 @@ def run(
     with listening() as watch:
         history = read_in_time(lambda: read_history(file), timeout, watch)
         result = judge(
-            history.operations,
+            history,
             model=model,
             object=kind,
             budget=Budget(timeout, memory, start, watch.stopped),

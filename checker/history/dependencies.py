@@ -455,7 +455,7 @@ def explain(
         edges.setdefault(_flat_index(source, len(problem.completed)), {}).setdefault(
             _flat_index(target, len(problem.completed)), order.why
         )
-    cycle = _find_cycle(edges, meter)
+    cycle = find_cycle(edges, meter)
     if cycle is None:
         return None
     why = tuple(
@@ -471,7 +471,7 @@ points in each.
 """
 
 
-def _find_cycle(edges: Mapping[int, Mapping[int, str]], meter: Meter) -> list[int] | None:
+def find_cycle(edges: Mapping[int, Iterable[int]], meter: Meter) -> list[int] | None:
     """Return a short cycle, or None if the graph is acyclic."""
     from networkx import DiGraph, strongly_connected_components  # slow to import, and few histories need it
 
@@ -489,7 +489,7 @@ def _find_cycle(edges: Mapping[int, Mapping[int, str]], meter: Meter) -> list[in
 
 
 def _shortest_cycle(
-    edges: Mapping[int, Mapping[int, str]], start: int, component: Set[int], meter: Meter
+    edges: Mapping[int, Iterable[int]], start: int, component: Set[int], meter: Meter
 ) -> list[int]:
     """Return the shortest cycle through `start` within its strongly connected `component`."""
     parents: dict[int, int] = {}

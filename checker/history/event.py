@@ -44,6 +44,9 @@ QUERIES = ("read", "get", "dequeue")
 WITH_ARGUMENT = ("write", "put", "append", "add", "enqueue")
 """Operations that are invoked with a value."""
 
+FINAL_MARKS = ("final", "final?", ":final?")
+"""Fields with which Maelstrom and Jepsen mark a final read."""
+
 UNNAMED = ""
 """The `f` of a response that does not name its operation. The name is later taken from the matching invocation."""
 
@@ -60,6 +63,7 @@ class Event:
     version: int | None = None
     time: float | None = None
     at: Location | None = field(default=None, eq=False)
+    final: bool = False
 
 
 def parse_event(raw: Any, at: Location, *, strict: bool) -> Event:
@@ -75,7 +79,7 @@ def parse_event(raw: Any, at: Location, *, strict: bool) -> Event:
     except Misnamed as error:
         raise event_error(error.args[0], at, instead=_suggest_unwrapping(raw) or error.args[1]) from None
     names = fields.names
-    process, kind = _process(raw[names["process"]], at), _strip_colon(raw[names["type"]])
+    process, kind = parse_process(raw[names["process"]], at), _strip_colon(raw[names["type"]])
     if process == NEMESIS:
         return Event(NEMESIS, "info", UNNAMED, at=at)
     value = raw[names["value"]] if "value" in names else None
@@ -106,6 +110,7 @@ def parse_event(raw: Any, at: Location, *, strict: bool) -> Event:
         version,
         time if type(time) is int or isinstance(time, float) else None,
         at,
+        any(raw.get(name) is True for name in FINAL_MARKS),
     )
 
 
@@ -119,7 +124,7 @@ def _suggest_unwrapping(raw: dict[Any, Any]) -> str | None:
     return None
 
 
-def _process(raw: Any, at: Location) -> int | str:
+def parse_process(raw: Any, at: Location) -> int | str:
     """Normalise a process identifier. A number becomes an int, however it is written."""
     if type(raw) is int:
         return raw

@@ -26,12 +26,14 @@ OWNED = ("acquire", "release")
 class History:
     """The operations of a file in invocation order, with notes on anything ignored or reinterpreted.
 
-    `notation` is the file's notation for values: "json" or "edn".
+    `notation` is the file's notation for values: "json" or "edn". `default_object` is the object that the
+    format implies if several fit the operations.
     """
 
     operations: tuple[Operation, ...]
     notes: tuple[str, ...] = ()
     notation: str = "json"
+    default_object: str | None = None
 
     def __iter__(self) -> Iterator[Operation]:
         return iter(self.operations)
@@ -155,6 +157,7 @@ class _Pairing:
             call.version,
             answer.version if answer and known else None,
             call.at,
+            final=call.final or (answer is not None and answer.final),
         )
 
 

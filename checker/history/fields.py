@@ -81,8 +81,8 @@ def _describe_non_event(names: set[str]) -> str:
         return "These are Jepsen's analysis results. The events are in `history.edn`, in the same folder."
     if names & {"call", "start", "called", "begin"} and names & {"return", "end", "returned", "finish"}:
         return (
-            "These are whole operations. Write two events for each, `invoke` and `ok`, in chronological order, or check them "
-            "from Python: `Operation(called=..., returned=...)`."
+            "These are whole operations. Write them as JSON with the times in `call` and `return`, or write two events "
+            "for each, `invoke` and `ok`, in chronological order."
         )
     return ""
 

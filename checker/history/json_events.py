@@ -16,6 +16,8 @@ from checker.files.strict_json import NonFinite
 from checker.files.text import make_locator
 from checker.history.event import Event, parse_event
 from checker.history.fields import FIELDS
+from checker.history.intervals import INTERVAL_FIELDS, is_interval, parse_interval
+from checker.history.operations import Operation
 from checker.lang.errors import CallError, Location
 
 FORMAT = 'One event on each line: {"process": 0, "type": "invoke", "f": "write", "value": 1}'
@@ -29,17 +31,18 @@ TYPOGRAPHIC = re.compile(r"[^\n\"]*[“”„]")
 """Matches curly quotes that an editor has substituted for plain ones."""
 
 
-def json_events(text: str, name: str) -> Iterator[Event]:
-    """Yield the events of a JSON text. Raise CallError for invalid JSON or an invalid event."""
+def json_events(text: str, name: str) -> Iterator[Event | Operation]:
+    """Yield the events or whole operations of a JSON text. Raise CallError for invalid JSON or an invalid event."""
     locate = make_locator(text, name)
-    log = JsonLog(text, lambda field: field.strip().lower() in FIELDS)
+    log = JsonLog(text, lambda field: field.strip().lower() in (*FIELDS, *INTERVAL_FIELDS))
     try:
         wrapper, rest = log.read_wrapper()
         member = find_events_key(wrapper, "")
         if member is not None and rest is not None:
             raise BadJson("unexpected text after the end of the history", rest)
         for value, offset in log.read_values() if member is None else log.read_member(member):
-            yield parse_event(value, locate(offset), strict=True)
+            at = locate(offset)
+            yield parse_interval(value, at) if is_interval(value) else parse_event(value, at, strict=True)
     except BadJson as error:
         raise _syntax_error(text, error, locate(error.offset)) from error
 

@@ -7,6 +7,7 @@ serializable.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from contextlib import nullcontext, suppress
 from typing import Any
@@ -17,8 +18,13 @@ from checker.explore.budget import Meter, OutOfBudget
 from checker.history.anomalies import CELLS, explain_with_object
 from checker.history.budget import Budget
 from checker.history.causal import find_causal_violation, is_read_write_only
+from checker.history.convergence import check_convergence, note_final_reads
+from checker.history.events import History
 from checker.history.failures import with_failure
+from checker.history.findings import prefer_finding
 from checker.history.forced_order import derive_clocks
+from checker.history.groups import split_independent
+from checker.history.isolation import Isolation
 from checker.history.judgement import WORDS, Judgement, Verdict, Violation
 from checker.history.linearizability import (
     build_violation,
@@ -27,11 +33,12 @@ from checker.history.linearizability import (
     linearize,
     rank_suspects,
 )
-from checker.history.lost_values import classify_values
+from checker.history.lost_values import classify_values, find_lost_values
 from checker.history.object_selection import is_supported, select_object
 from checker.history.objects import SequentialObject
 from checker.history.objects.catalogue import COUPLED, make, validate_keys
 from checker.history.objects.sets import Set
+from checker.history.objects.transactions import Transactions
 from checker.history.operation_forms import normalise
 from checker.history.operations import Operation, Outcome, at_first, freed, refused, same
 from checker.history.orders import AnyOrder, ProcessOrder, processes
@@ -57,8 +64,8 @@ def check_history(
 ) -> Judgement:
     """Check whether a correct `object` could have produced these operations under a consistency model.
 
-    `consistency` is `linearizable`, `sequential`, `causal`, `serializable` or `strict-serializable`, in either
-    spelling; `model` is an alias for it. `object` is
+    `consistency` is `linearizable`, `sequential`, `causal`, `eventual`, `read-committed`, `snapshot-isolation`,
+    `serializable` or `strict-serializable`, in either spelling; `model` is an alias for it. `object` is
     `register`, `cas-register`, `kv`, `store`, `counter`, `set`, `queue`, `text`, `lock`, `bank`, `unique-ids`
     or `transactions`; None infers it from the operations.
 
@@ -74,12 +81,13 @@ def check_history(
             "history/model", f"unknown consistency model `{model}`", instead=suggestion(model, WORDS)
         )
     history = tuple(operations)
+    default_object = operations.default_object if isinstance(operations, History) else None
     notation = notation_of(history) if notation is None else Notation(notation)
     with use_notation(notation):
         _require_well_formed(history)
         normalised, extra_notes = normalise(history, object, initial, is_supported)
         history = tuple(normalised)
-        name = select_object(history, object)
+        name = select_object(history, object, default_object)
         validate_keys(history, name)
         not_failed = [op for op in history if op.outcome is not Outcome.FAIL]
         failed = [op for op in history if op.outcome is Outcome.FAIL]
@@ -92,7 +100,7 @@ def check_history(
         except OutOfBudget as reason:
             outcome = str(reason)
         if isinstance(outcome, Violation):
-            outcome = case.with_failure(outcome, meter)
+            outcome = case.explain(outcome, meter)
         extra_notes = (*extra_notes, *case.notes(outcome, meter))
     return Judgement(
         model,
@@ -107,6 +115,7 @@ def check_history(
         (*notes, *extra_notes),
         notation,
         outcome in (NOTHING_CERTAIN, NOTHING_ASKED),
+        _warn_of_few_answers(history) if outcome is None else (),
     )
 
 
@@ -118,6 +127,25 @@ NOTHING_ASKED = "no read completed, so nothing was checked"
 """The reason given for a vacuous history, in which no response could have been wrong."""
 
 IN_REAL_TIME = ("linearizable", "strict-serialisable")
+
+WEAK_ISOLATION = ("read-committed", "snapshot-isolation")
+
+RESTRICTED = {
+    "causal": (
+        "causal consistency",
+        "operations that either read or write: `read` and `write`, or `get`, `put` and `delete`, without versions",
+    ),
+    "eventual": (
+        "eventual consistency",
+        "counters, sets without `remove`, and registers or keys without `cas` or versions",
+    ),
+    "read-committed": ("read committed", "transactions that are lists of micro-operations"),
+    "snapshot-isolation": ("snapshot isolation", "transactions that are lists of micro-operations"),
+}
+"""The models that only some objects have: the name of each, and the histories for which it is defined."""
+
+FEW_ANSWERS = 5
+"""A pass gets a warning if at most one operation in this many succeeded, or none of this many with one name."""
 
 Answer = Violation | str | None
 """The outcome of a check: None if the history is valid, a `Violation` if not, or a string that says why it is
@@ -152,6 +180,21 @@ def _note_ambiguous_keys(operations: Iterable[Operation]) -> tuple[str, ...]:
     return (
         f"{format_value(numbers[twice])} and {format_value(twice)} are treated as two keys: one is a number, the other a string",
     )
+
+
+def _warn_of_few_answers(operations: Sequence[Operation]) -> tuple[str, ...]:
+    """Return warnings if so few operations succeeded that a pass shows little."""
+    called = Counter(op.said for op in operations)
+    succeeded = Counter(op.said for op in operations if op.known)
+    warnings = [
+        f"no `{f}` succeeded in {count:,} calls, so the history does not show that it works"
+        for f, count in called.items()
+        if count >= FEW_ANSWERS and not succeeded[f]
+    ]
+    if succeeded.total() * FEW_ANSWERS <= called.total():
+        counts = f"{succeeded.total():,} of {called.total():,} operations succeeded"
+        warnings.insert(0, f"almost nothing was answered: only {counts}, so this pass shows little")
+    return tuple(warnings)
 
 
 def _verdict(outcome: Answer) -> Verdict:
@@ -201,18 +244,46 @@ class _Case:
             spec = self.make(group)
             for op in group:
                 spec.step(op)
+        self._require_model()
         completed = [op for op in self.operations if op.known]
         if not completed:
             return NOTHING_CERTAIN
         if all(map(_is_blind_write, completed)) and not (self.name == "bank" and self.initial):
             return NOTHING_ASKED
-        if self.model == "causal":
-            return self._causal(meter)
+        if self.model == "eventual":
+            return check_convergence(self.keys, self.make, meter)
         if self.model in IN_REAL_TIME:
             return self._linearizable(meter)
-        return self._check_non_local(meter)
+        return self._check_groups(meter)
 
-    def with_failure(self, anomaly: Violation, meter: Meter) -> Violation:
+    def explain(self, violation: Violation, meter: Meter) -> Violation:
+        """Return a violation that shows the history's worst anomaly, and any failed operation that took effect."""
+        if self.model == "eventual":
+            return violation
+        if self.model not in WEAK_ISOLATION:
+            violation = self._with_failure(violation, meter)
+        if self.name == "transactions":
+            isolation = self._isolation(meter)
+            if self.model in WEAK_ISOLATION:
+                return isolation.prefer_worst(violation, self.model)
+            return isolation.name_anomaly(violation, self.model, self._impossible(isolation.spec, meter))
+        for group in self.keys.values() if self.name == "set" and self.model in IN_REAL_TIME else ():
+            spec = self.make(group)
+            reads = sorted((op for op in group if op.f == "read" and op.known), key=lambda op: op.called)
+            if isinstance(spec, Set) and spec.grows and (lost := find_lost_values(spec, group, reads[-1:])):
+                return prefer_finding(lost, violation, group, self._impossible(spec, meter), meter)
+        return violation
+
+    def _isolation(self, meter: Meter) -> Isolation:
+        # A key that only failed transactions append to is a list too, unless they do not fit the history.
+        with suppress(CallError):
+            spec = Transactions([*self.operations, *self.failed], self.initial)
+            for op in self.operations if self.failed else ():
+                spec.accesses(op)
+            return Isolation(spec, self.operations, self.failed, meter)
+        return Isolation(Transactions(self.operations, self.initial), self.operations, (), meter)
+
+    def _with_failure(self, anomaly: Violation, meter: Meter) -> Violation:
         """Return the violation, annotated with a failed operation that seems to have taken effect, if there is one."""
         subset = {id(op) for op in anomaly.operations}
         operations, failed = self.operations, self.failed
@@ -232,7 +303,23 @@ class _Case:
 
     def notes(self, outcome: Answer, meter: Meter) -> tuple[str, ...]:
         """Return notes about the history to accompany the verdict."""
-        return (*_note_ambiguous_keys(self.operations), *self._note_lost_values(outcome, meter))
+        return (
+            *_note_ambiguous_keys(self.operations),
+            *(note_final_reads(self.keys) if self.model == "eventual" else ()),
+            *self._note_lost_values(outcome, meter),
+            *self._note_nil_read(outcome),
+        )
+
+    def _note_nil_read(self, outcome: Answer) -> tuple[str, ...]:
+        """Return a note if a violation involves a read of null, since Jepsen may then call the history valid."""
+        if not isinstance(outcome, Violation) or self.name not in ("register", "cas-register"):
+            return ()
+        if not any(op.f == "read" and op.known and op.result is None for op in outcome.operations):
+            return ()
+        return (
+            f"a read of {format_value(None)} means here that the register was empty. Knossos lets a nil read match "
+            "any value, so Jepsen may call this history valid. If the result is unknown, record the read as `info`",
+        )
 
     def _note_lost_values(self, outcome: Answer, meter: Meter) -> tuple[str, ...]:
         """Return notes on the lost, stale and never-read values of a set."""
@@ -271,8 +358,35 @@ class _Case:
 
     # -- models that are not local --
 
+    def _check_groups(self, meter: Meter) -> Answer:
+        """Check each independent group: first with an equal share of the time, then with what remains."""
+        undecided = split_independent(
+            self.operations, self.name, by_process=self.model in ("sequential", "causal")
+        )
+        reason = None
+        for last in (False, True) if len(undecided) > 1 else (True,):
+            groups, undecided = undecided, []
+            for number, group in enumerate(groups):
+                keys = group_by_key(group, coupled=self.name in COUPLED)
+                case = evolve(self, operations=group, keys=keys, failed=())
+                try:
+                    with meter.share(1 if last else len(groups) - number + 1):
+                        outcome = case._check_non_local(meter)
+                except OutOfBudget as error:
+                    outcome = str(error)
+                if isinstance(outcome, Violation):
+                    return outcome
+                if outcome is not None:
+                    undecided.append(group)
+                    reason = outcome
+        return reason if undecided else None
+
     def _check_non_local(self, meter: Meter) -> Answer:
-        """Search for a single order over all keys that need not respect real time."""
+        """Check all keys together, under a model that need not respect real time."""
+        if self.model == "causal":
+            return find_causal_violation(self.operations, self._initial_values(), meter)
+        if self.model in WEAK_ISOLATION:
+            return self._isolation(meter).check(self.model)
         with meter.share(3):
             strict = linearize(self.keys, self.make, meter)
         if not strict.refuted and not strict.unknown:
@@ -337,18 +451,26 @@ class _Case:
             core = shrink(anomaly.operations, pending, self._impossible(product, meter), meter)
         return evolve(anomaly, operations=core.operations, minimal=core.minimal)
 
-    def _causal(self, meter: Meter) -> Answer:
-        if not self._has_causality():
-            these = "these" if self.name.endswith("s") else "this"
-            *others, last = (name for name in WORDS if name != "causal")
-            raise CallError(
-                "history/model",
-                f"causal consistency cannot be checked for {these} {self.name}",
-                why="It is defined for operations that either read or write: `read` and `write`, or `get`, `put` "
-                "and `delete`, without versions.",
-                instead=f"Use --consistency {', '.join(others)} or {last}.",
-            )
-        return find_causal_violation(self.operations, self._initial_values(), meter)
+    def _require_model(self) -> None:
+        """Raise CallError if the consistency model is not defined for these operations."""
+        if self._supports(self.model):
+            return
+        subject, scope = RESTRICTED[self.model]
+        these = "these" if self.name.endswith("s") else "this"
+        *others, last = filter(self._supports, WORDS)
+        raise CallError(
+            "history/model",
+            f"{subject} cannot be checked for {these} {self.name}",
+            why=f"It is defined for {scope}.",
+            instead=f"Use --consistency {', '.join(others)} or {last}.",
+        )
+
+    def _supports(self, model: str) -> bool:
+        if model in WEAK_ISOLATION:
+            return self.name == "transactions"
+        if model == "eventual" and self.name in ("set", "counter"):
+            return all(op.f != "remove" for op in self.operations)
+        return model not in RESTRICTED or self._has_causality()
 
     def _initial_values(self) -> dict[Hashable, Any]:
         """Return the initial value of each key."""

@@ -29,6 +29,9 @@ WORDS = {
     "causal": "causally consistent",
     "serialisable": "serialisable",
     "strict-serialisable": "strictly serialisable",
+    "snapshot-isolation": "valid under snapshot isolation",
+    "read-committed": "valid under read committed",
+    "eventual": "eventually consistent",
 }
 """For each consistency model, the adjective for a history that satisfies it."""
 
@@ -43,6 +46,23 @@ class Prefix:
 
 
 @frozen
+class Anomaly:
+    """The name of a violation, as Adya, Elle or Jepsen call it, and the weaker models that allow it."""
+
+    name: str
+    description: str
+    allowed_by: tuple[str, ...] = ()
+
+    @property
+    def title(self) -> str:
+        """The name as it is written in a sentence."""
+        return self.name if self.name.startswith("G") else self.name.replace("-", " ")
+
+    def __str__(self) -> str:
+        return f"{self.title}: {self.description}"
+
+
+@frozen
 class Violation:
     """A subset of a history that is invalid whatever the other operations did.
 
@@ -52,7 +72,8 @@ class Violation:
 
     `helpers` are the other operations that could have affected the outcome. With `anything_before`,
     operations that returned before all of `operations` are considered finished, and may have left any state.
-    `failed` is a failed operation that would explain the history had it taken effect.
+    `failed` is a failed operation that would explain the history had it taken effect. `anomaly` names the
+    violation, if it has a name.
     """
 
     operations: tuple[Operation, ...]
@@ -64,6 +85,7 @@ class Violation:
     prefix: Prefix | None = None
     anything_before: bool = False
     failed: Operation | None = None
+    anomaly: Anomaly | None = None
 
 
 @frozen
@@ -71,7 +93,7 @@ class Judgement(InNotebook):
     """The verdict on a history for one consistency model and one object.
 
     `says_nothing` marks a vacuous history, in which no response could have been wrong. Its verdict is unknown
-    although no limit was reached.
+    although no limit was reached. `warnings` say why a pass shows little.
     """
 
     model: str
@@ -86,6 +108,7 @@ class Judgement(InNotebook):
     notes: tuple[str, ...] = ()
     notation: Notation = Notation.JSON
     says_nothing: bool = False
+    warnings: tuple[str, ...] = ()
 
     def __str__(self) -> str:
         return f"{counted(len(self.operations), 'operation')} on a {self.object}: {self.words}"

@@ -12,6 +12,8 @@ from collections.abc import Hashable, Sequence
 from math import inf
 
 from checker.explore.budget import Meter, OutOfBudget
+from checker.history.findings import Finding
+from checker.history.judgement import Anomaly
 from checker.history.objects.sets import Set, as_returned
 from checker.history.operations import Operation, same
 from checker.history.wording import describe_operation, format_invocation, format_value, format_values
@@ -29,7 +31,7 @@ def classify_values(spec: Set, operations: Sequence[Operation], meter: Meter) ->
     adds = {same(op.value): op.value for op in operations if op.f == "add"}
     lost: set[Hashable] = set()
     stale: set[Hashable] = set()
-    known = sorted(_known_since(spec, operations).items(), key=lambda entry: entry[1])
+    known = [(value, op.until) for value, op in _find_witnesses(spec, operations).items()]
     now: set[Hashable] = set()
     at = 0
     try:
@@ -75,17 +77,43 @@ def _note_duplicates(spec: Set, reads: Sequence[Operation]) -> tuple[str, ...]:
     )
 
 
-def _known_since(spec: Set, operations: Sequence[Operation]) -> dict[Hashable, float]:
-    """Map each value to the time from which it is known to be in the set.
+def find_lost_values(
+    spec: Set, operations: Sequence[Operation], reads: Sequence[Operation]
+) -> Finding | None:
+    """Report the values that were known to be in a grow-only set before one of `reads`, which lacks them."""
+    values = {same(value): value for value in spec.initial}
+    values |= {same(op.value): op.value for op in operations if op.f == "add"}
+    witnesses = _find_witnesses(spec, operations)
+    losses = []
+    for read in reads:
+        due = [
+            value
+            for value in values
+            if value in spec.start or (value in witnesses and witnesses[value].until < read.called)
+        ]
+        losses.append((read, [value for value in due if value not in spec.members(read)]))
+    lost = {value for _, missing in losses for value in missing}
+    if not lost:
+        return None
+    read, missing = next(loss for loss in losses if loss[1])
+    evidence = [witnesses[value] for value in missing[:1] if value not in spec.start]
+    source = f"{describe_operation(evidence[0])} had returned" if evidence else "it was in the set"
+    why = (
+        f"{format_value(values[missing[0]])} is lost: {source} before {_format_read(read)} was called, "
+        "which did not find it"
+    )
+    description = format_values(values[value] for value in lost)
+    return Finding(Anomaly("lost-values", description), (why,), (*evidence, read))
 
-    That is when the first successful add of the value, or the first read that saw it, returned.
-    """
-    since: dict[Hashable, float] = {}
+
+def _find_witnesses(spec: Set, operations: Sequence[Operation]) -> dict[Hashable, Operation]:
+    """Map each value to the first operation to return that added it successfully or read it."""
+    since: dict[Hashable, Operation] = {}
     for op in sorted(operations, key=lambda op: op.until):
         if op.f == "read" and op.known:
-            since.update(dict.fromkeys(spec.members(op) - since.keys(), op.until))
+            since.update(dict.fromkeys(spec.members(op) - since.keys(), op))
         elif op.until < inf:
-            since.setdefault(same(op.value), op.until)
+            since.setdefault(same(op.value), op)
     return since
 
 

@@ -47,8 +47,8 @@ def require_object(name: str) -> str:
     return name
 
 
-def select_object(operations: Sequence[Operation], named: str | None) -> str:
-    """Return the name of the object that the operations belong to."""
+def select_object(operations: Sequence[Operation], named: str | None, default: str | None = None) -> str:
+    """Return the name of the object that the operations belong to. `default` decides if several fit."""
     used = {op.f: op for op in reversed(operations)}
     if named is not None:
         _require_operations(require_object(named), used)
@@ -70,6 +70,8 @@ def select_object(operations: Sequence[Operation], named: str | None) -> str:
         candidates = candidates[1:]  # no read completed, which the set reports
     if len(candidates) == 1:
         return candidates[0]
+    if default in candidates:
+        return default
     if not candidates:
         raise _no_object_error(operations, used)
     raise CallError(

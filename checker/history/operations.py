@@ -36,7 +36,8 @@ class Operation:
     `version` the version returned.
 
     `alias` is the operation's name in its file, if the object uses another. If one invocation is checked as
-    several operations, `part` gives their order.
+    several operations, `part` gives their order. `final` marks a read that was made after the system had
+    time to converge.
     """
 
     process: int | str
@@ -52,6 +53,7 @@ class Operation:
     at: Location | None = field(default=None, eq=False, repr=False)
     alias: str | None = None
     part: int | None = None
+    final: bool = False
 
     @property
     def said(self) -> str:

@@ -14,11 +14,13 @@ from checker.files.json_log import blank_prefixes
 from checker.files.text import make_locator, read_text
 from checker.history.edn import parse_forms
 from checker.history.edn_values import BadEdn
-from checker.history.event import Event, parse_event
+from checker.history.event import Event, event_error, parse_event
 from checker.history.events import History, pair_events
+from checker.history.intervals import collect_intervals
 from checker.history.jepsen_logs import COLOURS, edn_error, is_jepsen_log, parse_log_events
 from checker.history.json_events import FORMAT, find_events_key, json_events
 from checker.history.no_history import not_a_history_error
+from checker.history.operations import Operation
 from checker.history.tables import find_header, table_events
 from checker.lang.errors import CallError
 
@@ -49,8 +51,19 @@ def read_history(path: str | PathLike[str]) -> History:
         "Give a file of events: docs/histories.md describes the format.",
         limit=MAX_BYTES,
     )
-    notation, events = _events(text, name)
-    history = pair_events(events, notation)
+    notation, records = _events(text, name)
+    events: list[Event] = []
+    intervals: list[Operation] = []
+    for record in records:
+        if isinstance(record, Event):
+            events.append(record)
+        else:
+            intervals.append(record)
+        if events and intervals:
+            raise event_error(
+                "the file mixes events with whole operations", record.at, instead="Use one form."
+            )
+    history = collect_intervals(intervals) if intervals else pair_events(events, notation)
     if not history.operations:
         raise CallError(
             "history/empty",
@@ -61,7 +74,7 @@ def read_history(path: str | PathLike[str]) -> History:
     return history
 
 
-def _events(text: str, name: str, *, prefixed: bool = True) -> tuple[str, Iterator[Event]]:
+def _events(text: str, name: str, *, prefixed: bool = True) -> tuple[str, Iterator[Event | Operation]]:
     """Detect a file's format, and return its notation and events."""
     for candidate in (text, COLOURS.sub("", text)) if "\x1b" in text else (text,):
         if LOOKS_LIKE_EDN.match(candidate):

@@ -14,7 +14,7 @@ from math import isfinite
 from typing import Any
 
 from checker.display.escaping import escape
-from checker.history.judgement import WORDS, Judgement, Prefix, Verdict, Violation
+from checker.history.judgement import WORDS, Anomaly, Judgement, Prefix, Verdict, Violation
 from checker.history.operations import Operation, Outcome
 from checker.history.wording import (
     describe_operation,
@@ -59,12 +59,13 @@ def _wrapped(words: str, width: int, indent: int = 0, style: str = "", hang: int
 def _format_report(judgement: Judgement, name: str, width: int) -> list[Line]:
     lines = [Line(((name, "bold"), (f"  {_describe_history(judgement)}", "")))]
     if judgement.violation is not None:
-        lines += _format_violation(judgement.violation, judgement.object, width)
-    if judgement.notes:
-        lines += [
-            line(),
-            *(each for note in judgement.notes for each in _wrapped(f"note: {note}", width, 0, "yellow")),
-        ]
+        lines += _format_violation(judgement.violation, judgement.object, judgement.model, width)
+    remarks = [
+        *(f"note: {each}" for each in judgement.notes),
+        *(f"warning: {each}" for each in judgement.warnings),
+    ]
+    if remarks:
+        lines += [line(), *(each for remark in remarks for each in _wrapped(remark, width, 0, "yellow"))]
     if len(lines) > 1:
         lines.append(line())
     verdict = format_verdict_line(judgement.exit_code, escape(_summarise(judgement)))
@@ -79,7 +80,8 @@ def _summarise(judgement: Judgement) -> str:
         return f"it is not known whether the history is {consistent}: {judgement.unknown}"
     if judgement.verdict is Verdict.HOLDS:
         return f"the history of {operations} is {consistent}"
-    return f"the history of {operations} is not {consistent}"
+    anomaly = judgement.violation.anomaly if judgement.violation else None
+    return f"the history of {operations} is not {consistent}" + (f" ({anomaly.title})" if anomaly else "")
 
 
 def _describe_history(judgement: Judgement) -> str:
@@ -96,18 +98,24 @@ def _describe_history(judgement: Judgement) -> str:
     return f"{', '.join(parts)}; {counted(processes, 'process')}{on}; {qualifier} {object_type}; {judgement.seconds:.2f} s"
 
 
-def _format_violation(violation: Violation, object_type: str, width: int) -> list[Line]:
+def _format_violation(violation: Violation, object_type: str, model: str, width: int) -> list[Line]:
     head = (
         f"{describe_operation(violation.culprit)} is impossible"
         if violation.culprit
         else "these results cannot all be correct"
     )
-    lines = [line(), *_wrapped(head, width, 0, "bold red"), line(), line("  why", "bold")]
+    lines = [line(), *_wrapped(str(violation.anomaly or head), width, 0, "bold red")]
+    if violation.anomaly is not None:
+        lines += _wrapped(head, width, 2) if violation.culprit else []
+        lines += _wrapped(_describe_levels(violation.anomaly, object_type), width, 2)
+    lines += [line(), line("  why", "bold")]
     for reason in violation.why:
         lines += _wrapped(reason, width, 4, hang=4)
     count = len(violation.operations)
     these = "this operation" if count == 1 else f"these {count:,} operations"
     condition = "whenever the others took effect" if object_type == "queue" else "whatever the others did"
+    if model == "eventual":
+        condition = "given the updates of the history"
     if violation.anything_before:
         condition = "regardless of earlier and concurrent operations"
     helpers = violation.helpers if len(violation.helpers) <= MAX_HELPERS else ()
@@ -116,6 +124,14 @@ def _format_violation(violation: Violation, object_type: str, width: int) -> lis
     lines += drawn or _list_operations(violation, helpers, width)
     lines += _wrapped(_describe_minimality(violation, drawn=bool(drawn and helpers)), width, 4, "dim", hang=0)
     return lines + (_format_prefix(violation.prefix, width) if violation.prefix else [])
+
+
+def _describe_levels(anomaly: Anomaly, object_type: str) -> str:
+    if anomaly.allowed_by:
+        return f"allowed by: {', '.join(anomaly.allowed_by)}"
+    return (
+        f"not even allowed by {'read-committed' if object_type == 'transactions' else 'eventual consistency'}"
+    )
 
 
 def _describe_minimality(violation: Violation, *, drawn: bool) -> str:
@@ -245,12 +261,20 @@ def _data(judgement: Judgement, name: str) -> dict[str, Any]:
         "seconds": round(judgement.seconds, 3),
         "violation": None if violation is None else _violation_data(violation),
         "notes": list(judgement.notes),
+        "warnings": list(judgement.warnings),
     }
 
 
 def _violation_data(violation: Violation) -> dict[str, Any]:
-    prefix = violation.prefix
+    prefix, anomaly = violation.prefix, violation.anomaly
     return {
+        "anomaly": None
+        if anomaly is None
+        else {
+            "name": anomaly.name,
+            "description": anomaly.description,
+            "allowed_by": list(anomaly.allowed_by),
+        },
         "key": _encode_value(violation.key),
         "culprit": None if violation.culprit is None else _encode_operation(violation.culprit),
         "why": list(violation.why),

@@ -33,7 +33,8 @@ def test_who_asks_for_a_model_that_is_not_judged_is_told_which_are(quorate) -> N
     assert done.exit_code == 2
     assert "causal consistency cannot be checked for these transactions" in done.stderr
     assert re.search(
-        "linearizable, sequential, seriali[sz]able or strict-seriali[sz]able", " ".join(done.stderr.split())
+        "linearizable, sequential, seriali[sz]able, strict-seriali[sz]able, snapshot-isolation or read-committed",
+        " ".join(done.stderr.split()),
     )
 
 

@@ -100,6 +100,11 @@ class Transactions(SequentialObject):
             )
         return [self._read(operation, *step) for step in answered]
 
+    def writes(self, operation: Operation) -> list[Access]:
+        """Return a transaction's writes and appends, whatever its outcome."""
+        steps = _steps(operation, operation.value)
+        return [Access(f, same(key), same(value)) for f, key, value in steps if f != "r"]
+
     def _read(self, operation: Operation, f: str, key: Any, value: Any) -> Access:
         key = same(key)
         if f != "r":
