@@ -56,6 +56,13 @@ def _parse_options(ctx: click.Context, parameter: click.Parameter, texts: tuple[
     help="Check only this property, and `no_exception`. May be repeated.",
 )
 @click.option(
+    "--skip-property",
+    "skip_properties",
+    multiple=True,
+    metavar="NAME",
+    help="Do not check this property. Without `no_exception`, steps that raise are left out. May be repeated.",
+)
+@click.option(
     "--properties",
     "properties_from",
     type=_FILE,

@@ -14,6 +14,7 @@ from checker.api import recent
 from checker.explore.budget import Budget, Meter
 from checker.explore.options import require_integer, require_number
 from checker.implementations.adapter import InProcess
+from checker.implementations.audit import Auditor
 from checker.implementations.interface import Implementation
 from checker.implementations.loading import open_implementation
 from checker.implementations.model import System
@@ -40,6 +41,7 @@ class Settings:
     nodes: int | None = None
     options: Mapping[str, Any] = field(factory=dict)
     properties: Sequence[str] = ()
+    skip_properties: Sequence[str] = ()
     properties_from: File | type | None = None
     restarts: bool = True
     effort: float = 1
@@ -63,6 +65,7 @@ def check_implementation(
     nodes: int | None = None,
     options: Mapping[str, Any] | None = None,
     properties: Sequence[str] = (),
+    skip_properties: Sequence[str] = (),
     properties_from: File | type | None = None,
     restarts: bool = True,
     effort: float = 1,
@@ -75,9 +78,9 @@ def check_implementation(
     """Search the behaviours of real nodes for a violation, as `quorate test` does.
 
     `adapter` is a subclass of `Adapter` or "file.py[:Class]"; `command` starts a program instead. `options` go to
-    each node's boot. `properties` selects properties by name, and `properties_from` is a class with further
-    `@always` methods, or a file of such classes. `effort` scales the budgets. `save` is a file for a
-    counterexample, and `replay` runs such a file instead of searching.
+    each node's boot. `properties` and `skip_properties` select properties by name, and `properties_from` is a class
+    with further `@always` methods, or a file of such classes. `effort` scales the budgets. `save` is a file
+    for a counterexample, and `replay` runs such a file instead of searching.
 
     The result is true only for a pass. Raises CallError for invalid arguments or a faulty adapter.
     """
@@ -87,6 +90,7 @@ def check_implementation(
         nodes=nodes,
         options=options or {},
         properties=[properties] if isinstance(properties, str) else properties,
+        skip_properties=[skip_properties] if isinstance(skip_properties, str) else skip_properties,
         properties_from=properties_from,
         restarts=restarts,
         effort=effort,
@@ -141,7 +145,9 @@ def _build_system(implementation: Implementation, settings: Settings, *, merging
     owners = _load_owners(settings.properties_from)
     if isinstance(implementation, InProcess):
         owners.insert(0, implementation._cls(0, implementation.nodes))
-    monitor = Monitor(implementation.manifest, implementation.nodes, owners, settings.properties)
+    monitor = Monitor(
+        implementation.manifest, implementation.nodes, owners, settings.properties, settings.skip_properties
+    )
     return System(Table(implementation, merging=merging), monitor)
 
 
@@ -199,6 +205,7 @@ def _replay(system: System, saved: SavedTrace, meter: Meter) -> tuple[Player, Re
                 f"({step}) is not possible, and no earlier step violates a property"
             )
             break
+    Auditor(system.table).repeat_all()
     if player.violations:
         note = f"the saved trace of {saved.implementation} was replayed on fresh nodes"
         return player, build_violation_result(player, meter.seconds, [note])

@@ -1,6 +1,6 @@
 """Tests the assumptions behind the table against fresh nodes.
 
-A pass depends on determinism, faithful snapshots and complete fingerprints. A violation depends on none of them,
+A pass depends on determinism, faithful snapshots and complete fingerprints. A violation depends only on determinism,
 because it is replayed on fresh nodes.
 """
 
@@ -9,7 +9,7 @@ from __future__ import annotations
 import random
 from collections.abc import Sequence
 
-from checker.implementations.faults import diagnose_merge
+from checker.implementations.faults import agree, diagnose_merge
 from checker.implementations.interface import Event
 from checker.implementations.table import Start, Table
 
@@ -20,7 +20,7 @@ LOOKAHEAD = 4
 class Auditor:
     """Reaches merged states by other histories than the one that produced their rows, and compares what follows."""
 
-    def __init__(self, table: Table, seed: int) -> None:
+    def __init__(self, table: Table, seed: int = 0) -> None:
         self.comparisons = 0
         self._table = table
         self._random = random.Random(seed)
@@ -39,6 +39,11 @@ class Auditor:
         while self._unchecked and self.comparisons < end:
             self._follow_merge(*self._unchecked.pop())
 
+    def repeat_all(self) -> None:
+        """Run the history of every state again. A replay needs this, since it takes each step on a new node."""
+        for local, state in enumerate(self._table.states):
+            self.compare(state.node, self._table.history(local))
+
     def compare(self, node: int, events: Sequence[Event]) -> None:
         """Run events on a fresh node, and raise CallError unless its last step is the table's."""
         table = self._table
@@ -48,7 +53,7 @@ class Auditor:
             local = table.step(local, event).target
         expected = table.predict(local, events[-1]) if events else table.states[local].transition
         actual = table.implementation.run(node, events)
-        if actual != expected:
+        if not agree(actual, expected):
             first = [*table.history(local), *events[-1:]]
             raise diagnose_merge(table.implementation, node, (first, expected), (events, actual))
 

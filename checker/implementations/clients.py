@@ -66,9 +66,8 @@ def is_linearizable(calls: Calls, object: str) -> bool:
 
 def has_informative_reply(calls: Calls) -> bool:
     """True if some reply could have been wrong, which the mere success of a write cannot."""
-    return any(
-        call.answered and (call.request.operation == READ or call.result is not None) for call in calls
-    )
+    answered = (call for call in calls if call.answered and call.request.operation != "write")
+    return any(call.request.operation == READ or call.result is not None for call in answered)
 
 
 def describe_calls(calls: Calls) -> list[str]:

@@ -117,11 +117,11 @@ def _explain_method(player: Player, prop: Property) -> list[str]:
         node = player.taken[-1].step.node
         before = player.taken[-2].state if len(player.taken) > 1 else player.initial
         views = [model.number_views(world)[node] for world in (before, player.state)]
-        arguments = monitor.build_step_arguments(node, views, summary)
+        arguments = monitor.build_step_arguments(node, views, summary)[prop.source]
     else:
-        arguments = monitor.build_arguments(model.number_views(player.state), summary)
+        arguments = (model.project(player.state, prop),)
     function = getattr(prop.method, "__func__", None)
-    outcome = None if function is None else walk(function, (prop.method.__self__, *arguments[prop.source]))
+    outcome = None if function is None else walk(function, (prop.method.__self__, *arguments))
     return format_reason(outcome.reason) if outcome and outcome.reason else ["it returned False."]
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from checker.implementations.interface import Event, Implementation, Transition
+from checker.implementations.interface import Event, Implementation, Raised, Transition
 from checker.implementations.labels import format_data, format_event
 from checker.lang.errors import CallError
 
@@ -15,16 +15,21 @@ REPETITIONS = 8
 """How often a history is run again to see whether it is deterministic."""
 
 
+def agree(one: Transition, other: Transition) -> bool:
+    """True if two transitions are alike. Any two exceptions are, because their texts may contain addresses."""
+    return one == other or all(any(isinstance(x, Raised) for x in each.outputs) for each in (one, other))
+
+
 def diagnose_merge(implementation: Implementation, node: int, first: Run, second: Run) -> CallError:
     """Return the error for two runs of a node that should have ended alike, but did not."""
     for events, recorded in (first, second):
         fresh = [implementation.run(node, events) for _ in range(REPETITIONS)]
-        other = next((transition for transition in fresh if transition != fresh[0]), None)
+        other = next((transition for transition in fresh if not agree(transition, fresh[0])), None)
         if other is not None:
             return _nondeterminism_error(node, (events, fresh[0]), (events, other))
-        if fresh[0] != recorded and recorded.snapshot is None:
-            return _nondeterminism_error(node, (events, recorded), (events, fresh[0]))
-        if fresh[0] != recorded:
+        if not agree(fresh[0], recorded):
+            if recorded.snapshot is None:
+                return _nondeterminism_error(node, (events, recorded), (events, fresh[0]))
             return CallError(
                 "test/snapshot",
                 f"node {node} behaves differently after `load` than after running the same events from boot",

@@ -17,7 +17,7 @@ from typing import Annotated, Any, ClassVar, Never
 from checker.implementations.bounds import READ, Bounds, Offer, Stimulus, Usage
 from checker.implementations.interface import Event, Network, Receive, Restart, Timeout
 from checker.implementations.labels import format_event, format_fields
-from checker.implementations.properties import Monitor
+from checker.implementations.properties import Monitor, Property
 from checker.implementations.table import Numbering, Row, Start, Table
 from checker.lang import (
     Between,
@@ -77,6 +77,10 @@ class System:
         row = table.step(local, event)
         views = table.view(local), table.view(row.target)
         return row, self.monitor.observe(table.states[local].node, event, views, row)
+
+    def is_followed(self, row: Row) -> bool:
+        """False for a step that raises while exceptions are not checked: the node's state may be half updated."""
+        return self.monitor.checks_exceptions or row.raised is None
 
     def empties_inbox(self, event: Event | Start) -> bool:
         """True if an event drops the messages in flight to its node."""
@@ -234,10 +238,12 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
         return evolve(w, links=w.links.set((a, b), ()).set((b, a), ()))
 
     def handle(self, w: State, node: Node, number: int, lost: Losses) -> State | None:
-        """Return the world after a node's step, or None if too many messages would be in flight."""
+        """Return the world after a node's step, or None if it is not followed or leaves too many messages in flight."""
         system = self.system
         event = system.events.values[number]
         row, observation = system.step(w.nodes[node].id, event)
+        if not system.is_followed(row):
+            return None
         if system.empties_inbox(event):
             w = self.without_messages_to(w, node)
         sends = tuple(
@@ -264,6 +270,12 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
         """Return the names of the properties that a state violates."""
         monitor = self.system.monitor
         return monitor.find_violations((*self.number_views(w), monitor.summarise(w.history.history)))
+
+    def project(self, w: State, prop: Property) -> Any:
+        """Return the argument of an invariant: the library's state, or the list of views."""
+        monitor = self.system.monitor
+        summary = monitor.histories.values[w.history.history].summary
+        return monitor.build_arguments(self.number_views(w), summary)[prop.source][0]
 
     def number_views(self, w: State) -> list[int]:
         """Return the monitor's number for the view of each node."""
@@ -296,17 +308,25 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
 
 def build_model(system: System, bounds: Bounds) -> RealCluster:
     """Return the model of a system within bounds, with one invariant for each of its properties."""
-    invariants = {prop.name: _build_invariant(prop.name, prop.doc) for prop in system.monitor.properties}
+    invariants = {prop.name: _build_invariant(prop) for prop in system.monitor.properties}
     members = {"system": system, "bounds": bounds, "__doc__": RealCluster.__doc__, "__module__": __name__}
     cls: type[RealCluster] = frozen(type("Implementation", (RealCluster,), {**invariants, **members}))
     is_ordered = system.manifest.network is not Network.UNORDERED
     return cls(nodes=system.nodes, fifo=is_ordered, max_in_flight=bounds.in_flight)
 
 
-def _build_invariant(name: str, doc: str) -> Callable[[RealCluster, State], bool]:
-    def invariant(self: RealCluster, w: State) -> bool:
-        return name not in self.find_violations(w)
+def _build_invariant(prop: Property) -> Callable[[RealCluster, State], bool]:
+    holds: Callable[[Any], bool] = prop.method
 
-    invariant.__name__, invariant.__doc__ = name, doc
+    def evaluate(
+        self: RealCluster, w: State
+    ) -> bool:  # the explorer follows this call to explain a violation
+        return holds(self.project(w, prop))
+
+    def look_up(self: RealCluster, w: State) -> bool:
+        return prop.name not in self.find_violations(w)
+
+    invariant = look_up if prop.method is None or prop.is_step else evaluate
+    invariant.__name__, invariant.__doc__ = prop.name, prop.doc
     setattr(invariant, ROLE, Role("always"))
     return invariant

@@ -77,10 +77,10 @@ def _list_stages(system: System) -> Iterator[Stage]:
     else:
         yield Stage("breadth first", Bounds(4, 3, 2, 1, 1), states=3_000_000, real_steps=20_000)
         yield Stage("breadth first", Bounds(8, 4, 3, 1, 2), states=3_000_000, real_steps=20_000)
-    walks = Stage("random walks", Bounds(4, 4, 2, 1, 1), states=2_000_000, real_steps=25_000, walk_length=60)
+    walks = Stage("random walks", Bounds(4, 4, 2, 1, 1), states=2_000_000, real_steps=20_000, walk_length=60)
     yield walks
-    yield evolve(walks, bounds=Bounds(6, 3, 4, 2, 2), origin=Origin.SETTLED, real_steps=15_000)
-    yield evolve(walks, bounds=Bounds(16, 6, 5, 2, 3), real_steps=10_000, walk_length=150)
+    yield evolve(walks, bounds=Bounds(6, 3, 4, 2, 2), origin=Origin.SETTLED, real_steps=8_000)
+    yield evolve(walks, bounds=Bounds(16, 6, 5, 2, 3), real_steps=5_000, walk_length=150)
 
 
 def _has_elections(system: System) -> bool:

@@ -74,13 +74,19 @@ class Monitor:
     """Evaluates the selected properties. Views, observations and histories are numbered, and results memoised."""
 
     def __init__(
-        self, manifest: Manifest, nodes: int, owners: Iterable[object], names: Sequence[str]
+        self,
+        manifest: Manifest,
+        nodes: int,
+        owners: Iterable[object] = (),
+        names: Sequence[str] = (),
+        skipped: Sequence[str] = (),
     ) -> None:
-        """`owners` are objects with `@always` methods. If `names` is empty, all properties are selected."""
+        """`owners` are objects with `@always` methods. If `names` is empty, all properties but `skipped` are selected."""
         self.family = select_views(manifest.family, nodes)
-        self.properties = _select(self._list_properties(manifest, owners), names)
+        self.properties = _select(self._list_properties(manifest, owners), names, skipped)
         self._requested = frozenset(names)
         self._selected = {prop.name for prop in self.properties}
+        self.checks_exceptions = NO_EXCEPTION in self._selected
         self._object = manifest.object if LINEARIZABLE in self._selected else None
         self._keeps_views = any(prop.source is Source.USER for prop in self.properties)
         self._invariants = [prop for prop in self.properties if prop.method and not prop.is_step]
@@ -187,10 +193,10 @@ class Monitor:
 
     def list_applicable(self) -> list[Property]:
         """Return the properties to report. An adapter need not report applied commands, if it offers something else."""
-        others = [prop for prop in self.properties if prop.name != APPLIED_AGREE]
-        if APPLIED_AGREE in self._requested or any(history.applied for history in self.histories.values):
+        is_optional = APPLIED_AGREE not in self._requested and self._selected - {APPLIED_AGREE, NO_EXCEPTION}
+        if not is_optional or any(history.applied for history in self.histories.values):
             return self.properties
-        return others if len(others) > 1 or self._requested else self.properties
+        return [prop for prop in self.properties if prop.name != APPLIED_AGREE]
 
     def _extend(self, history: History, step: Observation) -> History:
         family, applied, calls = history.summary.family, history.applied, history.calls
@@ -256,18 +262,20 @@ def _read_method(owner: object, name: str, source: Source) -> Property:
     return Property(name, doc, source, method, is_step=count == 2)
 
 
-def _select(properties: list[Property], names: Sequence[str]) -> list[Property]:
+def _select(properties: list[Property], names: Sequence[str], skipped: Sequence[str]) -> list[Property]:
     known = [prop.name for prop in properties]
     for name in known:
         if known.count(name) > 1:
             raise CallError("test/property", f"two properties are called `{name}`", instead="Rename yours.")
-    for name in names:
+    for name in (*names, *skipped):
         if name not in known:
             raise CallError(
                 "test/property", f"the adapter has no property `{name}`", instead=suggestion(name, known)
             )
-    # The state of a node that has raised means nothing, so an exception always ends the search.
-    return [prop for prop in properties if not names or prop.name in (*names, NO_EXCEPTION)]
+    selected = {*(names or known), NO_EXCEPTION} - {*skipped}
+    if not selected:
+        raise CallError("test/property", "every property is skipped", instead="Leave one to check.")
+    return [prop for prop in properties if prop.name in selected]
 
 
 def _evaluate(prop: Property, arguments: tuple[Any, ...]) -> bool:

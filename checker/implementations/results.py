@@ -13,6 +13,7 @@ from checker.implementations.model import System
 from checker.implementations.plan import Origin
 from checker.implementations.properties import NO_EXCEPTION, Property
 from checker.implementations.runner import Runner, StageResult
+from checker.implementations.search import Status
 from checker.implementations.traces import Player
 from checker.lang.errors import counted
 from checker.result.result import Counts, Evidence, PropertyResult, Result, Verdict
@@ -86,6 +87,12 @@ def _build_result(
     levels = {prop.verdict.evidence for prop in properties}
     order = (Evidence.VIOLATED, Evidence.UNKNOWN, Evidence.SAMPLED, Evidence.WITHIN_BOUNDS)
     setting = f"network: {manifest.network}; faked: {', '.join(manifest.fakes) or 'nothing declared'}; {Node(1)} is node 0"
+    if not system.monitor.checks_exceptions:
+        raising = sum(row.raised is not None for state in system.table.states for row in state.rows.values())
+        notes = [
+            *notes,
+            f"{counted(raising, 'real step')} raised an exception; no trace continues after such a step",
+        ]
     return Result(
         spec=manifest.name,
         constants=(("nodes", system.nodes),),
@@ -111,6 +118,8 @@ def describe_stage(result: StageResult) -> str:
     else:
         extent = "exhaustive" if result.is_exhaustive else f"stopped at depth {result.depth}"
         covered = f"{counted(result.states, 'state')}, {extent}"
+    if result.status is Status.VIOLATED:
+        covered += ", with a violation"
     return f"{stage.name} ({origin}{_describe_bounds(stage.bounds)}): {covered}"
 
 

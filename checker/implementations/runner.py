@@ -87,7 +87,10 @@ class Runner:
                 done = report.generated if stage.walk_length else report.states
                 if done >= stage.states or table.size - rows_before >= stage.real_steps:
                     break
-                status = search.advance(min(stage.states, done + SLICE_STATES), SLICE_ROWS)
+                try:
+                    status = search.advance(min(stage.states, done + SLICE_STATES), SLICE_ROWS)
+                except MemoryError:
+                    status = Status.OUT_OF_MEMORY
                 self.stop = self._poll(report, status)
             steps = search.read_trace() if status is Status.VIOLATED else None
             counts = report.states, report.generated, report.pruned, report.depth, report.walks
@@ -118,6 +121,7 @@ class Runner:
         """Replay a violation on fresh nodes. Raises CallError, with the adapter's fault, if it does not occur."""
         fresh = Player(System(Table(self.system.table.implementation, merging=False), self.system.monitor))
         if fresh.play(steps) is None and fresh.violations:
+            Auditor(fresh.system.table).repeat_all()
             return fresh
         memoised = Player(self.system)
         memoised.play(steps)

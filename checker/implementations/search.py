@@ -156,6 +156,8 @@ class Search:
         if not state.started and not isinstance(event, Start):
             return []
         row, observation = system.step(key[0], event)
+        if not system.is_followed(row):
+            return []
         packets = (
             _encode(system.events.number(Receive(state.node, data)), state.node, to) for to, data in row.sends
         )

@@ -91,7 +91,7 @@ class Table:
         row = state.rows.get(event)
         if row is None:
             assert not isinstance(event, Start)
-            if self._merging and state.transition.snapshot is not None:
+            if state.transition.snapshot is not None:
                 transition = self.implementation.resume(state.node, state.transition.snapshot, event)
             else:
                 transition = self.implementation.run(state.node, [*self.history(local), event])
@@ -128,6 +128,8 @@ class Table:
 
     def _add(self, node: int, transition: Transition, origin: tuple[int, Event] | None) -> int:
         local = len(self.states)
+        if not self._merging:
+            transition = evolve(transition, snapshot=None)
         # An exception may leave a node half updated, and it ends the trace anyway.
         if self._merging and not any(isinstance(output, Raised) for output in transition.outputs):
             local = self._numbers.setdefault((node, transition.fingerprint), local)

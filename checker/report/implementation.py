@@ -7,24 +7,25 @@ from attrs import frozen
 from checker.display.escaping import escape
 from checker.report.checks import Checked, CheckReport, Outcome
 from checker.report.findings import WIDTH
-from checker.report.text import render_lines
-from checker.report.trace import wrapped
+from checker.report.text import render_lines, verdict_style
+from checker.report.trace import Line, line, wrapped
 from checker.report.verdict_line import format_verdict_line
+from checker.result.result import Evidence, Result
 
 
 @frozen
 class ImplementationReport(CheckReport):
-    """The report of a check, whose last line says what was covered instead of saying that properties hold."""
+    """The report of a check, except that it says what was covered instead of saying that properties hold."""
 
     def text_of(self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False) -> str:
-        """Return the report. A brief one keeps the notes too, because the network and the fakes qualify a finding."""
+        """Return the report. It always has the notes, because the network and the fakes qualify every verdict."""
+        assert isinstance(outcome, Checked)
+        result = outcome.result
+        notes = [each for note in result.notes for each in wrapped(f"note: {note}", width, 0, "yellow")]
+        if not result.violated:
+            return render_lines([*_summarise(result, width), line(), *notes], width=width, colour=colour)
         report = super().text_of(outcome, width, colour=colour)
-        if not self.brief or not isinstance(outcome, Checked):
-            return report
-        notes = [
-            line for note in outcome.result.notes for line in wrapped(f"note: {note}", width, 0, "yellow")
-        ]
-        return f"{report}\n{render_lines(notes, width=width, colour=colour)}"
+        return f"{report}\n{render_lines(notes, width=width, colour=colour)}" if self.brief else report
 
     @property
     def verdict_line(self) -> str:
@@ -37,3 +38,16 @@ class ImplementationReport(CheckReport):
         decisive = [prop for prop in result.properties if prop.verdict == result.verdict]
         evidence = "; ".join(dict.fromkeys(prop.evidence for prop in decisive))
         return escape(format_verdict_line(outcome.exit_code, evidence))
+
+
+def _summarise(result: Result, width: int) -> list[Line]:
+    """Return the heading, and the properties grouped by outcome."""
+    groups: dict[tuple[str, str], list[str]] = {}
+    for prop in result.properties:
+        outcome = "undecided" if prop.verdict.evidence is Evidence.UNKNOWN else "no violation found"
+        groups.setdefault((outcome, verdict_style(prop)), []).append(prop.name)
+    constants = "".join(f"  {name}={value}" for name, value in result.constants)
+    lines = wrapped(result.spec + constants, width, 0, "bold")
+    for (outcome, style), names in groups.items():
+        lines += wrapped(f"{outcome}: {', '.join(names)}", width, 0, style)
+    return lines

@@ -37,7 +37,7 @@ QUICK = 0.01
 
 def build_system(adapter: type[Adapter], nodes: int | None = None) -> System:
     implementation = InProcess(adapter, nodes, {})
-    return System(Table(implementation), Monitor(implementation.manifest, implementation.nodes, (), ()))
+    return System(Table(implementation), Monitor(implementation.manifest, implementation.nodes))
 
 
 def run(adapter: str, *arguments: object) -> Result:
@@ -148,6 +148,19 @@ def test_faults_and_properties_can_be_left_out() -> None:
 def test_a_run_that_checks_nothing_is_inconclusive(adapter: str, reason: str) -> None:
     result = run(adapter)
     assert (result.exit_code, result.stdout.splitlines()[-1]) == (3, f"INCONCLUSIVE: {reason}")
+
+
+def test_skipping_exceptions_leaves_out_the_steps_that_raise() -> None:
+    result = check_implementation(toys.Raises, skip_properties=["no_exception"], effort=QUICK)
+    assert result
+    assert [prop.name for prop in result.properties] == ["linearizable"]
+    assert "raised an exception" in result.notes[-1]
+
+
+def test_a_violation_of_a_nondeterministic_node_is_a_fault_of_the_adapter() -> None:
+    with pytest.raises(CallError) as caught:
+        check_implementation(toys.AppliesTheTime)
+    assert caught.value.problem.code == "test/nondeterministic"
 
 
 def test_a_stopped_run_is_inconclusive() -> None:

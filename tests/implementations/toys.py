@@ -230,7 +230,7 @@ class AnswersNobody(Register):
 
 class Raises(Register):
     def receive(self, sender: int, message: Any) -> None:
-        raise LookupError("no such key")
+        raise LookupError(self)  # the text has an address, which differs from run to run
 
 
 class Nondeterministic(Register):
@@ -272,6 +272,14 @@ class AppliesAtOnce(Silent):
 
     def view(self) -> Any:
         return None
+
+
+class AppliesTheTime(AppliesAtOnce):
+    clock = itertools.count()
+
+    def request(self, id: int, operation: str, value: Any) -> None:
+        self.applied(1, next(self.clock))
+        self.applied(1, next(self.clock))
 
 
 class Floods(Register):
