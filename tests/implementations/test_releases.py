@@ -1,0 +1,136 @@
+"""The example adapters on published releases: the table in docs/test-your-implementation.md.
+
+These tests install the releases with pip and Go, so they need access to both registries.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+from importlib.util import find_spec
+from pathlib import Path
+
+import pytest
+from attrs import frozen
+
+from tests.conftest import ROOT
+
+EXAMPLES = ROOT / "docs" / "examples" / "adapters"
+PASS, FAIL, INCONCLUSIVE = 0, 1, 3
+
+# Nothing is resolved at install time: some of these releases require versions that no longer build.
+DEPENDENCIES = {
+    "vsr-trio": [
+        "idna==3.22",
+        "lmdb==3.0.0",
+        "outcome==1.3.0.post0",
+        "sniffio==1.3.1",
+        "sortedcontainers==2.4.0",
+        "tnetstring3==0.4.0",
+        "trio==0.35.0",
+    ]
+}
+needs_go = pytest.mark.skipif(shutil.which("go") is None, reason="needs Go 1.26 or later")
+
+
+@frozen
+class Release:
+    """An installed release, and the arguments of `quorate test` that name its adapter."""
+
+    folder: Path
+    adapter: tuple[str, ...]
+
+    def run(self, *options: str | Path, expected: tuple[int, ...]) -> None:
+        command = [sys.executable, "-m", "checker", "test", *self.adapter, *options]
+        env = {**os.environ, "PYTHONPATH": str(self.folder)}
+        done = subprocess.run(command, cwd=ROOT, env=env, capture_output=True, text=True)
+        assert done.returncode in expected, done.stdout + done.stderr
+
+
+def install(parent: Path, name: str, version: str) -> Release:
+    folder = parent / f"{name}-{version}"
+    if name == "etcd-raft":
+        shutil.copytree(EXAMPLES / "etcd_raft", folder)
+        for command in ("mod init adapter", f"get go.etcd.io/raft/v3@v{version}", "build"):
+            subprocess.run(["go", *command.split()], cwd=folder, check=True)
+        return Release(folder, ("--command", shlex.quote(str(folder / "adapter"))))
+    pip = [sys.executable, "-m", "pip", "install"]
+    if find_spec("pip") is None:  # uv creates environments without it
+        pip = ["uv", "pip", "install", "--python", sys.executable]
+    requirements = [f"{name}=={version}", *DEPENDENCIES.get(name, [])]
+    subprocess.run([*pip, "--quiet", "--no-deps", "--target", folder, *requirements], check=True)
+    return Release(folder, (str(EXAMPLES / f"{name.replace('-', '_')}_adapter.py"),))
+
+
+def find_violation(release: Release, trace: Path, *options: str) -> str:
+    """Return the property that a search finds violated, after checking that its saved trace does so too."""
+    release.run(*options, "--save", trace, expected=(FAIL,))
+    release.run(*options, "--replay", trace, expected=(FAIL,))
+    violated: str = json.loads(trace.read_text())["property"]
+    return violated
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "faulty", "fixed", "options", "violated"),
+    [
+        # Both of these releases also forget their votes, which would be found first.
+        pytest.param(
+            "pysyncobj", "0.3.11", "0.3.12", ["--no-restarts"], "committed_entries_are_safe", id="figure-8"
+        ),
+        pytest.param("pysyncobj", "0.3.15", "0.3.17", [], "election_safety", id="forgotten-vote"),
+        pytest.param(
+            "etcd-raft",
+            "3.6.0",
+            "3.7.0",
+            ["--effort", "0.4"],
+            "linearizable",
+            id="stale-read",
+            marks=needs_go,
+        ),
+    ],
+)
+def test_a_faulty_release_fails_and_its_fix_passes(
+    name: str, faulty: str, fixed: str, options: list[str], violated: str, tmp_path: Path
+) -> None:
+    trace = tmp_path / "trace.json"
+    assert find_violation(install(tmp_path, name, faulty), trace, *options) == violated
+
+    release = install(tmp_path, name, fixed)
+    # A fix may withhold a message that the trace delivers, which makes the replay inconclusive.
+    release.run("--replay", trace, expected=(PASS, INCONCLUSIVE))
+    release.run(*options, "--effort", "0.02", expected=(PASS,))
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    ("name", "version", "options", "violated"),
+    [
+        ("pysyncobj", "0.3.17", [], "committed_entries_are_safe"),
+        pytest.param("etcd-raft", "3.6.0", [], "linearizable", marks=needs_go),
+        ("vsr-trio", "0.3.2", [], "applied_commands_agree"),
+        ("raftos", "0.2.6", [], "no_exception"),
+        ("raftos", "0.2.6", ["--skip-property", "no_exception"], "election_safety"),
+    ],
+)
+def test_the_default_plan_finds_a_bug(
+    name: str, version: str, options: list[str], violated: str, tmp_path: Path
+) -> None:
+    assert find_violation(install(tmp_path, name, version), tmp_path / "trace.json", *options) == violated
+
+
+@pytest.mark.full
+@pytest.mark.parametrize(
+    ("name", "version", "options"),
+    [
+        ("pysyncobj", "0.3.17", ["-o", "batch_bytes=65536"]),
+        ("composable-paxos", "1.0.0", []),
+        pytest.param("etcd-raft", "3.7.0", [], marks=needs_go),
+    ],
+)
+def test_the_default_plan_finds_nothing(name: str, version: str, options: list[str], tmp_path: Path) -> None:
+    install(tmp_path, name, version).run(*options, expected=(PASS,))
