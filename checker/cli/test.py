@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import atexit
+import gc
 import json
 from typing import TYPE_CHECKING, Any
 
@@ -199,6 +201,7 @@ def _run(
     from checker.report.checks import Checked
     from checker.report.implementation import ImplementationReport
 
+    atexit.register(gc.freeze)  # collecting the table at exit would take seconds
     with ExitStack() as stack:
         with watching() as watch:
             meter = Meter(Budget(timeout_s=timeout, memory_gib=memory), watch.sink, watch.stopped)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 
 from checker.implementations.interface import Event, Implementation, Raised, Transition
@@ -10,6 +11,9 @@ from checker.lang.errors import CallError
 
 Run = tuple[Sequence[Event], Transition]
 """The events that one node was given since it booted, and its last transition."""
+
+MAX_RESULT_LENGTH = 240
+"""Maximum number of characters that an error shows of a view, a fingerprint or a list of messages."""
 
 REPETITIONS = 8
 """How often a history is run again to see whether it is deterministic."""
@@ -61,10 +65,14 @@ def _compare(*runs: tuple[str, Run]) -> tuple[str, ...]:
     parts = ("view", "timers", "operations", "sends", "outputs", "fingerprint")
     one, other = (transition for _, (_, transition) in runs)
     part = next((name for name in parts if getattr(one, name) != getattr(other, name)), parts[-1])
+    texts = [format_data(getattr(transition, part)) for transition in (one, other)]
+    start = 0
+    if max(map(len, texts)) > MAX_RESULT_LENGTH:  # show where they differ
+        start = max(0, len(os.path.commonprefix(texts)) - MAX_RESULT_LENGTH // 2)
     return tuple(
         f"{title}: {'; '.join(['boot', *map(_format_with_sender, events)])} => "
-        f"{part} {format_data(getattr(transition, part)):.400}"
-        for title, (events, transition) in runs
+        f"{part} {'...' * (start > 0)}{text[start : start + MAX_RESULT_LENGTH]}"
+        for (title, (events, _)), text in zip(runs, texts, strict=True)
     )
 
 

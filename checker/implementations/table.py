@@ -55,6 +55,15 @@ class Row:
         return next((output for output in self.outputs if isinstance(output, Raised)), None)
 
 
+@frozen
+class Merge:
+    """A row that leads to a known state. If the snapshots differ, the fingerprint has left something out."""
+
+    source: int
+    event: Event
+    snapshots_differ: bool
+
+
 @define
 class LocalState:
     """A state of one node. `origin` is the state and event that first led here, and None after booting."""
@@ -76,7 +85,7 @@ class Table:
     def __init__(self, implementation: Implementation, *, merging: bool = True) -> None:
         self.implementation = implementation
         self.states: list[LocalState] = []
-        self.merges: list[tuple[int, Event]] = []  # the rows that lead to a state that was known already
+        self.merges: list[Merge] = []
         self.size = 0  # the number of rows that real nodes have computed
         self._merging = merging
         self._numbers: dict[tuple[int, Hashable], int] = {}
@@ -147,7 +156,7 @@ class Table:
             raise diagnose_merge(
                 self.implementation, node, (self.history(local), known), (second, transition)
             )
-        self.merges.append(origin)
+        self.merges.append(Merge(*origin, _differ(known.snapshot, transition.snapshot)))
         return local
 
     def _build_row(self, target: int, transition: Transition) -> Row:
@@ -159,3 +168,10 @@ class Table:
                 instead="Send the messages for one peer as a single list, or use fewer nodes.",
             )
         return Row(target, transition.sends, transition.outputs)
+
+
+def _differ(one: Any, other: Any) -> bool:
+    try:
+        return bool(one != other)
+    except Exception:  # a snapshot may be any object, such as an array without a truth value
+        return True
