@@ -56,13 +56,14 @@ MAX_CACHED_MODELS = 8
 class Explorer:
     """Handles requests about the traces of one model. `assignments` are the user's constants, as NAME=VALUE.
 
-    `on_progress` receives the progress of searches.
+    `on_progress` receives the progress of searches. A model `of_real_nodes` has no variants and no search here.
     """
 
     name: str
     cls: type[Model[Any]]
     assignments: Sequence[str] = ()
     on_progress: ProgressSink | None = None
+    of_real_nodes: bool = False
     _simulators: dict[tuple[str, ...], Simulator] = field(init=False, factory=dict)
     _relatives: dict[str, type[Model[Any]]] = field(init=False, factory=dict)
     _hunt: BackgroundSearch | None = field(init=False, default=None)
@@ -160,6 +161,8 @@ class Explorer:
 
     def relatives(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """List the models that this one can be compared with."""
+        if self.of_real_nodes:
+            return {"relatives": []}
         self._relatives = self._relatives or find_related_models(self.name, self.cls)
         return {
             "relatives": [
@@ -191,6 +194,9 @@ class Explorer:
     @restart_if_outgrown
     def hunt(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Start a search for a violation from the current state, stopping any earlier search."""
+        if self.of_real_nodes:
+            answer = {"found": False, "said": "To search real nodes, run `quorate test`.", "more": []}
+            return {"answer": answer, "states": 0, "depth": 0}
         self.end()
         run, game, played, at = self._replay(request)
         default = instantiate(self.cls, self._merge_constants(run))

@@ -13,7 +13,7 @@ import random
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any
 
-from checker.implementations.faults import agree, diagnose_merge
+from checker.implementations.faults import Run, agree, diagnose_merge
 from checker.implementations.interface import Event, Receive, Request
 from checker.implementations.table import Merge, Start, Table
 
@@ -54,16 +54,26 @@ class Auditor:
 
     def compare(self, node: int, events: Sequence[Event]) -> None:
         """Run events on a fresh node, and raise CallError unless its last step is the table's."""
-        table = self._table
         self.comparisons += 1
+        runs = self._find_difference(node, events)
+        if runs is None:
+            return
+        # An earlier step of either history may be the cause.
+        prefixes = (history[:length] for history, _ in runs for length in range(len(history)))
+        earliest = next(filter(None, (self._find_difference(node, prefix) for prefix in prefixes)), runs)
+        raise diagnose_merge(self._table.implementation, node, *earliest)
+
+    def _find_difference(self, node: int, events: Sequence[Event]) -> tuple[Run, Run] | None:
+        """Return the run behind the table's row and a fresh run, if they end differently."""
+        table = self._table
         local = table.booted[node]
         for event in events[:-1]:
             local = table.step(local, event).target
         expected = table.predict(local, events[-1]) if events else table.states[local].transition
         actual = table.implementation.run(node, events)
-        if not agree(actual, expected):
-            first = [*table.history(local), *events[-1:]]
-            raise diagnose_merge(table.implementation, node, (first, expected), (events, actual))
+        if agree(actual, expected):
+            return None
+        return ([*table.history(local), *events[-1:]], expected), (events, actual)
 
     def _take_merge(self) -> Merge:
         groups = list(self._unchecked)

@@ -20,6 +20,5 @@ def open_explorer(player: Player) -> tuple[Explorer, str]:
             (taken.action, {each.name: encode(taken.arguments[each.name], each.type) for each in parameters})
         )
     constants = [f"{name}={getattr(model, name)}" for name in ("nodes", "fifo", "max_in_flight")]
-    return Explorer(player.system.manifest.name, type(model), constants), encode_link(
-        LinkedTrace(tuple(steps))
-    )
+    explorer = Explorer(player.system.manifest.name, type(model), constants, of_real_nodes=True)
+    return explorer, encode_link(LinkedTrace(tuple(steps)))

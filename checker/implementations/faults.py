@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 
 from checker.implementations.interface import Event, Implementation, Raised, Transition
@@ -68,7 +67,10 @@ def _compare(*runs: tuple[str, Run]) -> tuple[str, ...]:
     texts = [format_data(getattr(transition, part)) for transition in (one, other)]
     start = 0
     if max(map(len, texts)) > MAX_RESULT_LENGTH:  # show where they differ
-        start = max(0, len(os.path.commonprefix(texts)) - MAX_RESULT_LENGTH // 2)
+        shared = next(
+            (i for i, (a, b) in enumerate(zip(*texts, strict=False)) if a != b), min(map(len, texts))
+        )
+        start = max(0, shared - MAX_RESULT_LENGTH // 2)
     return tuple(
         f"{title}: {'; '.join(['boot', *map(_format_with_sender, events)])} => "
         f"{part} {'...' * (start > 0)}{text[start : start + MAX_RESULT_LENGTH]}"

@@ -15,8 +15,9 @@ from checker.cli.app import group
 from checker.diagnostics import StopReason
 from checker.explore.budget import Budget, Meter
 from checker.implementations.adapter import Adapter, InProcess
-from checker.implementations.api import check_implementation
+from checker.implementations.api import Settings, check_implementation, run_test
 from checker.implementations.bounds import Bounds, Stimulus
+from checker.implementations.exploration import open_explorer
 from checker.implementations.model import System, build_model
 from checker.implementations.plan import Stage, build_plan
 from checker.implementations.properties import Monitor
@@ -262,6 +263,17 @@ def test_a_failure_has_every_report(tmp_path: Path) -> None:
     assert [step["action"] for step in trace["steps"]] == [None, "request", "deliver"]
     assert ElementTree.parse(files["junit"]).find(".//failure") is not None
     assert "request 1: write" in (tmp_path / "page.html").read_text()
+
+
+def test_the_explorer_steps_through_real_nodes() -> None:
+    with run_test(Settings(adapter=toys.ReadsLocally), Meter(Budget())) as outcome:
+        assert outcome.player is not None
+        explorer, link = open_explorer(outcome.player)
+        (message,) = explorer.look({"run": link, "at": 1})["steps"]["messages"]
+        delivered = explorer.look({"run": link, "at": 1, "take": message["deliver"]["do"]})
+        assert [card["hint"] for card in delivered["state"]["cards"]] == [["1"], ["1"]]
+        assert explorer.relatives({}) == {"relatives": []}
+        assert not explorer.hunt({"run": link})["answer"]["found"]
 
 
 def test_a_saved_trace_is_a_regression_test(tmp_path: Path) -> None:
