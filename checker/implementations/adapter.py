@@ -165,7 +165,7 @@ class InProcess:
             raise _explain_malformed(cls, error, source.at_class(cls)) from None
         _check_options(cls, options)
         self.nodes, self.steps = nodes or self.manifest.nodes, 0
-        self._cls, self._options = cls, dict(options)
+        self.adapter, self._options = cls, dict(options)
         self._restored: dict[int, Adapter] = {}
         self._timers: dict[int, CallTimer] = {}
         weakref.finalize(self, _stop_timers, self._timers)
@@ -204,10 +204,10 @@ class InProcess:
         except (CallError, MemoryError):
             raise
         except (Exception, SystemExit, Overrun) as error:
-            raise _explain_failure(self._cls, error) from error
+            raise _explain_failure(self.adapter, error) from error
 
     def _boot(self, me: int) -> Adapter:
-        node = self._cls(me, self.nodes)
+        node = self.adapter(me, self.nodes)
         node.boot(**deepcopy(self._options))  # the node may keep an option and modify it
         if node._mistake:
             raise node._mistake
@@ -312,18 +312,20 @@ def _explain_failure(cls: type[Adapter], error: BaseException) -> CallError:
         case Malformed():
             return _explain_malformed(cls, error, at)
         case _MissingMethod(args=(name,)):
-            code, what = "adapter/invalid", f"`{cls.__name__}` does not define `{name}`"
+            what = f"`{cls.__name__}` does not define `{name}`"
             instead = "Define it, or set `restarts = False`." if name == "restart" else "Define it."
+            return CallError("adapter/invalid", what, notes=notes, instead=instead, at=at)
         case Overrun():
-            code, what = "adapter/hangs", f"{method} did not return within {CALL_S:g} s"
+            what = f"{method} did not return within {CALL_S:g} s"
             instead = "Run the node only until it is idle. Nothing else happens while a handler waits."
+            return CallError("adapter/hangs", what, notes=notes, instead=instead, at=at)
         case SystemExit():
-            code, what = "adapter/exited", f"{method} tried to exit the process"
+            what = f"{method} tried to exit the process"
             instead = "If the node gives up on purpose, catch SystemExit and raise another exception."
-        case _:
-            code, what = "adapter/raised", f"{method} raised {type(error).__name__}: {error}"
-            instead = "Fix the adapter. Only an exception inside the handler of an event is a finding."
-    return CallError(code, what, notes=notes, instead=instead, at=at)
+            return CallError("adapter/exited", what, notes=notes, instead=instead, at=at)
+    what = f"{method} raised {type(error).__name__}: {error}"
+    instead = "Fix the adapter. Only an exception inside the handler of an event is a finding."
+    return CallError("adapter/raised", what, notes=notes, instead=instead, at=at)
 
 
 def _list_frames(error: BaseException) -> list[traceback.FrameSummary]:

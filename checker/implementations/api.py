@@ -144,7 +144,7 @@ def _build_system(implementation: Implementation, settings: Settings, *, merging
         )
     owners = _load_owners(settings.properties_from)
     if isinstance(implementation, InProcess):
-        owners.insert(0, implementation._cls(0, implementation.nodes))
+        owners.insert(0, implementation.adapter(0, implementation.nodes))
     monitor = Monitor(
         implementation.manifest, implementation.nodes, owners, settings.properties, settings.skip_properties
     )
