@@ -123,6 +123,8 @@ def _format_verdict(result: Conformance) -> str:
     verdict = f"{_VERDICTS[result.exit_code]}: {result.covered:,} of {total} transitions covered"
     if result.omitted_fields:
         verdict += f"; {counted(len(result.omitted_fields), 'field')} not compared"
+    if result.is_vacuous and not (result.stopped or result.difference):
+        verdict += "; no node handles a message, a timeout or a request"
     return verdict
 
 
@@ -158,8 +160,12 @@ def _list_notes(result: Conformance) -> list[str]:
     ]
     if result.omitted_fields:
         notes.append(f"Not compared, because the port's view omits them: {', '.join(result.omitted_fields)}.")
+    if result.unreceived:
+        notes.append(f"Not tested, because no node received them: {', '.join(result.unreceived)}.")
     if not result.restarts:
-        notes.append("No node restarted, so durable state was not tested: see the constant `crashes`.")
+        notes.append(
+            "No node restarted, so durable state was not tested: see the constants `crashes` and `restarts`."
+        )
     if result.capped_states:
         notes.append(
             f"In {counted(result.capped_states, 'state')} of a node, the port has more than "
@@ -189,6 +195,8 @@ def render_json(result: Conformance) -> str:
             "histories": result.histories,
             "capped_states": result.capped_states,
             "omitted_fields": result.omitted_fields,
+            "unreceived": result.unreceived,
+            "vacuous": result.is_vacuous,
             "stopped": result.stopped and {"code": result.stopped.code.value, "message": result.stopped},
             "difference": result.difference and _encode_difference(result.difference),
         }

@@ -29,8 +29,9 @@ from checker.lang import protocol
 from checker.lang.errors import CallError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import identify
-from checker.lang.types import RecordType
-from checker.result.codec import encode_plain
+from checker.lang.types import RecordType, UnionType
+from checker.result.codec import encode_plain, option_of
+from checker.result.tags import tags
 from checker.result.trace import Trace
 
 OPERATION = "request"
@@ -78,13 +79,15 @@ class Conformance:
     histories: int  # the number of event sequences that were compared
     capped_states: int  # local states with more than `MAX_FINGERPRINTS` fingerprints
     omitted_fields: tuple[str, ...]
+    unreceived: tuple[str, ...]  # the message types that no transition receives
+    is_vacuous: bool  # no node ever handles a message, a timeout or a request
     difference: Difference | None
     stopped: Diagnostic | None
 
     @property
     def exit_code(self) -> int:
-        """1 for a difference, 3 if the test is incomplete, and otherwise 0."""
-        return 1 if self.difference else 3 if self.stopped else 0
+        """1 for a difference, 3 if the test is incomplete or vacuous, and otherwise 0."""
+        return 1 if self.difference else 3 if self.stopped or self.omitted_fields or self.is_vacuous else 0
 
 
 @with_watchdog
@@ -104,6 +107,18 @@ def check_conformance(
         graph = restart_if_outgrown(lambda: NodeGraph(redeclare(declaration), meter))()
     with closing(_Tester(graph, open_port, meter)) as tester:
         return tester.run()
+
+
+def _find_unreceived(graph: NodeGraph) -> tuple[str, ...]:
+    """Return the names of the message types that no node receives with these constants."""
+    kind = graph.handlers.message_type
+    messages = {edge.event.message for edge in graph.edges if isinstance(edge.event, protocol.Receive)}
+    if isinstance(kind, UnionType):
+        received = [option_of(message, kind) for message in messages]
+        return tuple(
+            tag for tag, option in zip(tags(kind), kind.options, strict=True) if option not in received
+        )
+    return (kind.cls.__name__,) if isinstance(kind, RecordType) and not messages else ()
 
 
 class _Differs(Exception):
@@ -155,6 +170,8 @@ class _Tester:
             histories=len(self._results),
             capped_states=sum(len(seen) > MAX_FINGERPRINTS for seen in self._fingerprints.values()),
             omitted_fields=tuple(self._omitted),
+            unreceived=_find_unreceived(graph),
+            is_vacuous=all(isinstance(edge.event, protocol.Start) or edge.refused for edge in graph.edges),
             difference=difference,
             stopped=stopped,
         )

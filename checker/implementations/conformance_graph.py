@@ -201,7 +201,7 @@ class NodeGraph:
             "conformance/unsupported-step",
             f"{self._system.describe(action, arguments)} changes a node in a way that no event explains",
             why="A port only gets messages, timeouts, requests and restarts, so it cannot follow this step.",
-            instead="Use a model in which only the handlers and `recover` change a node.",
+            instead="Use a model in which only the handlers and `recover` change a node. For Raft, that is `raft`: see docs/ports.md.",
         )
 
     # -- one node --

@@ -266,10 +266,21 @@ def test_order_is_free_without_fifo_links() -> None:
     assert check({"words": ("Bye", "Hello")}, Greeters(fifo=False)).exit_code == 0
 
 
-def test_omitted_fields_are_named() -> None:
+def test_omitted_fields_are_named_and_make_the_test_inconclusive() -> None:
     result = check({"view": lambda self: None})
-    assert (result.exit_code, result.omitted_fields) == (0, ("asked", "greeted"))
+    assert (result.exit_code, result.omitted_fields) == (3, ("asked", "greeted"))
     assert report(result).endswith("2 fields not compared")
+
+
+def test_a_model_in_which_nothing_happens_is_inconclusive() -> None:
+    result = check({}, Greeters(requests=0))
+    assert (result.exit_code, result.covered, result.unreceived) == (3, result.transitions, ("Hello", "Bye"))
+    assert report(result).endswith("no node handles a message, a timeout or a request")
+
+
+def test_messages_that_the_bounds_exclude_are_named() -> None:
+    assert check({}).unreceived == ()
+    assert "no node received them: Hello, Bye." in report(check({}, Greeters(max_in_flight=1, crashes=0)))
 
 
 def count_restarts(self: Greeter) -> None:
