@@ -44,9 +44,6 @@ QUERIES = ("read", "get", "dequeue")
 WITH_ARGUMENT = ("write", "put", "append", "add", "enqueue")
 """Operations that are invoked with a value."""
 
-FINAL_MARKS = ("final", "final?", ":final?")
-"""Fields with which Maelstrom and Jepsen mark a final read."""
-
 UNNAMED = ""
 """The `f` of a response that does not name its operation. The name is later taken from the matching invocation."""
 
@@ -110,7 +107,7 @@ def parse_event(raw: Any, at: Location, *, strict: bool) -> Event:
         version,
         time if type(time) is int or isinstance(time, float) else None,
         at,
-        any(raw.get(name) is True for name in FINAL_MARKS),
+        any(raw[name] is True for name in fields.final_marks),
     )
 
 

@@ -28,6 +28,9 @@ SYNONYMS = {
 INFORMATIONAL = ("index", "error", "node")
 """Informational Jepsen fields, which never hold an operation's value."""
 
+FINAL_MARKS = ("final", "final?")
+"""Fields with which Maelstrom and Jepsen mark a final read."""
+
 PLURALS = ("keys", "versions", "times")
 """Field names that are not treated as typos, although they differ from a known field by one letter."""
 
@@ -42,6 +45,12 @@ class Shape:
 
     names: Mapping[str, Any]
     others: tuple[str, ...]
+    final_marks: tuple[Any, ...]
+
+
+def normalise_name(name: Any) -> str:
+    """Return a field's name without its colon, padding and capitals."""
+    return name.removeprefix(":").strip().lower() if isinstance(name, str) else str(name)
 
 
 @lru_cache(maxsize=4096)
@@ -53,7 +62,7 @@ def resolve_fields(keys: tuple[Any, ...]) -> Shape:
     resolved: dict[str, Any] = {}
     others: dict[str, Any] = {}
     for name in keys:
-        plain = name.removeprefix(":").strip().lower() if isinstance(name, str) else str(name)
+        plain = normalise_name(name)
         if plain in resolved:
             raise Misnamed(f"the event gives `{plain}` twice: as `{resolved[plain]}` and as `{name}`", "")
         (resolved if plain in FIELDS else others)[plain] = name
@@ -70,7 +79,11 @@ def resolve_fields(keys: tuple[Any, ...]) -> Shape:
             )
         if field in ("process", "type") and field not in resolved:
             raise Misnamed(f"the event lacks the field `{field}`", "")
-    return Shape(resolved, tuple(str(name) for plain, name in others.items() if plain not in INFORMATIONAL))
+    return Shape(
+        resolved,
+        tuple(str(name) for plain, name in others.items() if plain not in INFORMATIONAL),
+        tuple(others[mark] for mark in FINAL_MARKS if mark in others),
+    )
 
 
 def _describe_non_event(names: set[str]) -> str:

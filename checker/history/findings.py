@@ -53,7 +53,4 @@ def prefer_finding(
     if set(map(id, violation.operations)) == {id(op) for op in finding.operations if op.known}:
         return evolve(violation, anomaly=finding.anomaly)
     replacement = build_violation(finding, operations, impossible, meter)
-    if replacement.key != violation.key:
-        return replacement
-    shown = any(op is violation.culprit for op in replacement.operations)
-    return evolve(replacement, prefix=violation.prefix, culprit=violation.culprit if shown else None)
+    return evolve(replacement, prefix=violation.prefix, culprit=violation.culprit)

@@ -73,7 +73,9 @@ class Isolation:
             if finding is None or SNAPSHOT_ISOLATION in finding.anomaly.allowed_by:
                 with suppress(OutOfBudget), self.meter.at_most(SHRINKING_S):
                     if not self._has_snapshots(graph):
-                        return evolve(self._explain_snapshots(), prefix=violation.prefix)
+                        return evolve(
+                            self._explain_snapshots(), prefix=violation.prefix, culprit=violation.culprit
+                        )
                     if finding is None and model == SERIALISABLE:
                         return evolve(violation, anomaly=make_anomaly("G2-item"))
             if finding is None and model != SERIALISABLE:

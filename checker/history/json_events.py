@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from itertools import islice
 from typing import Any
 
 from checker.files.json_log import BadJson, JsonLog
@@ -16,8 +17,7 @@ from checker.files.strict_json import NonFinite
 from checker.files.text import make_locator
 from checker.history.event import Event, parse_event
 from checker.history.fields import FIELDS
-from checker.history.intervals import INTERVAL_FIELDS, is_interval, parse_interval
-from checker.history.operations import Operation
+from checker.history.intervals import INTERVAL_FIELDS, Interval, is_interval, parse_interval
 from checker.lang.errors import CallError, Location
 
 FORMAT = 'One event on each line: {"process": 0, "type": "invoke", "f": "write", "value": 1}'
@@ -31,15 +31,17 @@ TYPOGRAPHIC = re.compile(r"[^\n\"]*[“”„]")
 """Matches curly quotes that an editor has substituted for plain ones."""
 
 
-def json_events(text: str, name: str) -> Iterator[Event | Operation]:
+def json_events(text: str, name: str) -> Iterator[Event | Interval]:
     """Yield the events or whole operations of a JSON text. Raise CallError for invalid JSON or an invalid event."""
     locate = make_locator(text, name)
-    log = JsonLog(text, lambda field: field.strip().lower() in (*FIELDS, *INTERVAL_FIELDS))
+    log = JsonLog(text, lambda field: field.strip().lower() in FIELDS)
     try:
         wrapper, rest = log.read_wrapper()
         member = find_events_key(wrapper, "")
         if member is not None and rest is not None:
             raise BadJson("unexpected text after the end of the history", rest)
+        if member is None and any(is_interval(first) for first, _ in islice(log.read_values(), 1)):
+            log = JsonLog(text, lambda field: field.lower() in INTERVAL_FIELDS)
         for value, offset in log.read_values() if member is None else log.read_member(member):
             at = locate(offset)
             yield parse_interval(value, at) if is_interval(value) else parse_event(value, at, strict=True)

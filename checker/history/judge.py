@@ -244,12 +244,12 @@ class _Case:
             spec = self.make(group)
             for op in group:
                 spec.step(op)
-        self._require_model()
         completed = [op for op in self.operations if op.known]
         if not completed:
             return NOTHING_CERTAIN
         if all(map(_is_blind_write, completed)) and not (self.name == "bank" and self.initial):
             return NOTHING_ASKED
+        self._require_model()
         if self.model == "eventual":
             return check_convergence(self.keys, self.make, meter)
         if self.model in IN_REAL_TIME:

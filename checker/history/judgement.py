@@ -87,6 +87,12 @@ class Violation:
     failed: Operation | None = None
     anomaly: Anomaly | None = None
 
+    @property
+    def shown_culprit(self) -> Operation | None:
+        """The culprit, unless `operations` show a worse anomaly in which it has no part."""
+        is_shown = self.anomaly is None or any(op is self.culprit for op in self.operations)
+        return self.culprit if is_shown else None
+
 
 @frozen
 class Judgement(InNotebook):

@@ -16,11 +16,10 @@ from checker.history.edn import parse_forms
 from checker.history.edn_values import BadEdn
 from checker.history.event import Event, event_error, parse_event
 from checker.history.events import History, pair_events
-from checker.history.intervals import collect_intervals
+from checker.history.intervals import Interval, collect_intervals
 from checker.history.jepsen_logs import COLOURS, edn_error, is_jepsen_log, parse_log_events
 from checker.history.json_events import FORMAT, find_events_key, json_events
 from checker.history.no_history import not_a_history_error
-from checker.history.operations import Operation
 from checker.history.tables import find_header, table_events
 from checker.lang.errors import CallError
 
@@ -53,7 +52,7 @@ def read_history(path: str | PathLike[str]) -> History:
     )
     notation, records = _events(text, name)
     events: list[Event] = []
-    intervals: list[Operation] = []
+    intervals: list[Interval] = []
     for record in records:
         if isinstance(record, Event):
             events.append(record)
@@ -74,7 +73,7 @@ def read_history(path: str | PathLike[str]) -> History:
     return history
 
 
-def _events(text: str, name: str, *, prefixed: bool = True) -> tuple[str, Iterator[Event | Operation]]:
+def _events(text: str, name: str, *, prefixed: bool = True) -> tuple[str, Iterator[Event | Interval]]:
     """Detect a file's format, and return its notation and events."""
     for candidate in (text, COLOURS.sub("", text)) if "\x1b" in text else (text,):
         if LOOKS_LIKE_EDN.match(candidate):

@@ -99,14 +99,13 @@ def _describe_history(judgement: Judgement) -> str:
 
 
 def _format_violation(violation: Violation, object_type: str, model: str, width: int) -> list[Line]:
+    culprit = violation.shown_culprit
     head = (
-        f"{describe_operation(violation.culprit)} is impossible"
-        if violation.culprit
-        else "these results cannot all be correct"
+        f"{describe_operation(culprit)} is impossible" if culprit else "these results cannot all be correct"
     )
     lines = [line(), *_wrapped(str(violation.anomaly or head), width, 0, "bold red")]
     if violation.anomaly is not None:
-        lines += _wrapped(head, width, 2) if violation.culprit else []
+        lines += _wrapped(head, width, 2) if culprit else []
         lines += _wrapped(_describe_levels(violation.anomaly, object_type), width, 2)
     lines += [line(), line("  why", "bold")]
     for reason in violation.why:
@@ -200,7 +199,7 @@ def _failed(violation: Violation) -> tuple[Operation, ...]:
 def assign_roles(violation: Violation) -> dict[int, Role]:
     """Map the `id` of each operation in a violation to its role."""
     roles = {id(each): Role.CORE for each in (*violation.operations, *_failed(violation))}
-    return roles | ({id(violation.culprit): Role.CULPRIT} if violation.culprit else {})
+    return roles | ({id(violation.shown_culprit): Role.CULPRIT} if violation.shown_culprit else {})
 
 
 def _draw_interval(bar: Bar) -> tuple[str, str]:
@@ -230,7 +229,7 @@ def _list_operations(violation: Violation, helpers: Sequence[Operation], width: 
     for each, name in zip(operations, names, strict=True):
         end = "" if each.returned is None else moments.index(each.returned) + 1
         suffix = "" if id(each) in conflicting else "   (may have taken effect or not)"
-        mark = "  ✗" if each is violation.culprit else ""
+        mark = "  ✗" if each is violation.shown_culprit else ""
         words = f"{moments.index(each.called) + 1:>3}-{end:<3} {name.ljust(column)}{format_operation(each)}{suffix}{mark}"
         lines += _wrapped(words, width, 4, "bold red" if mark else "", hang=8 + column)
     return lines

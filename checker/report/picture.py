@@ -89,8 +89,8 @@ def _shown(judgement: Judgement) -> list[Operation]:
     required = {
         id(each) for each in (*violation.operations[-MOST:], *violation.helpers[-MOST:], violation.failed)
     }
-    if violation.culprit is not None:
-        end = violation.culprit.until
+    if violation.shown_culprit is not None:
+        end = violation.shown_culprit.until
         candidates = [each for each in candidates if each.key == violation.key and each.called <= end]
     near = {id(each) for each in candidates[-MOST:]}
     return [each for each in judgement.operations if id(each) in required or id(each) in near]

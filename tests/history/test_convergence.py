@@ -79,6 +79,15 @@ def test_a_key_without_a_final_read_is_inconclusive() -> None:
     assert 'no final read of "b"' in result.words
 
 
+@pytest.mark.parametrize("mark", ["final", "Final", ":final?"])
+def test_the_final_mark_has_any_spelling(tmp_path: Path, mark: str) -> None:
+    events = [
+        {"process": 0, "type": kind, "f": "read", "value": None, mark: True} for kind in ("invoke", "ok")
+    ]
+    (tmp_path / "history.json").write_text(json.dumps(events))
+    assert [op.final for op in read_history(tmp_path / "history.json")] == [True]
+
+
 def test_only_marked_reads_are_final_if_there_are_any(tmp_path: Path) -> None:
     path = tmp_path / "history.edn"
     path.write_text(

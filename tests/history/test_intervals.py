@@ -44,10 +44,32 @@ def test_a_client_continues_after_a_pending_operation(tmp_path: Path) -> None:
     assert [op.process for op in result.operations] == [0, "0/2"]
 
 
+def test_unknown_fields_are_ignored_and_named(tmp_path: Path) -> None:
+    get = GET | {"Node": float("nan"), "Output": {"Value": "", "Term": 3, "Err": "OK", "Unknown": False}}
+    assert check(tmp_path, PUT, get).verdict is Verdict.VIOLATED
+    assert read_history(tmp_path / "history.jsonl").notes == ("these fields were ignored: `Output.Term`",)
+
+
+def test_an_operation_with_an_unknown_outcome_is_pending(tmp_path: Path) -> None:
+    assert check(tmp_path, PUT | {"Output": {"Ok": False, "Unknown": True}}, GET).holds
+
+
+@pytest.mark.parametrize("name", ["type", ":type", " Type"])
+def test_an_event_may_have_any_fields_of_an_operation(tmp_path: Path, name: str) -> None:
+    event = {"process": 0, "f": "read", "value": None, "call": 1, "input": 2, "output": float("nan")}
+    events = [event | {name: "invoke"}, event | {name: "ok"}]
+    write = [{"process": 1, "type": kind, "f": "write", "value": 1} for kind in ("invoke", "ok")]
+    assert check(tmp_path, *events, *write).holds
+
+
 @pytest.mark.parametrize(
     ("record", "message"),
     [
-        (GET | {"Output": {"Value": "1", "Unknown": True}}, "`Unknown` is not one of"),
+        (GET | {"Output": {"Value": "", "Err": "timeout"}}, "reports a failure"),
+        (PUT | {"Output": {"Ok": False}}, "reports a failure"),
+        (PUT | {"Input": {"Op": "put", "Key": "x", "Val": "1"}}, "no `Value`, but `Val`"),
+        (GET | {"Output": {"Val": "1"}}, "no `Output` with a `Value`"),
+        (GET | {"Output": {"Value": float("nan")}}, "NaN"),
         (GET | {"Output": {}}, "no `Output` with a `Value`"),
         (GET | {"Call": "30"}, "must be a number"),
         (GET | {"Return": 5}, "returned before it was called"),

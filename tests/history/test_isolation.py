@@ -110,6 +110,18 @@ def test_an_interrupted_check_is_unknown() -> None:
     assert result.verdict is Verdict.UNKNOWN
 
 
+@pytest.mark.slow
+def test_the_first_impossible_response_is_kept_beside_a_worse_anomaly() -> None:
+    result = judge(parse_history("wx1 | rx- | !wy1 | ry1"))
+    violation = json.loads(render_json(result, "h"))["violation"]
+    assert (violation["anomaly"]["name"], violation["culprit"]["process"]) == ("G1a", 1)
+    assert "is impossible" not in render(result, "h")
+
+
+def test_a_history_without_reads_is_unknown_even_if_the_model_does_not_apply() -> None:
+    assert judge(parse_history("wx1"), model="causal").verdict is Verdict.UNKNOWN
+
+
 def test_isolation_levels_need_transactions() -> None:
     with pytest.raises(CallError, match="snapshot isolation cannot be checked for this register"):
         judge([Operation(0, "read", returned=1)], object="register", model="snapshot-isolation")
