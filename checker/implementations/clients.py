@@ -20,12 +20,14 @@ class Call:
     """A request and its first reply. `after` holds the ids of the requests that were answered before it began.
 
     Linearizability depends on no other order, so traces that differ only in that way share a history.
+    `other_results` holds those of further replies to a read, which the client would see if the first were lost.
     """
 
     request: Request
     after: frozenset[int]
     answered: bool = False
     result: Any = None
+    other_results: tuple[Any, ...] = ()
 
 
 Calls = tuple[Call, ...]
@@ -40,19 +42,19 @@ def record_request(calls: Calls, request: Request) -> Calls:
 
 
 def record_reply(calls: Calls, reply: Reply) -> Calls:
-    """Add a reply. The client ignores all but the first for each request."""
+    """Add a reply. After the first, only a new result of a read counts."""
     if not 1 <= reply.id <= len(calls):
         raise CallError(
             "test/unknown-request",
             f"a node answers request {reply.id}, which no client has sent",
             instead="Reply with the id that came with the request.",
         )
-    return tuple(
-        evolve(call, answered=True, result=reply.value)
-        if call.request.id == reply.id and not call.answered
-        else call
-        for call in calls
-    )
+    call = calls[reply.id - 1]
+    if not call.answered:
+        call = evolve(call, answered=True, result=reply.value)
+    elif call.request.operation == READ and reply.value not in (call.result, *call.other_results):
+        call = evolve(call, other_results=(*call.other_results, reply.value))
+    return (*calls[: reply.id - 1], call, *calls[reply.id :])
 
 
 @lru_cache(maxsize=1 << 14)
@@ -60,14 +62,19 @@ def is_linearizable(calls: Calls, object: str) -> bool:
     """True unless the history checker refutes the calls."""
     if not any(call.answered for call in calls):
         return True
-    judgement = check_history([_build_operation(call, calls) for call in calls], object=object)
+    operations = [_build_operation(call, calls) for call in calls]
+    for call in calls:
+        for result in call.other_results:
+            # As a read of its own, with an id that no call waits for, it may take effect at any time until now.
+            request = evolve(call.request, id=len(operations) + 1)
+            operations.append(_build_operation(evolve(call, request=request, result=result), calls))
+    judgement = check_history(operations, object=object)
     return judgement.verdict is not Verdict.VIOLATED
 
 
 def has_informative_reply(calls: Calls) -> bool:
-    """True if some reply could have been wrong, which the mere success of a write cannot."""
-    answered = (call for call in calls if call.answered and call.request.operation != "write")
-    return any(call.request.operation == READ or call.result is not None for call in answered)
+    """True if some reply shows the effect of a write, which neither its mere success nor the initial value does."""
+    return any(call.request.operation != "write" and call.result is not None for call in calls)
 
 
 def describe_calls(calls: Calls) -> list[str]:
@@ -79,7 +86,8 @@ def describe_calls(calls: Calls) -> list[str]:
         earlier = ", ".join(map(str, sorted(call.after)))
         began = f", sent after the reply to {earlier}," if earlier else ""
         has_result = request.operation == READ or call.result is not None
-        result = f"returned {format_data(call.result)}" if has_result else "succeeded"
+        results = ", and then ".join(map(format_data, (call.result, *call.other_results)))
+        result = f"returned {results}" if has_result else "succeeded"
         lines.append(
             f"request {request.id} ({request.operation}{argument}){began} {result if call.answered else 'is pending'}"
         )

@@ -6,7 +6,7 @@ then reach deeper states, and random walks go beyond all their bounds. All stage
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from enum import StrEnum
 
 from attrs import evolve, frozen
@@ -88,25 +88,36 @@ def _has_elections(system: System) -> bool:
     return system.manifest.family is Family.RAFT or any("election" in names for names in timers)
 
 
-def prepare_start(system: System, stage: Stage) -> Player | None:
-    """Return a player in the first state of a stage, or None if the stage does not apply to the system."""
+def prepare_start(system: System, stage: Stage) -> Player | str:
+    """Return a player in the first state of a stage, or the reason why the stage does not apply to the system."""
     player = Player(system)
     if stage.origin is not Origin.BOOT:
         for node in range(system.nodes):
             player.take(Step(Action.START, node))
-        is_ready = _drain(player) and _settle(player, Stimulus.TIMEOUT)
-        if not is_ready or (stage.origin is Origin.WRITTEN and not _settle(player, Stimulus.WRITE)):
-            return player if player.violations else None
+        stimuli = [Stimulus.TIMEOUT, *[Stimulus.WRITE] * (stage.origin is Origin.WRITTEN)]
+        obstacle = _warm_up(player, stimuli)
+        if obstacle is not None:
+            return player if player.violations else obstacle
     needs_reads = any(name is Stimulus.READ for name, _ in stage.bounds.schedule)
     if needs_reads and not any(READ in state.transition.operations for state in system.table.states):
-        return None
+        return "no node accepts a read"
     return player
 
 
-def _settle(player: Player, stimulus: Stimulus) -> bool:
-    """Give the first node that accepts it a stimulus, and let the cluster handle it without any fault."""
-    offer = next(iter(_list_offers(player, stimulus)), None)
-    if offer is None or not _take_offer(player, offer):
+def _warm_up(player: Player, stimuli: Sequence[Stimulus]) -> str | None:
+    """Give each stimulus to the first node that accepts it. Return what has prevented that, if anything."""
+    is_quiet = _drain(player)
+    for stimulus in stimuli:
+        offers = _list_offers(player, stimulus)
+        if is_quiet and not offers:
+            return f"no node accepts a {stimulus} during the warm-up"
+        is_quiet = is_quiet and _settle(player, offers[0])
+    return None if is_quiet else "the network does not become quiet during the warm-up"
+
+
+def _settle(player: Player, offer: Offer) -> bool:
+    """Let the cluster handle an offer without any fault. Returns False unless the network becomes quiet."""
+    if not _take_offer(player, offer):
         return False
     # One round of heartbeats replicates an entry, and a second announces that it is committed.
     return all(_take_offer(player, each) for _ in range(2) for each in _list_offers(player, Stimulus.ROUTINE))

@@ -188,7 +188,7 @@ class Monitor:
         if prop.name == LINEARIZABLE and not any(
             clients.has_informative_reply(each.calls) for each in histories
         ):
-            return "no read was answered"
+            return "no read returned a written value"
         return None
 
     def list_applicable(self) -> list[Property]:
@@ -226,6 +226,7 @@ class Monitor:
     def _list_properties(self, manifest: Manifest, owners: Iterable[object]) -> list[Property]:
         properties = [_read_method(self.family.spec, name, Source.LIBRARY) for name in self.family.properties]
         for owner in owners:
+            _reject_other_properties(type(owner))
             properties += [_read_method(owner, name, Source.USER) for name in list_invariants(type(owner))]
         properties.append(
             Property(APPLIED_AGREE, "No two nodes apply different commands at one index.", Source.OUTPUTS)
@@ -247,6 +248,18 @@ def list_invariants(cls: type) -> list[str]:
 def _is_invariant(value: Any) -> bool:
     role = role_of(value) if callable(value) else None
     return role is not None and role.kind == "always"
+
+
+def _reject_other_properties(cls: type) -> None:
+    """Raise CallError for a property that the search would ignore."""
+    for name, value in inspect.getmembers_static(cls, callable):
+        role = role_of(value)
+        if role is not None and role.kind in ("sometimes", "temporal", "at_end"):
+            raise CallError(
+                "test/property",
+                f"`quorate test` cannot check `{name}`, which is marked `@{role.kind}`",
+                instead="Write it as an `@always` property, or remove it.",
+            )
 
 
 def _read_method(owner: object, name: str, source: Source) -> Property:
@@ -271,6 +284,10 @@ def _select(properties: list[Property], names: Sequence[str], skipped: Sequence[
         if name not in known:
             raise CallError(
                 "test/property", f"the adapter has no property `{name}`", instead=suggestion(name, known)
+            )
+        if name in names and name in skipped:
+            raise CallError(
+                "test/property", f"`{name}` is both selected and skipped", instead="Name it only once."
             )
     selected = {*(names or known), NO_EXCEPTION} - {*skipped}
     if not selected:

@@ -10,7 +10,7 @@ from checker.diagnostics import Diagnostic, NoteCode
 from checker.implementations.bounds import Bounds
 from checker.implementations.counterexamples import build_trace, explain
 from checker.implementations.model import System
-from checker.implementations.plan import Origin
+from checker.implementations.plan import Origin, Stage
 from checker.implementations.properties import NO_EXCEPTION, Property
 from checker.implementations.runner import Runner, StageResult
 from checker.implementations.search import Status
@@ -44,9 +44,11 @@ def build_plan_result(runner: Runner, violation: Player | None, seconds: float) 
     audit = (
         f"{counted(system.table.size, 'real step')} reached {counted(len(system.table.states), 'local state')}. "
         f"The result assumes deterministic nodes and complete fingerprints; the audit compared "
-        f"{counted(len(system.table.merges), 'merge')}, and {counted(runner.auditor.comparisons, 'step')} of fresh nodes"
+        f"the views of {counted(len(system.table.merges), 'merge')}, and repeated a sample of "
+        f"{counted(runner.auditor.runs + runner.auditor.resumes, 'step')}"
     )
-    result = _build_result(system, properties, seconds, [*map(describe_stage, stages), audit])
+    notes = [*map(describe_stage, stages), *_describe_skipped(runner.skipped), audit]
+    result = _build_result(system, properties, seconds, notes)
     return evolve(result, states=counts, stopped=runner.stop)
 
 
@@ -121,6 +123,15 @@ def describe_stage(result: StageResult) -> str:
     if result.status is Status.VIOLATED:
         covered += ", with a violation"
     return f"{stage.name} ({origin}{_describe_bounds(stage.bounds)}): {covered}"
+
+
+def _describe_skipped(skipped: Sequence[tuple[Stage, str]]) -> list[str]:
+    """Return one line for each reason why stages did not run."""
+    names: dict[str, list[str]] = {}
+    for stage, reason in skipped:
+        origin = "" if stage.origin is Origin.BOOT else f" after {stage.origin}"
+        names.setdefault(reason, []).append(stage.name + origin)
+    return [f"skipped, because {reason}: {', '.join(stages)}" for reason, stages in names.items()]
 
 
 def _describe_bounds(bounds: Bounds) -> str:

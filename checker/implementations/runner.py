@@ -26,6 +26,9 @@ SLICE_STATES, SLICE_ROWS = 20_000, 200
 MIN_AUDIT_STEPS, ROWS_PER_AUDIT_STEP = 40, 10
 """How many steps the audit compares after a stage: a minimum, and a share of the stage's new rows."""
 
+FINAL_AUDIT_STEPS, ROWS_PER_FINAL_AUDIT_STEP, SLICE_AUDIT_STEPS = 200, 5, 100
+"""How many more it compares before a pass: a minimum, and a share of the whole table; and how many at a time."""
+
 
 @frozen
 class StageResult:
@@ -53,6 +56,7 @@ class Runner:
         self.system = system
         self.auditor = Auditor(system.table, seed)
         self.results: list[StageResult] = []
+        self.skipped: list[tuple[Stage, str]] = []  # with the reason
         self.stop: Diagnostic | None = None
         self._meter, self._seed = meter, seed
 
@@ -61,8 +65,11 @@ class Runner:
     ) -> Player | None:
         """Run stages until one finds a violation. Return a player that has reached it on fresh nodes."""
         for stage in plan:
+            if self.stop is not None:
+                break
             start = prepare_start(self.system, stage)
-            if start is None:
+            if isinstance(start, str):
+                self.skipped.append((stage, start))
                 continue
             result, steps = self.search(stage, start)
             self.results.append(result)
@@ -71,9 +78,8 @@ class Runner:
             if steps is not None:
                 is_shortest = stage.origin is Origin.BOOT and not stage.walk_length
                 return self._confirm(steps if is_shortest else self._shorten(steps))
-            if self.stop is not None:
-                break
-            self.auditor.sample(max(MIN_AUDIT_STEPS, result.real_steps // ROWS_PER_AUDIT_STEP))
+            self._audit(max(MIN_AUDIT_STEPS, result.real_steps // ROWS_PER_AUDIT_STEP))
+        self._audit(max(FINAL_AUDIT_STEPS, self.system.table.size // ROWS_PER_FINAL_AUDIT_STEP))
         return None
 
     def search(self, stage: Stage, start: Player) -> tuple[StageResult, list[Step] | None]:
@@ -95,6 +101,13 @@ class Runner:
             steps = search.read_trace() if status is Status.VIOLATED else None
             counts = report.states, report.generated, report.pruned, report.depth, report.walks
         return StageResult(stage, status, *counts, table.size - rows_before), steps
+
+    def _audit(self, steps: int) -> None:
+        """Compare about this many steps with the table, unless the run is stopped first."""
+        while steps > 0 and self.stop is None:
+            self.auditor.sample(min(steps, SLICE_AUDIT_STEPS))
+            steps -= SLICE_AUDIT_STEPS
+            self.stop = self._poll(Report(), Status.PAUSED)
 
     def _poll(self, report: Report, status: Status) -> Diagnostic | None:
         """Show the progress of the whole plan, and return the reason to stop, if any."""

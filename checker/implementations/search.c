@@ -15,6 +15,7 @@
 typedef uint32_t Word;
 
 enum { MAX_NODES = 9, MAX_IN_FLIGHT = 16, MAX_SENDS = 32, MAX_WIDTH = MAX_NODES + 2 + MAX_IN_FLIGHT };
+enum { MAX_IDLE_WALKS = 1000 }; /* consecutive walks without a step, after which the walks give up */
 enum Network { TCP, FIFO, UNORDERED };
 enum Status { PAUSED, FINISHED, NEEDS_ROW, VIOLATED, OUT_OF_MEMORY };
 
@@ -66,7 +67,7 @@ typedef struct {
     Index visited; /* a state, then its parent, the event and the losses */
     uint64_t level_end, level, generated, pruned;
 
-    Word walk_length, walker[MAX_WIDTH], attempts, loss_rate, local_weight;
+    Word walk_length, walker[MAX_WIDTH], attempts, loss_rate, local_weight, idle_walks;
     uint64_t random;
 } Search;
 
@@ -333,6 +334,7 @@ static Word draw(uint64_t *random, Word limit) {
 /* Each walk has its own rates, because bugs need different mixes of losses, timers and deliveries. */
 static void begin_walk(Search *s) {
     memcpy(s->walker, s->root, sizeof s->root);
+    s->idle_walks = s->trace.length ? 0 : s->idle_walks + 1;
     s->trace.length = 0;
     s->attempts = 2 * s->walk_length;
     s->loss_rate = 1 + draw(&s->random, 6);    /* of 16 */
@@ -342,6 +344,7 @@ static void begin_walk(Search *s) {
 
 static bool walk_one_step(Search *s) {
     if (!s->attempts || s->trace.length == 2 * s->walk_length) begin_walk(s);
+    if (s->idle_walks > MAX_IDLE_WALKS) return stop(s, FINISHED);
     Word deliveries;
     if (!list_choices(s, s->walker, &deliveries)) return false;
     Word others = s->choices.length / 2 - deliveries;

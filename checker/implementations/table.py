@@ -156,7 +156,7 @@ class Table:
             raise diagnose_merge(
                 self.implementation, node, (self.history(local), known), (second, transition)
             )
-        self.merges.append(Merge(*origin, _differ(known.snapshot, transition.snapshot)))
+        self.merges.append(Merge(*origin, snapshots_differ(known.snapshot, transition.snapshot)))
         return local
 
     def _build_row(self, target: int, transition: Transition) -> Row:
@@ -170,7 +170,8 @@ class Table:
         return Row(target, transition.sends, transition.outputs)
 
 
-def _differ(one: Any, other: Any) -> bool:
+def snapshots_differ(one: Any, other: Any) -> bool:
+    """True unless two snapshots are known to be equal."""
     try:
         return bool(one != other)
     except Exception:  # a snapshot may be any object, such as an array without a truth value

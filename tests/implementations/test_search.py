@@ -25,7 +25,7 @@ from checker.implementations.runner import Runner
 from checker.implementations.schedules import derive_scenario, list_variants, load_scenarios
 from checker.implementations.table import Table
 from checker.implementations.traces import Player
-from checker.lang import always
+from checker.lang import always, sometimes
 from checker.lang.errors import CallError
 from checker.lang.model import identify
 from tests.implementations import toys
@@ -88,6 +88,7 @@ def test_a_correct_implementation_passes(adapter: type[Adapter]) -> None:
         (toys.CommitsOnFirstYes, "ac3_a_commit_needs_every_yes", 4, QUICK),
         (toys.ForgetsDecision, "ac2_decisions_are_kept", 4, QUICK),
         (toys.ReadsLocally, "linearizable", 2, QUICK),
+        (toys.RepliesTwice, "linearizable", 2, 0.1),
         (toys.RetriesWrites, "linearizable", 4, 0.1),
         (toys.CopiesAreEqual, "copies_are_equal", 1, QUICK),
         (toys.Raises, "no_exception", 2, QUICK),
@@ -143,6 +144,7 @@ def test_faults_and_properties_can_be_left_out() -> None:
     [
         ("NeverCampaigns", "no leader was elected"),
         ("TakesNoWrites", "no entry was committed"),
+        ("OnlyReads", "no read returned a written value"),
         ("Silent", "no command was applied"),
     ],
 )
@@ -156,6 +158,17 @@ def test_skipping_exceptions_leaves_out_the_steps_that_raise() -> None:
     assert result
     assert [prop.name for prop in result.properties] == ["linearizable"]
     assert "raised an exception" in result.notes[-1]
+
+
+def test_walks_that_cannot_take_a_step_end() -> None:
+    assert check_implementation(toys.AlwaysRaises, skip_properties=["no_exception"]).exit_code == 3
+
+
+def test_a_pass_names_the_stages_that_did_not_run() -> None:
+    notes = check_implementation(toys.Register, effort=QUICK).notes
+    assert any(
+        "skipped, because no node accepts a timeout" in note and "warm start" in note for note in notes
+    )
 
 
 def test_a_violation_of_a_nondeterministic_node_is_a_fault_of_the_adapter() -> None:
@@ -176,6 +189,7 @@ def test_a_stopped_run_is_inconclusive() -> None:
         (toys.FailsOnce, "test/nondeterministic"),
         (toys.HidesValue, "test/fingerprint"),
         (toys.OmitsVote, "test/fingerprint"),
+        (toys.OmitsDisk, "test/fingerprint"),
         (toys.LosesSnapshots, "test/snapshot"),
     ],
 )
@@ -191,6 +205,12 @@ class Raising:
     @always
     def divides(self, views: list[Any]) -> bool:
         return 1 / len(views[2:]) > 0
+
+
+class Hopeful(toys.Register):
+    @sometimes
+    def has_a_value(self, views: list[Any]) -> bool:
+        return any(views)
 
 
 class Vague:
@@ -210,6 +230,8 @@ class Vague:
         (toys.Register, {"properties_from": Raising}, "test/property"),
         (toys.Register, {"properties_from": Vague}, "test/property"),
         (toys.Register, {"properties_from": object}, "test/property"),
+        (Hopeful, {}, "test/property"),
+        (toys.Register, {"properties": "linearizable", "skip_properties": "linearizable"}, "test/property"),
         (toys.Register, {"nodes": 10}, "call/invalid-option"),
     ],
 )

@@ -107,6 +107,35 @@ class OmitsVote(ToyRaft):
         return state
 
 
+class OmitsDisk(ToyRaft):
+    """Its fingerprint leaves out the stored vote, which shows only in some restarts."""
+
+    def boot(self, **options: Any) -> None:
+        super().boot()
+        self.stored_vote = None
+
+    def restart(self) -> None:
+        super().restart()
+        self.state = evolve(self.state, voted_for=self.state.voted_for or self.stored_vote)
+
+    def receive(self, sender: int, message: Any) -> None:
+        is_election = message["type"].startswith("RequestVote")
+        super().receive(sender, message)
+        if is_election or not self.state.log:
+            self.stored_vote = self.state.voted_for
+
+    def timeout(self, timer: str) -> None:
+        super().timeout(timer)
+        if not self.state.log:
+            self.stored_vote = self.state.voted_for
+
+    def save(self) -> Any:
+        return self.state, self.stored_vote
+
+    def load(self, snapshot: Any) -> None:
+        self.state, self.stored_vote = snapshot
+
+
 class NeverCampaigns(ToyRaft):
     def timers(self) -> Iterable[str]:
         return ()
@@ -217,6 +246,24 @@ class ReadsLocally(Register):
             self.reply(id, self.state)
         else:
             super().request(id, operation, value)
+
+
+class RepliesTwice(Register):
+    def reply(self, id: int, value: Any = None) -> None:
+        super().reply(id, value)
+        super().reply(id, None)
+
+
+class OnlyReads(Register):
+    def operations(self) -> Iterable[str]:
+        return ["read"]
+
+
+class AlwaysRaises(Register):
+    restarts = False
+
+    def request(self, id: int, operation: str, value: Any) -> None:
+        raise LookupError
 
 
 class RetriesWrites(Register):
