@@ -123,28 +123,27 @@ class Child:
             raise
 
     def _explain(self, failure: ChildFailure | Malformed, requests: list[str], output: bytes) -> CallError:
-        what = f"`{self._command}` {failure}"
-        code = "adapter/protocol"
-        instead = "Print one JSON object for each request that is not quiet, and write logs to stderr."
-        match failure:
-            case Silent():
-                code = "adapter/hangs"
-                instead = "End each line with a newline, flush stdout, and check that every handler returns."
-            case Exited():
-                code = "adapter/exited"
-                instead = (
-                    "Read requests until stdin closes. Catch the node's exceptions and panics, and report "
-                    'them as outputs of type "exception".'
-                )
-            case Malformed():
-                what = f"`{self._command}` printed an invalid line: {failure}"
         sections = {
             "Its last requests": "\n".join(requests[-_SHOWN_REQUESTS:]),
             "It printed": "\n".join(output.decode(errors="replace").splitlines()[:3]),
             "Its stderr ends with": self._process.stderr_tail,
         }
         notes = [_format_section(title, text) for title, text in sections.items() if text]
-        return CallError(code, what, notes=notes, instead=f"{instead} See docs/adapter-protocol.md.")
+        what, reference = f"`{self._command}` {failure}", "See docs/adapter-protocol.md."
+        match failure:
+            case Silent():
+                instead = "End each line with a newline, flush stdout, and check that every handler returns."
+                return CallError("adapter/hangs", what, notes=notes, instead=f"{instead} {reference}")
+            case Exited():
+                instead = (
+                    "Read requests until stdin closes. Catch the node's exceptions and panics, and report "
+                    'them as outputs of type "exception".'
+                )
+                return CallError("adapter/exited", what, notes=notes, instead=f"{instead} {reference}")
+            case Malformed():
+                what = f"`{self._command}` printed an invalid line: {failure}"
+        instead = "Print one JSON object for each request that is not quiet, and write logs to stderr."
+        return CallError("adapter/protocol", what, notes=notes, instead=f"{instead} {reference}")
 
 
 def _format_section(title: str, text: str) -> str:
