@@ -58,19 +58,19 @@ def parse_interval(raw: dict[str, Any], at: Location) -> Interval:
     fields, _ = _parse_fields(raw, INTERVAL_FIELDS, at)
     for name in ("ClientId", "Return"):
         if name.lower() not in fields:
-            raise _error(f"the operation lacks the field `{name}`", at)
+            raise _operation_error(f"the operation lacks the field `{name}`", at)
     called, returned = fields["call"], fields["return"]
     if not _is_time(called) or not (returned is None or _is_time(returned)):
-        raise _error("`Call` must be a number, and `Return` a number or null", at)
+        raise _operation_error("`Call` must be a number, and `Return` a number or null", at)
     request, unread_input = _parse_fields(fields["input"], ("op", "key", "value"), at)
     f, value = request.get("op"), request.get("value")
     if type(f) is int and "key" in request:
         f = NUMBERED.get(f)
     if not isinstance(f, str):
-        raise _error("`Input` must name the operation in `Op`", at)
+        raise _operation_error("`Input` must name the operation in `Op`", at)
     f = f.lower()
     if f in WITH_ARGUMENT and "value" not in request and unread_input:
-        raise _error(f"the `Input` of this `{f}` has no `Value`, but `{unread_input[0]}`", at)
+        raise _operation_error(f"the `Input` of this `{f}` has no `Value`, but `{unread_input[0]}`", at)
     output = fields.get("output", {})
     response, unread_output = _parse_fields(output, ("value", "unknown", *SUCCESSES), at)
     result = response.get("value") if isinstance(output, dict) else output
@@ -79,7 +79,7 @@ def parse_interval(raw: dict[str, Any], at: Location) -> Interval:
     if returned is not None:
         _require_success(response, at)
     if returned is not None and f in QUERIES and isinstance(output, dict) and "value" not in response:
-        raise _error(f"this `{f}` returned, but has no `Output` with a `Value`", at)
+        raise _operation_error(f"this `{f}` returned, but has no `Output` with a `Value`", at)
     # Go writes the zero value for a field that an operation does not use.
     if f in QUERIES and not value:
         value = None
@@ -123,7 +123,7 @@ def _parse_fields(raw: Any, known: Sequence[str], at: Location) -> tuple[dict[st
     others = []
     for name, value in raw.items() if isinstance(raw, dict) else ():
         if name.lower() in fields:
-            raise _error(f"the field `{name}` is given twice", at)
+            raise _operation_error(f"the field `{name}` is given twice", at)
         if name.lower() in known:
             fields[name.lower()] = value
         else:
@@ -135,5 +135,5 @@ def _is_time(value: Any) -> bool:
     return isinstance(value, int | float) and not isinstance(value, bool)
 
 
-def _error(what: str, at: Location) -> CallError:
+def _operation_error(what: str, at: Location) -> CallError:
     return event_error(what, at, instead=FORM)
