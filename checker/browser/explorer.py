@@ -257,12 +257,15 @@ class Explorer:
             )
         at = min(at, len(played.states) - 1)
         steps = tuple(moment.taken for moment in played.states)
+        view = build_view(game, played.states, at, played.refused)
+        if self.of_real_nodes:
+            view["state"]["shared"] = []  # these are only indices into the search's tables
         return {
             "run": encode_link(evolve(run, steps=steps)),
             "about": self._describe_model(game, run),
             "starts": _starts(game) if at == 0 else [],
             "stories": self._link_examples() if at == 0 else [],
-            **build_view(game, played.states, at, played.refused),
+            **view,
         }
 
     def _link_examples(self) -> list[dict[str, str]]:

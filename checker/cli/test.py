@@ -136,7 +136,7 @@ def command(
     the bounds that the report lists. It is 2 for a faulty adapter, and 3 if the run was stopped, if nothing happened
     that could violate a property, or if a replayed trace no longer applies.
 
-    With --conforms, it is 0 if the port matches the spec, 1 if it differs, and 3 if a limit cut the test short.
+    With --conforms, it is 0 if the port matches the spec, 1 if it differs, and 3 if the comparison was incomplete.
     """
     if conforms is not None:
         from checker.cli import conformance

@@ -74,7 +74,7 @@ class Adapter:
 
     # -- to implement --
 
-    def boot(self, **options: Any) -> None:
+    def boot(self, *args: Any, **options: Any) -> None:
         """Start the node on an empty disk."""
         raise _MissingMethod("boot")
 

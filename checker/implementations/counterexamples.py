@@ -12,7 +12,7 @@ from checker.implementations import clients
 from checker.implementations.interface import Applied
 from checker.implementations.labels import format_data, format_event, format_fields, format_output
 from checker.implementations.model import State
-from checker.implementations.properties import APPLIED_AGREE, LINEARIZABLE, Property
+from checker.implementations.properties import APPLIED_AGREE, LINEARIZABLE, Property, Source
 from checker.implementations.table import Start
 from checker.implementations.traces import Player, Taken
 from checker.lang import Bag, Map, Packet
@@ -79,13 +79,19 @@ def _draw_events(player: Player) -> list[Event]:
         lane, label, sender = drawn
         outputs = () if taken.row is None else map(format_output, taken.row.outputs)
         sent = tracker.after(number, taken.arguments.values(), taken.state)
-        events.append(Event(lane, "; ".join([label, *outputs]), sender, sent))
+        if sent is not None and sent < number - 1:
+            # This follows the message directly, since the rest of the label may be about other messages.
+            message = player.model.label(taken.arguments["packet"].message) or ""
+            label = f"{message} (sent in step {sent}){label.removeprefix(message)}"
+        events.append(Event(lane, "; ".join([label, *outputs]), sender, sent, names_origin=True))
     return events
 
 
 def explain(player: Player, prop: Property) -> list[str]:
     """Return the reason why the player's last state violates a property."""
-    if prop.method is not None:
+    if prop.source is Source.LIBRARY:
+        lines = _explain_views(player, prop)
+    elif prop.source is Source.USER:
         lines = _explain_method(player, prop)
     elif prop.name == APPLIED_AGREE:
         lines = _explain_disagreement(player.taken)
@@ -110,13 +116,32 @@ def explain(player: Player, prop: Property) -> list[str]:
     return [*lines, f"true until step {len(player.taken)}, at {Node(last.step.node + 1)}{detail}"]
 
 
+def _explain_views(player: Player, prop: Property) -> list[str]:
+    """Explain a property of a family by the adapter's views, since the user does not know the library's spec."""
+    views = _format_views(player, player.state)
+    if prop.is_step:
+        node = Node(player.taken[-1].step.node + 1)
+        before = _format_views(player, _find_previous_state(player))
+        return [f"{node} before: {before[node]}", f"{node} after: {views[node]}"]
+    monitor = player.system.monitor
+    parsed = [monitor.views.values[number][0] for number in player.model.number_views(player.state)]
+    history = monitor.histories.values[player.state.history.history].summary.family
+    return [
+        *monitor.family.explain_violation(prop.name, dict(enumerate(parsed)), history),
+        *(f"  {node}: {view}" for node, view in views.items()),
+    ]
+
+
+def _find_previous_state(player: Player) -> State:
+    return player.taken[-2].state if len(player.taken) > 1 else player.initial
+
+
 def _explain_method(player: Player, prop: Property) -> list[str]:
     monitor, model = player.system.monitor, player.model
     summary = monitor.histories.values[player.state.history.history].summary
     if prop.is_step:
         node = player.taken[-1].step.node
-        before = player.taken[-2].state if len(player.taken) > 1 else player.initial
-        views = [model.number_views(world)[node] for world in (before, player.state)]
+        views = [model.number_views(world)[node] for world in (_find_previous_state(player), player.state)]
         arguments = monitor.build_step_arguments(node, views, summary)[prop.source]
     else:
         arguments = (model.project(player.state, prop),)

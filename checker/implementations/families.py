@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Hashable, Iterable, Mapping, Sequence
+from itertools import combinations
 from typing import Any, ClassVar
 
 from attrs import frozen
@@ -11,6 +13,7 @@ from checker.implementations.interface import Family
 from checker.implementations.labels import format_data, format_fields
 from checker.lang.errors import CallError
 from specs.consensus.raft import Entry, Node, Raft, Role
+from specs.consensus.raft_world import Committed
 from specs.transactions.atomic_commitment import AtomicCommitment
 from specs.transactions.transaction_commit import Outcome
 
@@ -28,6 +31,7 @@ class Views:
 
     spec: Any = None  # the library model that has the properties
     properties: ClassVar[tuple[str, ...]] = ()
+    docs: ClassVar[Mapping[str, str]] = {}  # for the properties whose own descriptions do not fit the views
 
     def parse(self, view: Any) -> Hashable:
         """Return the part of a view that the properties read. Raises CallError if it is malformed."""
@@ -48,6 +52,10 @@ class Views:
     def explain_vacuity(self, name: str, views: Iterable[Any], histories: Sequence[Any]) -> str | None:
         """Return why a property was never put to the test, given all parsed views and histories; else None."""
         return None
+
+    def explain_violation(self, name: str, parsed: Mapping[int, Any], history: Any) -> list[str]:
+        """Return which nodes violate an invariant, and how, given the parsed view of each."""
+        return []
 
     def starts_something(self, before: Any, after: Any, *, sends: bool) -> bool:
         """True if a timer that has changed the node's state is more than routine, given its parsed views."""
@@ -81,15 +89,30 @@ class RaftViews(Views):
     )
     _FORM = '{"role": "leader", "term": 2, "log": [[1, command], [2, command]], "commit": 1}'
     _KEYS = ("role", "term", "log", "commit")
+    _ROLES: ClassVar = {
+        "leader": Role.LEADER,
+        "candidate": Role.CANDIDATE,
+        **dict.fromkeys(
+            ("follower", "precandidate", "prevotecandidate", "learner", "nonvoter", "observer", "witness"),
+            Role.FOLLOWER,
+        ),
+    }
 
     def __init__(self, nodes: int) -> None:
         self.spec = Raft(nodes=nodes)
 
     def parse(self, view: Any) -> Server:
-        """Return the server that a view describes. An unknown role counts as a follower."""
+        """Return the server that a view describes. The case and the word separators of a role do not matter."""
         role, term, log, commit = _read_keys(view, self._KEYS, self._FORM)
         if not isinstance(role, str):
             raise _view_error(view, '"role" is not a string', self._FORM)
+        known = self._ROLES.get(re.sub(r"[-_ ]", "", role.lower()))
+        if known is None:
+            raise _view_error(
+                view,
+                f'"role" is {format_data(role):.40}, and not one of {", ".join(self._ROLES)}',
+                self._FORM,
+            )
         for key in ("term", "commit"):
             if not _is_natural(view[key]):
                 raise _view_error(view, f'"{key}" is not an integer of at least 0', self._FORM)
@@ -97,7 +120,6 @@ class RaftViews(Views):
             isinstance(entry, tuple) and len(entry) == 2 and _is_natural(entry[0]) for entry in log
         ):
             raise _view_error(view, '"log" is not a list of [term, command] pairs', self._FORM)
-        known = next((each for each in Role if each.value == role), Role.FOLLOWER)
         return Server(known, term, tuple(Entry(*entry) for entry in log), commit)
 
     def begin_history(self) -> Hashable:
@@ -123,6 +145,45 @@ class RaftViews(Views):
         if name != "election_safety" and not any(history.committed for history in histories):
             return "no entry was committed"
         return None
+
+    def explain_violation(self, name: str, parsed: Mapping[int, Server], history: Any) -> list[str]:
+        """Name the rival leaders, the logs that differ, or the committed entries that a server lacks."""
+        world = self.project(parsed, history)
+        if name == "election_safety":
+            elections = sorted((each.term, str(each.leader)) for each in history.elections)
+            return [
+                f"{one} and {other} were both leaders in term {term}"
+                for (term, one), (other_term, other) in combinations(elections, 2)
+                if term == other_term
+            ]
+        if name == "log_matching":
+            return [
+                f"{a} and {b} have an entry of term {x.term} at index {index}, but their logs differ up to there"
+                for (a, one), (b, other) in combinations(world.nodes.items(), 2)
+                for index, (x, y) in enumerate(zip(one.log, other.log, strict=False), 1)
+                if x.term == y.term and one.log[:index] != other.log[:index]
+            ]
+        lines = []
+        for committed in sorted(history.committed, key=lambda each: (each.index, each.term, repr(each))):
+            entry = f"[{committed.entry.term}, {format_data(committed.entry.command)}]"
+            fact = f"{entry} was committed at index {committed.index} in term {committed.term}"
+            lines += [
+                f"{fact}, but {node} lacks it and {duty}"
+                for node, server in world.nodes.items()
+                if not self.spec.holds(server.log, committed)
+                and (duty := self._explain_duty(name, world, node, committed))
+            ]
+        return lines or ["leaders have committed different entries at one index"]
+
+    def _explain_duty(self, name: str, world: Projection, node: Node, committed: Committed) -> str | None:
+        """Return why a property requires a server to have a committed entry, or None if it does not."""
+        server = world.nodes[node]
+        if name == "leader_completeness":
+            leads = server.role is Role.LEADER and server.current_term >= committed.term
+            return f"leads in term {server.current_term}" if leads else None
+        if name == "committed_entries_are_safe":
+            return "could win an election" if self.spec.could_win(world, node) else None
+        return "has committed that index" if server.commit_index >= committed.index else None
 
     def starts_something(self, before: Server, after: Server, *, sends: bool) -> bool:
         """True for the start of an election or a pre-vote."""
@@ -157,6 +218,11 @@ class CommitViews(Views):
     """Views of the participants of an atomic commitment. The history is the set of those that have voted yes."""
 
     properties = ("ac1_one_decision", "ac2_decisions_are_kept", "ac3_a_commit_needs_every_yes")
+    docs: ClassVar[Mapping[str, str]] = {
+        "ac1_one_decision": "AC1: all participants that decide reach the same decision.",
+        "ac2_decisions_are_kept": "AC2: no participant reverses or forgets its decision, even in a restart.",
+        "ac3_a_commit_needs_every_yes": "AC3: no participant commits unless all have voted yes.",
+    }
     _FORM = '{"vote": "yes" | "no" | null, "decision": "commit" | "abort" | null}, or null for no participant'
     _OUTCOMES: ClassVar = {"commit": Outcome.COMMIT, "abort": Outcome.ABORT, None: None}
 
@@ -197,6 +263,20 @@ class CommitViews(Views):
     def explain_vacuity(self, name: str, views: Iterable[Any], histories: Sequence[Any]) -> str | None:
         """Every property needs a decision."""
         return None if any(view is not None and view.decision for view in views) else "no participant decided"
+
+    def explain_violation(
+        self, name: str, parsed: Mapping[int, Participant | None], history: Any
+    ) -> list[str]:
+        """Name a participant that has committed, and those that have aborted or have not voted yes."""
+        views = {node: view for node, view in parsed.items() if view is not None}
+        first = next(Node(node + 1) for node, view in views.items() if view.decision is Outcome.COMMIT)
+        if name == "ac1_one_decision":
+            fault = "has aborted"
+            others = [node for node, view in views.items() if view.decision is Outcome.ABORT]
+        else:
+            fault = "has not voted yes"
+            others = [node for node, view in views.items() if view.vote != "yes" and node not in history]
+        return [f"{first} has committed, but {Node(node + 1)} {fault}" for node in others]
 
 
 def select_views(family: Family | None, nodes: int) -> Views:

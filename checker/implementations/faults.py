@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from checker.implementations.interface import Event, Implementation, Raised, Transition
-from checker.implementations.labels import format_data, format_event
+from checker.implementations.labels import format_data, format_event, format_node
 from checker.lang.errors import CallError
+from specs.consensus.raft import Node
 
 Run = tuple[Sequence[Event], Transition]
 """The events that one node was given since it booted, and its last transition."""
@@ -35,14 +36,14 @@ def diagnose_merge(implementation: Implementation, node: int, first: Run, second
                 return _nondeterminism_error(node, (events, recorded), (events, fresh[0]))
             return CallError(
                 "test/snapshot",
-                f"node {node} behaves differently after `load` than after running the same events from boot",
+                f"{format_node(node)} behaves differently after `load` than after running the same events from boot",
                 why="A snapshot omits part of the state or changes after `save`, or nodes share state.",
                 instead="Copy the whole state in `save` and again in `load`, or remove both methods.",
                 notes=_compare(("with snapshots", (events, recorded)), ("from boot", (events, fresh[0]))),
             )
     return CallError(
         "test/fingerprint",
-        f"the fingerprint of node {node} is incomplete",
+        f"the fingerprint of {format_node(node)} is incomplete",
         why="Two histories reach the same fingerprint but behave differently, so the search would skip states.",
         instead="Add the state in which these histories differ to the fingerprint, including the disk.",
         notes=_compare(("first history", first), ("second history", second)),
@@ -52,7 +53,7 @@ def diagnose_merge(implementation: Implementation, node: int, first: Run, second
 def _nondeterminism_error(node: int, first: Run, second: Run) -> CallError:
     return CallError(
         "test/nondeterministic",
-        f"node {node} is not deterministic",
+        f"{format_node(node)} is not deterministic",
         why="The same events gave two different results.",
         instead="Fake the clock and random numbers, iterate in a fixed order, and share no state between nodes.",
         notes=_compare(("first run", first), ("second run", second)),
@@ -80,4 +81,4 @@ def _compare(*runs: tuple[str, Run]) -> tuple[str, ...]:
 
 def _format_with_sender(event: Event) -> str:
     sender = getattr(event, "sender", None)
-    return format_event(event) + ("" if sender is None else f" from node {sender}")
+    return format_event(event) + ("" if sender is None else f" from {Node(sender + 1)}")

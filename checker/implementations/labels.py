@@ -17,6 +17,12 @@ from checker.implementations.interface import (
     Restart,
     Timeout,
 )
+from specs.consensus.raft import Node
+
+
+def format_node(node: int) -> str:
+    """Name a node both as reports do and as its adapter does."""
+    return f"{Node(node + 1)} (node {node})"
 
 
 def format_data(data: Any) -> str:
@@ -56,7 +62,7 @@ def format_output(output: Output) -> str:
     """Format what a node reports."""
     match output:
         case Applied(index, command):
-            return f"applies {format_data(command)} at {index}"
+            return f"applies {format_data(command)} at index {index}"
         case Reply(id, value):
             return f"answers request {id}" + ("" if value is None else f" with {format_data(value)}")
         case Raised(error):

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
+from types import ModuleType
 from typing import Any, TypeGuard
 
 from checker.implementations.adapter import Adapter, InProcess
 from checker.implementations.child import Child
 from checker.implementations.interface import Implementation
-from checker.lang.errors import CallError, suggestion
+from checker.lang.errors import CallError, SpecError, suggestion
 from checker.library.discovery import file_and_name, load_file, on_command_line
 
 _USAGE = "Name a Python adapter as path/to/file.py[:ClassName], or a program with --command."
@@ -41,7 +42,7 @@ def _find_adapter(reference: str) -> type[Adapter]:
     at = on_command_line(reference)
     if not file.endswith(".py") or not Path(file).is_file():
         raise CallError("adapter/not-found", f"there is no Python file `{file}`", instead=_USAGE, at=at)
-    module = load_file(Path(file), reference)
+    module = _import_adapter(Path(file), reference)
     classes: dict[str, type[Adapter]] = {key: cls for key, cls in vars(module).items() if _is_adapter(cls)}
     if name:
         if name not in classes:
@@ -64,6 +65,22 @@ def _find_adapter(reference: str) -> type[Adapter]:
         instead="Define a subclass of `Adapter`. See docs/test-your-implementation.md.",
         at=at,
     )
+
+
+def _import_adapter(file: Path, reference: str) -> ModuleType:
+    """Import an adapter's file. If that fails, give advice for an adapter, and not for a spec."""
+    try:
+        return load_file(file, reference)
+    except SpecError as error:
+        problem, cause = error.problem, error.__cause__
+        if problem.code != "spec/does-not-import":
+            raise
+        instead = (
+            "Fix the line shown here, or install the release of the library that the adapter is written for."
+        )
+        if isinstance(cause, ModuleNotFoundError):
+            instead = f"Install `{cause.name}` in Quorate's environment, add it to PYTHONPATH, or put it beside the adapter."
+        raise CallError("adapter/does-not-import", problem.what, instead=instead, at=problem.at) from cause
 
 
 def _is_adapter(value: object) -> TypeGuard[type[Adapter]]:

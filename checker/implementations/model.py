@@ -299,8 +299,8 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
         if "connection" in arguments:
             return arguments["connection"].low, f"connection to {arguments['connection'].high} resets"
         peers = ", ".join(str(each.to) for each in sorted(arguments["lost"], key=lambda each: each.place))
-        verb = "reset" if self.system.manifest.network is Network.TCP else "lost"
-        losses = f" ({verb}: to {peers})" if peers else ""
+        fate = "lost in a reset" if self.system.manifest.network is Network.TCP else "lost"
+        losses = f"; sends to {peers} ({fate})" if peers else ""
         if "packet" in arguments:
             return arguments["packet"].to, (arguments["packet"].message, losses), arguments["packet"].sender
         return arguments["trigger"].node, (arguments["trigger"], losses)

@@ -44,7 +44,7 @@ class Stage:
 def build_plan(system: System, *, restarts: bool, effort: float) -> list[Stage]:
     """Return the stages for a system, without repetitions and without the faults that do not apply."""
     restarts &= system.manifest.restarts
-    stages: dict[tuple[Bounds, Origin], Stage] = {}
+    stages: dict[tuple[Bounds, Origin, int], Stage] = {}
     for stage in _list_stages(system):
         bounds = stage.bounds
         if any(node >= system.nodes for _, node in bounds.schedule):
@@ -56,7 +56,8 @@ def build_plan(system: System, *, restarts: bool, effort: float) -> list[Stage]:
             bounds = evolve(bounds, retries=0)
         states, real_steps = (max(1, round(budget * effort)) for budget in (stage.states, stage.real_steps))
         stages.setdefault(
-            (bounds, stage.origin), evolve(stage, bounds=bounds, states=states, real_steps=real_steps)
+            (bounds, stage.origin, stage.walk_length),
+            evolve(stage, bounds=bounds, states=states, real_steps=real_steps),
         )
     return list(stages.values())
 
@@ -67,6 +68,7 @@ def _list_stages(system: System) -> Iterator[Stage]:
     yield Stage("breadth first", Bounds(2, timeouts=2, requests=1))
     yield Stage("warm start", Bounds(2, requests=2, retries=1, restarts=1), Origin.SETTLED)
     yield Stage("warm start", Bounds(2, timeouts=1, requests=1, retries=1), Origin.WRITTEN)
+    walks = Stage("random walks", Bounds(4, 4, 2, 1, 1), states=2_000_000, real_steps=20_000, walk_length=60)
     if _has_elections(system):
         for scenario in load_scenarios():
             origin = Origin.SETTLED if scenario.warm else Origin.BOOT
@@ -75,9 +77,10 @@ def _list_stages(system: System) -> Iterator[Stage]:
         # Without competing leaders, a search can afford more messages in flight.
         yield Stage("one leader", Bounds(4, requests=2, schedule=((Stimulus.TIMEOUT, 0),)), states=4_000_000)
     else:
+        # The next two searches are wide and stay shallow, so a few walks first look for bugs that are only deep.
+        yield evolve(walks, states=200_000, real_steps=5_000, walk_length=40)
         yield Stage("breadth first", Bounds(4, 3, 2, 1, 1), states=3_000_000, real_steps=20_000)
         yield Stage("breadth first", Bounds(8, 4, 3, 1, 2), states=3_000_000, real_steps=20_000)
-    walks = Stage("random walks", Bounds(4, 4, 2, 1, 1), states=2_000_000, real_steps=20_000, walk_length=60)
     yield walks
     yield evolve(walks, bounds=Bounds(6, 3, 4, 2, 2), origin=Origin.SETTLED, real_steps=8_000)
     yield evolve(walks, bounds=Bounds(16, 6, 5, 2, 3), real_steps=5_000, walk_length=150)

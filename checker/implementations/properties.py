@@ -225,6 +225,7 @@ class Monitor:
 
     def _list_properties(self, manifest: Manifest, owners: Iterable[object]) -> list[Property]:
         properties = [_read_method(self.family.spec, name, Source.LIBRARY) for name in self.family.properties]
+        properties = [evolve(prop, doc=self.family.docs.get(prop.name, prop.doc)) for prop in properties]
         for owner in owners:
             _reject_other_properties(type(owner))
             properties += [_read_method(owner, name, Source.USER) for name in list_invariants(type(owner))]

@@ -30,6 +30,7 @@ def build_plan_result(runner: Runner, violation: Player | None, seconds: float) 
     )
     if violation is not None:
         notes = [f"found by {describe_stage(stages[-1])}", "the counterexample was replayed on fresh nodes"]
+        notes += _describe_exceptions(system)
         return evolve(build_violation_result(violation, seconds, notes), states=counts)
     exhaustive = sum(stage.is_exhaustive and stage.generated > 0 for stage in stages)
     evidence = Evidence.WITHIN_BOUNDS if exhaustive else Evidence.SAMPLED
@@ -47,7 +48,12 @@ def build_plan_result(runner: Runner, violation: Player | None, seconds: float) 
         f"the views of {counted(len(system.table.merges), 'merge')}, and repeated a sample of "
         f"{counted(runner.auditor.runs + runner.auditor.resumes, 'step')}"
     )
-    notes = [*map(describe_stage, stages), *_describe_skipped(runner.skipped), audit]
+    notes = [
+        *map(describe_stage, stages),
+        *_describe_skipped(runner.skipped),
+        audit,
+        *_describe_exceptions(system),
+    ]
     result = _build_result(system, properties, seconds, notes)
     return evolve(result, states=counts, stopped=runner.stop)
 
@@ -73,7 +79,8 @@ def build_replay_result(player: Player, obstacle: str | None, seconds: float) ->
     properties = [
         _build_property(prop, evidence, grounds) for prop in player.system.monitor.list_applicable()
     ]
-    return _build_result(player.system, properties, seconds, ["only the saved trace was run, on fresh nodes"])
+    notes = ["only the saved trace was run, on fresh nodes", *_describe_exceptions(player.system)]
+    return _build_result(player.system, properties, seconds, notes)
 
 
 def _build_property(prop: Property, evidence: Evidence, grounds: str) -> PropertyResult:
@@ -89,12 +96,6 @@ def _build_result(
     levels = {prop.verdict.evidence for prop in properties}
     order = (Evidence.VIOLATED, Evidence.UNKNOWN, Evidence.SAMPLED, Evidence.WITHIN_BOUNDS)
     setting = f"network: {manifest.network}; faked: {', '.join(manifest.fakes) or 'nothing declared'}; {Node(1)} is node 0"
-    if not system.monitor.checks_exceptions:
-        raising = sum(row.raised is not None for state in system.table.states for row in state.rows.values())
-        notes = [
-            *notes,
-            f"{counted(raising, 'real step')} raised an exception; no trace continues after such a step",
-        ]
     return Result(
         spec=manifest.name,
         constants=(("nodes", system.nodes),),
@@ -108,7 +109,16 @@ def _build_result(
         bounds_reached=(),
         stopped=None,
         notes=[Diagnostic(NoteCode.OTHER, text) for text in (setting, *notes)],
+        of_real_nodes=True,
     )
+
+
+def _describe_exceptions(system: System) -> list[str]:
+    """Return a line about the steps that were left out because they raised, unless exceptions are violations."""
+    if system.monitor.checks_exceptions:
+        return []
+    raising = sum(row.raised is not None for state in system.table.states for row in state.rows.values())
+    return [f"{counted(raising, 'real step')} raised an exception; no trace continues after such a step"]
 
 
 def describe_stage(result: StageResult) -> str:

@@ -13,6 +13,7 @@ from attrs import define, evolve, field, frozen
 
 from checker.implementations.faults import diagnose_merge
 from checker.implementations.interface import Event, Implementation, Output, Raised, Transition
+from checker.implementations.labels import format_node
 from checker.lang.errors import CallError
 
 V = TypeVar("V", bound=Hashable)
@@ -163,7 +164,7 @@ class Table:
         if len(transition.sends) > MAX_SENDS:
             raise CallError(
                 "test/too-many-messages",
-                f"node {self.states[target].node} sends {len(transition.sends)} messages in one step",
+                f"{format_node(self.states[target].node)} sends {len(transition.sends)} messages in one step",
                 why=f"The search tries the loss of each message, and supports at most {MAX_SENDS} in a step.",
                 instead="Send the messages for one peer as a single list, or use fewer nodes.",
             )

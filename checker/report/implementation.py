@@ -40,6 +40,11 @@ class ImplementationReport(CheckReport):
         return escape(format_verdict_line(outcome.exit_code, evidence))
 
 
+def render_brief(result: Result, width: int = WIDTH) -> str:
+    """Return the text that `quorate test` prints by default."""
+    return ImplementationReport((Checked(result, result.exit_code),), brief=True).text(width)
+
+
 def _summarise(result: Result, width: int) -> list[Line]:
     """Return the heading, and the properties grouped by outcome."""
     groups: dict[tuple[str, str], list[str]] = {}

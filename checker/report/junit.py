@@ -92,7 +92,8 @@ def _case(result: Result, prop: PropertyResult) -> ET.Element:
 def _explain_undecided(result: Result) -> str:
     """Explain that a property is undecided because another one was violated, and how to continue."""
     names = ", ".join(one.name for one in result.violated)
-    more = " --keep-going looks for further violations." if result.mode == "check" else ""
+    option = "--skip-property NAME" if result.of_real_nodes else "--keep-going"
+    more = f" {option} looks for further violations." if result.mode == "check" else ""
     return f"This is not a pass: {names} ended the run before this was known.{more}"
 
 

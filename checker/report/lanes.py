@@ -66,7 +66,7 @@ def step_label(number: int, step: Step) -> str:
     event = step.event
     if event is None:
         return format_action(step)
-    if event.sent is None or event.sent >= number - 1:
+    if event.names_origin or event.sent is None or event.sent >= number - 1:
         return event.label
     return f"{event.label} (from {event.sent or 'the start'})"
 

@@ -178,6 +178,7 @@ class Result(InNotebook):
     - `from_cache`: identifies the earlier run if the result was cached; empty otherwise.
     - `abandoned`: the number of random walks that native code could not finish. If nonzero, the result is
       never a pass.
+    - `of_real_nodes`: true if the result is about an implementation, and not about a spec.
     """
 
     spec: str
@@ -203,6 +204,7 @@ class Result(InNotebook):
     places: Places = ()
     from_cache: str = ""
     abandoned: int = 0
+    of_real_nodes: bool = False
 
     @property
     def holds(self) -> bool:

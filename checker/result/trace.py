@@ -16,12 +16,14 @@ class Event:
     """A step as shown in a sequence diagram: the lane it happens in, its label, and the sender's lane.
 
     In a model with a network, `sent` is the index of the step that sent the message received here.
+    `names_origin` is true if the label already says so.
     """
 
     at: Any
     label: str
     sender: Any = None
     sent: int | None = None
+    names_origin: bool = False
 
 
 class Lane(str):

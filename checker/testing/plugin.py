@@ -72,6 +72,8 @@ def _add(report: pytest.TestReport, title: str, text: str) -> None:
 def _text(result: Result) -> str:
     """Render the command-line report (brief for a pass), or a plain list if the report module cannot be imported."""
     try:
+        if result.of_real_nodes:
+            return str(import_module("checker.report.implementation").render_brief(result, WIDTH))
         report = import_module("checker.report.text")
         return str((report.render_brief if result.holds else report.render)(result, width=WIDTH))
     except ImportError:

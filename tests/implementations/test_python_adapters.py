@@ -163,3 +163,18 @@ def test_a_bad_reference_is_an_error(tmp_path: Path, source: str, reference: str
     (tmp_path / "a.py").write_text(source)
     with pytest.raises(CallError, match=text):
         open_implementation(f"{tmp_path}/{reference}", None, None, {})
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"), [("import no_such_library", "PYTHONPATH"), ("1 / 0", "Fix the line")]
+)
+def test_an_adapter_that_does_not_import_is_not_called_a_spec(tmp_path: Path, text: str, advice: str) -> None:
+    file = tmp_path / "broken.py"
+    file.write_text(text)
+    with pytest.raises(CallError) as caught:
+        open_implementation(str(file), None, None, {})
+    problem = caught.value.problem
+    assert problem.code == "adapter/does-not-import"
+    assert problem.at is not None
+    assert advice in problem.instead
+    assert "spec" not in problem.why + problem.instead

@@ -112,7 +112,6 @@ def test_a_faulty_release_fails_and_its_fix_passes(
     [
         ("pysyncobj", "0.3.17", [], "committed_entries_are_safe"),
         pytest.param("etcd-raft", "3.6.0", [], "linearizable", marks=needs_go),
-        ("vsr-trio", "0.3.2", [], "applied_commands_agree"),
         ("raftos", "0.2.6", [], "no_exception"),
         ("raftos", "0.2.6", ["--skip-property", "no_exception"], "election_safety"),
     ],
@@ -121,6 +120,19 @@ def test_the_default_plan_finds_a_bug(
     name: str, version: str, options: list[str], violated: str, tmp_path: Path
 ) -> None:
     assert find_violation(install(tmp_path, name, version), tmp_path / "trace.json", *options) == violated
+
+
+@pytest.mark.full
+def test_walks_find_a_deep_bug_before_the_large_searches(tmp_path: Path) -> None:
+    release, trace, report = (
+        install(tmp_path, "vsr-trio", "0.3.2"),
+        tmp_path / "trace.json",
+        tmp_path / "report.json",
+    )
+    release.run("--save", trace, "--report", f"json={report}", expected=(FAIL,))
+    release.run("--replay", trace, expected=(FAIL,))
+    assert json.loads(trace.read_text())["property"] == "applied_commands_agree"
+    assert json.loads(report.read_text())["states"]["distinct"] < 3_000_000
 
 
 @pytest.mark.full

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import json
+import re
+import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree
@@ -17,6 +20,7 @@ from checker.explore.budget import Budget, Meter
 from checker.implementations.adapter import Adapter, InProcess
 from checker.implementations.api import Settings, check_implementation, run_test
 from checker.implementations.bounds import Bounds, Stimulus
+from checker.implementations.counterexamples import build_trace
 from checker.implementations.exploration import open_explorer
 from checker.implementations.model import System, build_model
 from checker.implementations.plan import Stage, build_plan
@@ -24,10 +28,11 @@ from checker.implementations.properties import Monitor
 from checker.implementations.runner import Runner
 from checker.implementations.schedules import derive_scenario, list_variants, load_scenarios
 from checker.implementations.table import Table
-from checker.implementations.traces import Player
+from checker.implementations.traces import Action, Player, Step
 from checker.lang import always, sometimes
 from checker.lang.errors import CallError
 from checker.lang.model import identify
+from checker.report.lanes import step_label
 from tests.implementations import toys
 
 pytestmark = pytest.mark.slow
@@ -160,6 +165,19 @@ def test_skipping_exceptions_leaves_out_the_steps_that_raise() -> None:
     assert "raised an exception" in result.notes[-1]
 
 
+def test_a_failure_counts_the_exceptions_of_the_whole_search() -> None:
+    result = check_implementation(toys.RaisesAndDisagrees, skip_properties=["no_exception"])
+    assert result.violated
+    assert result.notes[-1].startswith("2 real steps raised an exception")
+
+
+def test_without_elections_walks_precede_the_large_searches() -> None:
+    plan = build_plan(build_system(toys.Register), restarts=True, effort=1)
+    assert [bool(stage.walk_length) for stage in plan[5:]] == [True, False, False, True, True, True]
+    plan = build_plan(build_system(toys.ToyRaft), restarts=True, effort=1)
+    assert not any(stage.walk_length for stage in plan[:-3])
+
+
 def test_walks_that_cannot_take_a_step_end() -> None:
     assert check_implementation(toys.AlwaysRaises, skip_properties=["no_exception"]).exit_code == 3
 
@@ -190,13 +208,15 @@ def test_a_stopped_run_is_inconclusive() -> None:
         (toys.HidesValue, "test/fingerprint"),
         (toys.OmitsVote, "test/fingerprint"),
         (toys.OmitsDisk, "test/fingerprint"),
+        (toys.OmitsPendingWrite, "test/fingerprint"),
         (toys.LosesSnapshots, "test/snapshot"),
     ],
 )
 def test_the_audit_shows_two_runs_that_differ(adapter: type[Adapter], code: str) -> None:
     with pytest.raises(CallError) as caught:
-        check_implementation(adapter, effort=0.1)
+        check_implementation(adapter, effort=0.2 if adapter is toys.OmitsPendingWrite else 0.1)
     first, second = caught.value.problem.notes
+    assert re.search(r"n1 \(node 0\)|n2 \(node 1\)|n3 \(node 2\)", caught.value.problem.what)
     assert caught.value.problem.code == code
     assert first.partition("=>")[2] != second.partition("=>")[2]
 
@@ -284,7 +304,56 @@ def test_a_failure_has_every_report(tmp_path: Path) -> None:
     )
     assert [step["action"] for step in trace["steps"]] == [None, "request", "deliver"]
     assert ElementTree.parse(files["junit"]).find(".//failure") is not None
+    assert "--skip-property" in files["junit"].read_text()
+    assert "--keep-going" not in files["junit"].read_text()
     assert "request 1: write" in (tmp_path / "page.html").read_text()
+
+
+@pytest.mark.parametrize(
+    ("adapter", "why"),
+    [
+        (
+            toys.ForgetsVote,
+            r"n\d and n\d were both leaders in term 1\n  n1: role=\w+ term=1 log=\[\] commit=0\n",
+        ),
+        (toys.CommitsOnFirstYes, r"n\d has committed, but n\d has not voted yes\n"),
+        (toys.ForgetsDecision, r"n\d before: vote=\w+ decision=abort\nn\d after: vote=\w+ decision=null\n"),
+    ],
+)
+def test_a_property_of_a_family_is_explained_by_the_views(adapter: type[Adapter], why: str) -> None:
+    (violated,) = check_implementation(adapter, effort=0.1).violated
+    assert re.match(why, "\n".join(violated.why))
+    assert "site" not in violated.doc
+
+
+def test_a_label_separates_the_received_message_from_the_sent_ones() -> None:
+    def act(self: toys.Register, timer: str) -> None:
+        self.state = (self.state or 0) + 1
+        if self.state == 1:
+            self.send(1, "ping")
+        else:
+            self.applied(1, "x")
+
+    def answer(self: toys.Register, sender: int, message: Any) -> None:
+        self.send(0, "pong")
+        self.applied(1, "y")
+
+    members = {"timers": lambda self: ["tick"], "timeout": act, "receive": answer}
+    player = Player(build_system(type("Late", (toys.Silent,), members)))
+    tick = Step(Action.TIMEOUT, 0, name="tick")
+    assert player.play([tick, tick, Step(Action.DELIVER, 1, 0, lost=[(0, 0)])]) is None
+    label = step_label(3, build_trace(player).steps[3])
+    assert label == "ping (sent in step 1); sends to n1 (lost); applies y at index 1"
+
+
+def test_a_failed_assertion_shows_the_counterexample_once(tmp_path: Path) -> None:
+    (tmp_path / "test_toy.py").write_text(
+        "from quorate import check_implementation\n"
+        f"def test_toy(): assert check_implementation({TOYS + ':ReadsLocally'!r})\n"
+    )
+    done = subprocess.run([sys.executable, "-m", "pytest"], cwd=tmp_path, capture_output=True, text=True)
+    assert "FAIL: linearizable is violated" in done.stdout
+    assert done.stdout.count("request 1: write") == 1
 
 
 def test_the_explorer_steps_through_real_nodes() -> None:
@@ -294,6 +363,7 @@ def test_the_explorer_steps_through_real_nodes() -> None:
         (message,) = explorer.look({"run": link, "at": 1})["steps"]["messages"]
         delivered = explorer.look({"run": link, "at": 1, "take": message["deliver"]["do"]})
         assert [card["hint"] for card in delivered["state"]["cards"]] == [["1"], ["1"]]
+        assert delivered["state"]["shared"] == []
         assert explorer.relatives({}) == {"relatives": []}
         assert not explorer.hunt({"run": link})["answer"]["found"]
 

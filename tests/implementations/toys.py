@@ -136,6 +136,34 @@ class OmitsDisk(ToyRaft):
         self.state, self.stored_vote = snapshot
 
 
+class OmitsPendingWrite(ToyRaft):
+    """Its fingerprint leaves out the index of the write that it has yet to answer."""
+
+    def boot(self, **options: Any) -> None:
+        super().boot()
+        self.pending = 0
+
+    def restart(self) -> None:
+        super().restart()
+        self.pending = 0
+
+    def request(self, id: int, operation: str, value: Any) -> None:
+        super().request(id, operation, value)
+        self.pending = len(self.state.log)
+
+    def receive(self, sender: int, message: Any) -> None:
+        super().receive(sender, message)
+        if 0 < self.pending <= self.state.commit_index:
+            self.reply(1)
+            self.pending = 0
+
+    def save(self) -> Any:
+        return self.state, self.pending
+
+    def load(self, snapshot: Any) -> None:
+        self.state, self.pending = snapshot
+
+
 class NeverCampaigns(ToyRaft):
     def timers(self) -> Iterable[str]:
         return ()
@@ -319,6 +347,13 @@ class AppliesAtOnce(Silent):
 
     def view(self) -> Any:
         return None
+
+
+class RaisesAndDisagrees(AppliesAtOnce):
+    def request(self, id: int, operation: str, value: Any) -> None:
+        if operation == "read":
+            raise LookupError
+        self.applied(1, self.me)
 
 
 class AppliesTheTime(AppliesAtOnce):

@@ -18,9 +18,10 @@ export function svg(tag, options, ...children) {
   return element;
 }
 
-// Make a label such as `timer_fires ELECTION` readable. Only lower-case names are split into words.
+// Make a label such as `timer_fires ELECTION` readable. Only lower-case names are split into words,
+// except those of fields, as in `log_term=1 node_id=2`, which would run together.
 export function words(text) {
-  return text.replace(/\b[a-z][a-z0-9]*(_[a-z0-9]+)+\b/g, (name) => name.replaceAll("_", " ")).replace(/\(\)$/, "");
+  return text.replace(/\b[a-z][a-z0-9]*(_[a-z0-9]+)+\b(?!=)/g, (name) => name.replaceAll("_", " ")).replace(/\(\)$/, "");
 }
 
 // Replace the content of a section, preserving the keyboard focus.
