@@ -53,7 +53,7 @@ def test_a_family_is_shown_as_in_the_whole_list(quorate: Any) -> None:
     """To the letter."""
     everything, locks = quorate("list", "--verbose").stdout, quorate("list", "locks").stdout
     assert locks.startswith("family locks\n")
-    assert locks.rstrip() in everything
+    assert locks.split("\nfamily ")[0] in everything  # the word also matches `store-locks`
     assert "family transactions" not in locks
 
 
