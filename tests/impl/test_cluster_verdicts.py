@@ -27,13 +27,19 @@ def verdict(*arguments: str) -> tuple[int, str]:
         ("store --runs 2", 0, "PASS: 2 schedules, "),
         ("heartbeat-nodes --runs 1 --seconds 1", 0, "PASS: 1 schedule, "),
         ("store --runs 1 --seconds 0.01", 3, "INCONCLUSIVE: 1 schedule, 0 operations"),
-        ("raft-elections --runs 1 --seconds 1", 3, "INCONCLUSIVE: 1 schedule, "),
         ("raft-forgets-vote --runs 100 --seconds 1", 1, "FAIL: "),
     ],
 )
 def test_simulate(arguments: str, code: int, start: str) -> None:
     exit_code, line = verdict("simulate", *arguments.split(), "--jobs", "1")
     assert (exit_code, line[: len(start)]) == (code, start)
+
+
+@pytest.mark.slow
+def test_simulate_does_not_claim_invariants_that_it_checked_only_in_part() -> None:
+    exit_code, line = verdict("simulate", "raft-elections", "--runs", "1", "--seconds", "1", "--jobs", "1")
+    assert exit_code == 0
+    assert "invariants were checked only in part" in line
 
 
 @pytest.mark.parametrize(
