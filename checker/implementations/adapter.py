@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import os
 import threading
 import time
@@ -40,6 +39,7 @@ from checker.implementations.interface import (
 )
 from checker.lang import source
 from checker.lang.errors import CallError, Location, suggestion
+from checker.lang.introspection import signature
 
 T = TypeVar("T")
 
@@ -275,7 +275,7 @@ def _list_names(what: str, names: Any) -> tuple[str, ...]:
 
 
 def _check_options(cls: type[Adapter], options: Mapping[str, Any]) -> None:
-    parameters = list(inspect.signature(cls.boot).parameters.values())[1:]
+    parameters = list(signature(cls.boot).parameters.values())[1:]
     if any(parameter.kind is parameter.VAR_KEYWORD for parameter in parameters):
         return
     known = [parameter.name for parameter in parameters]

@@ -20,6 +20,7 @@ from checker.implementations.families import select_views
 from checker.implementations.interface import Applied, Event, Manifest, Raised, Reply, Request, thaw
 from checker.implementations.table import Numbering, Row, Start
 from checker.lang.errors import CallError, suggestion
+from checker.lang.introspection import signature
 
 NO_EXCEPTION, APPLIED_AGREE, LINEARIZABLE = "no_exception", "applied_commands_agree", "linearizable"
 
@@ -265,7 +266,7 @@ def _reject_other_properties(cls: type) -> None:
 
 def _read_method(owner: object, name: str, source: Source) -> Property:
     method: Callable[..., Any] = getattr(owner, name)
-    count = len(inspect.signature(method).parameters)
+    count = len(signature(method).parameters)
     if count not in (1, 2):
         raise CallError(
             "test/property",
