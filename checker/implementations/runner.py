@@ -38,7 +38,6 @@ class StageResult:
     status: Status
     states: int
     generated: int
-    pruned: int
     depth: int
     walks: int
     real_steps: int
@@ -99,7 +98,7 @@ class Runner:
                     status = Status.OUT_OF_MEMORY
                 self.stop = self._poll(report, status)
             steps = search.read_trace() if status is Status.VIOLATED else None
-            counts = report.states, report.generated, report.pruned, report.depth, report.walks
+            counts = report.states, report.generated, report.depth, report.walks
         return StageResult(stage, status, *counts, table.size - rows_before), steps
 
     def _audit(self, steps: int) -> None:

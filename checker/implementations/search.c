@@ -42,7 +42,7 @@ typedef struct {
 
 /* What Python reads after each call. */
 typedef struct {
-    uint64_t states, expanded, generated, pruned, depth, walks, bytes;
+    uint64_t states, expanded, generated, depth, walks;
     Word table, key[MAX_NODES + 1];
 } Report;
 
@@ -65,7 +65,7 @@ typedef struct {
     Word root[MAX_WIDTH];
 
     Index visited; /* a state, then its parent, the event and the losses */
-    uint64_t level_end, level, generated, pruned;
+    uint64_t level_end, level, generated;
 
     Word walk_length, walker[MAX_WIDTH], attempts, loss_rate, local_weight, idle_walks;
     uint64_t random;
@@ -92,7 +92,6 @@ static bool append(Search *s, Vector *vector, const Word *words, uint64_t count)
         uint64_t capacity = vector->capacity + vector->capacity / 2 + count + 64;
         Word *larger = realloc(vector->words, capacity * sizeof(Word));
         if (!larger) return stop(s, OUT_OF_MEMORY);
-        s->report.bytes += (capacity - vector->capacity) * sizeof(Word);
         vector->words = larger;
         vector->capacity = capacity;
     }
@@ -141,7 +140,6 @@ static bool insert(Search *s, Index *index, const Word *record) {
         for (uint64_t i = 0; i < index->capacity; i++)
             if (index->slots[i]) place(slots, capacity, index->slots[i]);
         free(index->slots);
-        s->report.bytes += (capacity - index->capacity) * sizeof *slots;
         index->slots = slots;
         index->capacity = capacity;
     }
@@ -289,10 +287,7 @@ static bool visit(Search *s, const Word *state, Word event, Word lost) {
 /* Visits the successor for each set of losses among the messages from the `i`th on. `kept` earlier ones survive. */
 static bool visit_losses(Search *s, Step *step, Word i, Word lost, Word kept) {
     bool overflows = s->network != TCP && step->waiting + kept > s->in_flight;
-    if (overflows || (i == step->sent && !fill_network(s, step, lost))) {
-        s->pruned++;
-        return true;
-    }
+    if (overflows || (i == step->sent && !fill_network(s, step, lost))) return true;
     if (i == step->sent) {
         s->generated++;
         return visit(s, step->state, step->event, lost);
@@ -311,7 +306,7 @@ static bool expand_next(Search *s) {
     Word state[MAX_WIDTH], deliveries;
     memcpy(state, record_at(&s->visited, s->report.expanded), s->width * sizeof(Word));
     if (!list_choices(s, state, &deliveries)) return false;
-    s->generated = s->pruned = 0; /* an expansion that starts over must not count twice */
+    s->generated = 0; /* an expansion that starts over must not count twice */
     for (uint64_t i = 0; i < s->choices.length; i += 2) {
         Step step;
         bool enabled;
@@ -319,7 +314,6 @@ static bool expand_next(Search *s) {
         if (enabled && !visit_losses(s, &step, 0, 0, 0)) return false;
     }
     s->report.generated += s->generated;
-    s->report.pruned += s->pruned;
     s->report.expanded++;
     return true;
 }
@@ -366,8 +360,6 @@ static bool walk_one_step(Search *s) {
         memcpy(s->walker, step.state, s->width * sizeof(Word));
         s->report.generated++;
         if (s->trace.length / 2 >= s->report.depth) s->report.depth = s->trace.length / 2 + 1;
-    } else if (enabled) {
-        s->report.pruned++;
     }
     s->random = random;
     s->attempts--;

@@ -41,10 +41,7 @@ class Report(ctypes.Structure):
     """The counters of a search, and the key of the row that it needs."""
 
     _fields_ = (
-        *(
-            (name, c_uint64)
-            for name in ("states", "expanded", "generated", "pruned", "depth", "walks", "bytes")
-        ),
+        *((name, c_uint64) for name in ("states", "expanded", "generated", "depth", "walks")),
         ("table", c_uint32),
         ("key", c_uint32 * (MAX_NODES + 1)),
     )
