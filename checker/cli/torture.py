@@ -116,16 +116,7 @@ def command(
         click.echo(NOTHING, file=reports())
         problems[1] = NOTHING
     elif model:
-        seconds = CHECK_EXTRA_S + given["seconds"]
-        problem, code = (
-            check_client_history(run.history, model, seconds)
-            if is_store
-            else check_objects({"register": run.history}, model, seconds)
-        )
-        click.echo(problem or f"the client history is {model}; it is in {folder}", file=reports())
-        if code:
-            unfinished = "the check of the client history did not finish"
-            problems[code] = "the client history has a violation" if code == 1 else unfinished
+        problems |= _check_history(run.history, model, folder, given["seconds"], is_store=is_store)
     if run.violation:
         click.echo(run.violation, file=reports())
         problems.setdefault(1, "the client history has a violation")
@@ -157,6 +148,22 @@ def command(
     code = min(problems, default=0)  # a failure outranks an inconclusive check
     evidence = f"{counted(len(run.strikes), 'fault')}, {counted(done, 'operation')}"
     exit_with_verdict(ctx, code, f"{evidence}, {problems.get(code, checked)}")
+
+
+def _check_history(
+    history: list[dict[str, Any]], model: str, folder: Path, run_s: float, *, is_store: bool
+) -> dict[int, str]:
+    """Check the client history and print the result. Returns the problem, if any, under its exit code."""
+    seconds = CHECK_EXTRA_S + run_s
+    problem, code = (
+        check_client_history(history, model, seconds)
+        if is_store
+        else check_objects({"register": history}, model, seconds)
+    )
+    click.echo(problem or f"the client history is {model}; it is in {folder}", file=reports())
+    if code == 1:
+        return {code: "the client history has a violation"}
+    return {code: "the check of the client history did not finish"} if code else {}
 
 
 def load_spec(folder: Path) -> type[Any] | None:
