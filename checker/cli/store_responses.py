@@ -64,7 +64,7 @@ def require_service(service: str, *services: str) -> None:
 
     if service in services:
         return
-    from impl.services.registry import SPEC  # loads every service, which a valid command does not need
+    from impl.services.registry import SPEC
 
     why = f"It needs a cluster that runs {' or '.join(f'`{name}`' for name in services)}."
     if service == SPEC:

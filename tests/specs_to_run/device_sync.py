@@ -131,7 +131,7 @@ class SyncWorld(Sync, Cluster[Device, Replica, Snapshot, Timer, Create | Delete,
 
 @frozen
 class SyncWithTimedGc(SyncWorld):
-    """Broken: a tombstone is collected after a while, whoever has seen it."""
+    """Broken: a tombstone is collected on a timer, even if a peer lacks it."""
 
     def collectable(self, me: Device, node: Replica, item: Item) -> bool:
         return True
