@@ -55,6 +55,7 @@ ALLOWED = {
     "checker.browser": {"checker.api", "checker.checking", "checker.explore", "checker.library", "checker.result",
                         "checker.report", "checker.traces", "checker.lang", "attrs", "ipywidgets", "starlette", "uvicorn"},
     "checker.exercises": {"checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files", "checker.library",
+                          "checker.changes", "checker.implementations", "checker.installation",
                           "checker.report", "checker.result", "checker.surveys", "checker.traces", "checker.lang", "attrs"},
     "checker.implementations": {"specs", "checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files",
                                 "checker.history", "checker.library", "checker.native", "checker.result", "checker.lang", "attrs"},

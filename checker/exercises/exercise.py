@@ -13,8 +13,8 @@
     solution = "{rm1}"
     wrong = [["{}", "something else"]]
 
-Steps are written as a counterexample prints them. Teachers can write their own files; the course's are in
-`specs/exercises`. A file with an unknown or malformed key is rejected, and the error names the key.
+docs/teaching.md describes every key. Lecturers can write their own files; the course's are in `specs/exercises`. A file
+with an unknown or malformed key is rejected, and the error names the key.
 """
 
 from __future__ import annotations
@@ -28,37 +28,52 @@ from attrs import field, fields, frozen
 from checker.files.text import read_text
 from checker.files.toml import MAX_BYTES, parse_toml
 from checker.lang.errors import CallError, Location, suggestion
-from checker.library.discovery import SPECS
+from checker.library.discovery import SPECS, file_and_name
 
 COURSE = SPECS / "exercises"
 """The folder with the course's exercises."""
 
-Kind = Literal["predict", "reach", "too late", "fix", "assumptions"]
+Kind = Literal["predict", "reach", "too late", "fix", "assumptions", "lab"]
 """The types of exercise: predict a value, reach a state, find the decisive step, fix a method, name the
-assumptions that a property needs.
+assumptions that a property needs, write a whole protocol.
 """
 
 KIND_ALIASES: Mapping[str, Kind] = {"mend": "fix", "rests on": "assumptions"}
 """Other names that exercise files may use for a kind."""
 
 REQUIRED_KEYS: Mapping[str, tuple[str, ...]] = {
-    "predict": ("next", "asks"),
-    "reach": ("goal",),
-    "too late": ("goal",),
-    "fix": ("methods", "start"),
-    "assumptions": ("goal",),
+    "predict": ("spec", "next", "asks"),
+    "reach": ("spec", "goal"),
+    "too late": ("spec", "goal"),
+    "fix": ("spec", "methods", "start"),
+    "assumptions": ("spec", "goal"),
+    "lab": ("lab",),
 }
 """The additional keys that each type of exercise requires."""
+
+FIX_KEYS = ("sizes", "hidden_sizes", "sees", "properties", "max_states")
+"""The keys that only "fix" exercises use. Ignoring one elsewhere would check less than its author expects."""
+
+LECTURE_TITLES: Mapping[str, str] = {
+    "consensus": "Consensus",
+    "failover": "Failure detection and failover",
+    "recovery": "Redundancy, retry and recovery",
+    "commitment": "Atomic commitment",
+    "locks": "Locks",
+    "counters": "Counters",
+    "consistency": "Consistency models",
+}
+"""The chapters of the course by id, in teaching order."""
+
+LECTURES = tuple(LECTURE_TITLES)
 
 
 @frozen
 class Exercise:
-    """A question, and the data needed to grade answers to it.
+    """A question, and the data needed to grade answers to it. docs/teaching.md describes the fields.
 
-    `goal` is the property that an answer's trace must violate or reach. `methods` are the methods that an
-    answer may override, `start` is the starter file, and `allows` is a trace that the fixed protocol must
-    still allow. `wrong` lists wrong answers, each with a fragment of the expected feedback; tests try them
-    along with the `solution`.
+    `sees` is None if a method may read all of its arguments. `lab` is the `[lab]` table, which
+    `checker.exercises.labs` interprets.
     """
 
     id: str
@@ -66,8 +81,8 @@ class Exercise:
     lecture: str
     title: str
     question: str
-    spec: str
-    solution: str
+    spec: str = ""
+    solution: str = ""
     place: int = 0
     constants: Mapping[str, str] = field(factory=dict)
     steps: tuple[str, ...] = ()
@@ -81,6 +96,15 @@ class Exercise:
     hints: tuple[str, ...] = ()
     wrong: tuple[tuple[str, str], ...] = ()
     file: Path = field(default=COURSE, eq=False)
+    points: float = 1
+    sizes: tuple[Mapping[str, str], ...] = ()
+    hidden_sizes: tuple[Mapping[str, str], ...] = ()
+    sees: tuple[str, ...] | None = None
+    properties: tuple[str, ...] = ()
+    max_states: int = 100_000
+    right: tuple[str, ...] = ()
+    files: tuple[str, ...] = ()
+    lab: Mapping[str, Any] = field(factory=dict)
 
     @property
     def name(self) -> str:
@@ -90,21 +114,30 @@ class Exercise:
     @property
     def assignments(self) -> list[str]:
         """The constants as NAME=VALUE."""
-        return [f"{name}={value}" for name, value in self.constants.items()]
+        return format_assignments(self.constants)
+
+
+def format_assignments(constants: Mapping[str, str]) -> list[str]:
+    """Format constants as NAME=VALUE."""
+    return [f"{name}={value}" for name, value in constants.items()]
 
 
 KEYS = frozenset(attribute.name for attribute in fields(Exercise)) - {"id", "file"}
-TYPES: Mapping[str, type[Any]] = {
-    "constants": dict, "place": int, "steps": list, "hints": list, "wrong": list, "methods": list, "allows": list
-}  # fmt: skip
+TEXT_LISTS = ("steps", "hints", "methods", "allows", "sees", "properties", "right", "files")
+SIZE_LISTS = ("sizes", "hidden_sizes")
+TYPES: Mapping[str, tuple[type[Any], ...]] = {
+    **dict.fromkeys((*TEXT_LISTS, *SIZE_LISTS, "wrong"), (list,)),
+    **dict.fromkeys(("constants", "lab"), (dict,)),
+    **dict.fromkeys(("place", "max_states"), (int,)),
+    "points": (int, float),
+}
 """The types of the keys whose values are not strings."""
 
-LECTURES = ("consensus", "commitment")
-"""The lectures of the course, in their order."""
+MAX_POINTS = 1_000_000
 
 
-def read_exercise(file: Path) -> Exercise:
-    """Read an exercise file; raise CallError if it is malformed."""
+def read_exercise_table(file: Path) -> dict[str, Any]:
+    """Return the keys of an exercise file as they are written; raise CallError if it is not TOML."""
     text = read_text(
         str(file),
         "exercise/no-file",
@@ -112,31 +145,56 @@ def read_exercise(file: Path) -> Exercise:
         limit=MAX_BYTES,
     )
     try:
-        data = parse_toml(text)
+        return parse_toml(text)
     except ValueError as error:
         raise malformed_error(file, f"it is not TOML: {error}") from error
-    kind = data.get("kind")
-    kind = data["kind"] = KIND_ALIASES.get(str(kind), kind)
-    if kind not in get_args(Kind):
-        raise malformed_error(file, f"`kind` is {kind!r}", suggestion(str(kind), get_args(Kind)))
-    for name in ("lecture", "title", "question", "spec", "solution", *REQUIRED_KEYS[str(kind)]):
-        if name not in data:
-            raise malformed_error(file, f"it has no `{name}`", f"An exercise of the kind “{kind}” needs one.")
-    for name, value in data.items():
-        expected = TYPES.get(name, str)
-        if name not in KEYS:
-            raise malformed_error(file, f"`{name}` is not a known key", suggestion(name, KEYS))
-        if not isinstance(value, expected):
-            raise malformed_error(file, f"`{name}` is {value!r}", f"A {expected.__name__} is expected.")
+
+
+def read_exercise(file: Path) -> Exercise:
+    """Read an exercise file; raise CallError if it is malformed."""
+    data = read_exercise_table(file)
+    data["kind"] = KIND_ALIASES.get(str(data.get("kind")), data.get("kind"))
+    _validate_keys(file, data)
     values = {
         **data,
         "wrong": tuple(_parse_wrong_answer(file, each) for each in data.get("wrong", ())),
-        "constants": {name: str(value) for name, value in data.get("constants", {}).items()},
-        **{name: tuple(map(str, data.get(name, ()))) for name in ("steps", "hints", "methods", "allows")},
+        "constants": _parse_constants(file, "constants", data.get("constants", {})),
+        **{name: tuple(map(str, data[name])) for name in TEXT_LISTS if name in data},
+        **{
+            name: tuple(_parse_constants(file, name, size) for size in data.get(name, ()))
+            for name in SIZE_LISTS
+        },
     }
-    if (file.parent / values["spec"]).is_file():
-        values["spec"] = str(file.parent / values["spec"])  # a teacher's own spec is next to the exercise
+    if "spec" in data and (file.parent / file_and_name(data["spec"])[0]).is_file():
+        values["spec"] = str(file.parent / data["spec"])  # a lecturer's own spec is next to the exercise
     return Exercise(id=file.stem, file=file, **cast(Any, values))
+
+
+def _validate_keys(file: Path, data: Mapping[str, Any]) -> None:
+    kind = data["kind"]
+    if kind not in get_args(Kind):
+        raise malformed_error(file, f"`kind` is {kind!r}", suggestion(str(kind), get_args(Kind)))
+    for name in ("lecture", "title", "question", *REQUIRED_KEYS[kind]):
+        if name not in data:
+            raise malformed_error(file, f"it has no `{name}`", f"An exercise of the kind “{kind}” needs one.")
+    for name, value in data.items():
+        expected = TYPES.get(name, (str,))
+        if name not in KEYS:
+            raise malformed_error(file, f"`{name}` is not a known key", suggestion(name, KEYS))
+        if type(value) not in expected:
+            raise malformed_error(file, f"`{name}` is {value!r}", f"A {expected[-1].__name__} is expected.")
+        if name in FIX_KEYS and kind != "fix":
+            raise malformed_error(file, f"`{name}` has no effect on the kind “{kind}”", "Remove it.")
+    if not 0 < data.get("points", 1) <= MAX_POINTS:
+        raise malformed_error(file, f"`points` is {data['points']}", f"Give above 0, up to {MAX_POINTS:,}.")
+    if data.get("max_states", 1) < 1:
+        raise malformed_error(file, f"`max_states` is {data['max_states']}", "Give at least 1.")
+
+
+def _parse_constants(file: Path, key: str, data: Any) -> dict[str, str]:
+    if not isinstance(data, dict):
+        raise malformed_error(file, f"`{key}` has {data!r}", "Write tables of constants: [{ rms = 4 }].")
+    return {name: str(value) for name, value in data.items()}
 
 
 def _parse_wrong_answer(file: Path, data: Any) -> tuple[str, str]:
@@ -156,7 +214,7 @@ def course() -> Iterator[Exercise]:
 
 def find_exercise(name: str) -> Exercise:
     """Load an exercise by its id in the course or by its path."""
-    if name.endswith(".toml"):
+    if name.lower().endswith(".toml"):
         return read_exercise(Path(name))
     files = {file.stem: file for file in COURSE.glob("*.toml")}
     if name not in files:
@@ -171,7 +229,7 @@ def malformed_error(file: Path, what: str, instead: str = "") -> CallError:
     return CallError(
         "exercise/malformed",
         f"`{file.name}` is not a valid exercise: {what}",
-        why="An exercise is a TOML file; docs/course/README.md has an example.",
+        why="An exercise is a TOML file; docs/teaching.md has an example.",
         instead=instead or "Compare it with the example.",
         at=Location(str(file), 1),
     )

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 import attrs
-from attrs import frozen
 
 from checker.api import check
 from checker.browser.network_capacity import raise_capacity
@@ -20,23 +21,15 @@ from checker.checking.decisive import decisive_step
 from checker.checking.drawn_trace import trace_of
 from checker.display.show import show
 from checker.exercises.exercise import Exercise, Kind, malformed_error
+from checker.exercises.grades import Grade as Grade
+from checker.exercises.limits import DEFAULT_LIMITS
 from checker.exercises.traces import build_given_trace, build_simulator, parse_answer_trace, parse_steps
 from checker.lang.errors import CallError, counted, suggestion
 from checker.lang.model import Model
 from checker.library.constants import instantiate
 from checker.library.discovery import find
 from checker.result.result import Evidence, PropertyResult
-from checker.result.trace import Trace
 from checker.surveys.assumptions.audit import audit
-
-
-@frozen
-class Grade:
-    """The grade of an answer: whether it is right, the feedback, and optionally a trace that illustrates it."""
-
-    right: bool
-    feedback: str
-    run: Trace | None = None
 
 
 def grade_answer(exercise: Exercise, answer: str) -> Grade:
@@ -45,6 +38,8 @@ def grade_answer(exercise: Exercise, answer: str) -> Grade:
     Raises CallError if the answer has the wrong form for the exercise, and SpecError for a mistake in a
     student's spec.
     """
+    if exercise.kind == "lab":
+        return import_module("checker.exercises.labs").grade_lab(exercise, Path(answer), DEFAULT_LIMITS)  # type: ignore[no-any-return]
     return GRADERS[exercise.kind](exercise, answer.strip())
 
 

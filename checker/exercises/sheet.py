@@ -19,6 +19,7 @@ ANSWER_FORMS: Mapping[Kind, str] = {
     "too late": "the number of a step",
     "fix": "your edited copy of the file that `quorate exercise {id} --start FILE` writes",
     "assumptions": "assumption numbers from `quorate assumptions {spec}`, as in '1 3'",
+    "lab": "your edited copy of the file that `quorate exercise {id} --start FILE` writes, or a folder",
 }
 """The expected form of an answer, by type of exercise."""
 

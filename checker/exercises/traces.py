@@ -59,7 +59,7 @@ def build_given_trace(exercise: Exercise, game: Simulator) -> tuple[TraceState, 
 
 def build_shown_trace(exercise: Exercise) -> Trace | None:
     """Return the trace shown with the question, or None if the exercise has none or the trace is the answer."""
-    if exercise.kind in ("reach", "fix", "assumptions"):
+    if exercise.kind in ("reach", "fix", "assumptions", "lab"):
         return None
     game = build_simulator(exercise)
     return trace_of(
