@@ -18,6 +18,7 @@ from checker.frontend.methods import (
     methods_reached,
     steps_of,
 )
+from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.same_code import SameCode
 from checker.lang import source
 from checker.lang.hints import all_type_arguments, field_hints, function_hints
@@ -64,7 +65,7 @@ def _by_name(cls: type[Any]) -> dict[str, Method]:
 
 
 def has_same_source(old: Model[Any], new: Model[Any]) -> bool:
-    """True if two models differ at most in their properties, including all code and classes that they refer to."""
+    """True if two models differ at most in properties and pictures, including all code and classes that they refer to."""
     same = SameCode()
     if same.values(old, new):
         return True
@@ -77,7 +78,7 @@ def has_same_source(old: Model[Any], new: Model[Any]) -> bool:
 def _without_properties(model: Model[Any]) -> list[Any]:
     cls = type(model)
     marks = _marks(cls)
-    properties = {name for name, (role, *_) in marks.items() if role.kind in PROPERTIES}
+    properties = {name for name, (role, *_) in marks.items() if role.kind in PROPERTIES} | picture_hooks(cls)
     properties -= {method.name for method in steps_of(cls)}
     members = [
         (name, value, marks.get(name))

@@ -27,9 +27,15 @@ def draw_value(model: Model[Any], value: Any) -> str:
     """Format a value for a diagram: a string as it is, anything else with the model's `label` or with `show`."""
     if isinstance(value, str):
         return value
+    label = find_label(model, value)
+    return show(value) if label is None else label
+
+
+def find_label(model: Model[Any], value: Any) -> str | None:
+    """Return the model's `label` for a value; None if it has none."""
     hook = _find_hook(model, "label", 1)
     label = hook(value) if hook is not None and _accepts(hook, value) else None
-    return label if isinstance(label, str) else show(value)
+    return label if isinstance(label, str) else None
 
 
 def draw_event(

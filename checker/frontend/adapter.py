@@ -36,6 +36,9 @@ Function = Callable[..., Any]
 HANDLERS = ("start", "receive", "timeout", "request", "recover", "remember")
 """The methods to which a `Cluster` passes parts of the state before the step."""
 
+THAW_STEP = "__quorate_thaw_step__"
+"""The attribute of a drawing model that thaws the arguments and states of a step, for the picture hooks."""
+
 
 class Adapter:
     """Converts between the frozen values of one declaration and the Python values of its spec.
@@ -239,10 +242,13 @@ class Adapter:
         """Return a copy of the model whose drawing hooks take frozen values. `parameters` is keyed by action."""
         model, state = self._model, self._state
 
-        def lane_event(action: str, arguments: dict[str, Any], after: Any) -> Any:
-            kinds = {parameter.name: parameter.type for parameter in parameters[action]}
+        def thaw_step(action: str, arguments: dict[str, Any], *states: Any) -> tuple[Any, ...]:
+            kinds = {parameter.name: parameter.type for parameter in parameters.get(action, ())}
             thawed = {name: thaw(kinds[name], value) for name, value in arguments.items()}
-            return model.lane_event(action, thawed, thaw(state, after))
+            return thawed, *(thaw(state, value) for value in states)
+
+        def lane_event(action: str, arguments: dict[str, Any], after: Any) -> Any:
+            return model.lane_event(action, *thaw_step(action, arguments, after))
 
         def thawing(hook: Function) -> Function:
             return wraps(hook)(
@@ -252,7 +258,7 @@ class Adapter:
         hooks = {
             name: thawing(hook) for name in ("lanes", "lane_state") if callable(hook := getattr(model, name))
         }
-        return _with_methods(model, {**hooks, "lane_event": lane_event})
+        return _with_methods(model, {**hooks, "lane_event": lane_event, THAW_STEP: thaw_step})
 
     def _adapted(self, wrapper: Function, function: Function, kinds: Sequence[FiniteType]) -> Function:
         return mark_adapted(wraps(function)(wrapper), function, lambda frozen: self._thaw_all(kinds, frozen))

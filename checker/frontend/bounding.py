@@ -12,6 +12,7 @@ import inspect
 from collections.abc import Iterator
 from typing import Any
 
+from checker.frontend.picture_hooks import picture_hooks
 from checker.lang.source import function_node
 
 LIMIT_FUNCTIONS = {"range", "min", "max", "len"}
@@ -23,6 +24,8 @@ def written_constants(cls: type[Any]) -> frozenset[str]:
     names: set[str] = set()
     for owner in cls.__mro__:
         for method, function in vars(owner).items():
+            if method in picture_hooks(cls):
+                continue
             is_user_defined = inspect.isfunction(function) and not method.startswith(
                 "__"
             )  # skip generated methods

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from typing_extensions import TypeVar
 
+from checker.lang import views
 from checker.lang.bounds import (
     Between,
     Capacity,
@@ -155,6 +156,7 @@ __all__ = [
     "temporal",
     "until",
     "variant_of",
+    "views",
     "weak_until",
     "weakly_fair",
 ]

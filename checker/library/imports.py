@@ -74,6 +74,7 @@ MOVED = {
     "checker.symmetry": "checker.explore.symmetry",
     "checker.system": "checker.explore.system",
     "checker.validation": "checker.traces",
+    "checker.views": "checker.lang.views",  # never a module itself: this makes `quorate.views` importable
     "checker.why": "checker.result.why",
     "impl.addresses": "impl.network.addresses",
     "impl.archive": "impl.storage.archive",

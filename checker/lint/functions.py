@@ -22,6 +22,7 @@ from checker.frontend.inference.scope import Bindings, Scope, TypeThunk, unknown
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import owner_of
 from checker.frontend.owners import is_spec_file
+from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.references import resolve
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
@@ -68,7 +69,8 @@ def functions_of(declaration: Declaration) -> Iterator[LintTarget]:
     collector = _Collector(cls)
     for name in dict.fromkeys(name for base in cls.__mro__ for name in own_attributes(base)):
         definer = owner_of(cls, name)
-        collector.add(vars(definer)[name], cls, definer)
+        if name not in picture_hooks(cls):
+            collector.add(vars(definer)[name], cls, definer)
     for part in all_parts(declaration.state):
         if isinstance(part, RecordType):
             collector.visit_class(python_class(part.cls), Origin())

@@ -39,6 +39,7 @@ from checker.lang import (
     refines,
     sometimes,
 )
+from specs.consensus import pictures
 
 
 class Acceptor(Sort, label="a"):
@@ -99,6 +100,9 @@ class Consensus(Model[ConsensusState]):
     @final
     def decided(self, s: ConsensusState) -> bool:
         return len(s.chosen) > 0
+
+    picture = pictures.draw_consensus
+    caption = pictures.describe_paxos_step
 
 
 # -- Voting: the abstract algorithm ---------------------------------------------------------------
@@ -285,6 +289,9 @@ class Voting(Model[VotingState]):
     @refines(Consensus)
     def as_consensus(self, s: VotingState) -> ConsensusState:
         return ConsensusState(chosen=self.chosen(s))
+
+    picture = pictures.draw_voting
+    caption = pictures.describe_paxos_step
 
 
 @frozen

@@ -38,6 +38,7 @@ from checker.lang import (
     refines,
     sometimes,
 )
+from specs.consensus import pictures
 from specs.consensus.consensus import (
     Acceptor,
     Ballot,
@@ -343,6 +344,9 @@ class Paxos(Model[PaxosState]):
             ),
             max_bal=s.max_bal,
         )
+
+    picture = pictures.draw_paxos
+    caption = pictures.describe_paxos_step
 
 
 @frozen

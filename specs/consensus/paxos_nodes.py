@@ -55,6 +55,7 @@ from checker.lang import (
     weakly_fair,
 )
 from checker.lang.world import Given
+from specs.consensus import pictures
 from specs.consensus.consensus import Acceptor, Ballot, Quorum, Value, Vote
 from specs.consensus.paxos import Message as PaxosMessage
 from specs.consensus.paxos import OneA, OneB, Paxos, PaxosState, TwoA, TwoB
@@ -278,6 +279,10 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
             case Prepare(bal) | Accepted(bal):
                 return f"{type(value).__name__} b{bal}"
         return None
+
+    picture = pictures.draw_paxos_nodes
+    caption = pictures.describe_paxos_node_step
+    message_label = pictures.label_paxos_message
 
 
 @frozen

@@ -21,6 +21,7 @@ from __future__ import annotations
 from typing import Annotated
 
 from checker.lang import Between, Reply, Size, World, always, frozen, sometimes
+from specs.consensus import pictures
 from specs.consensus.consensus import Acceptor, Value
 from specs.consensus.paxos_node import Timer
 from specs.consensus.paxos_register_node import (
@@ -76,6 +77,10 @@ class PaxosRegister(PaxosRegisterNode, Clients[Acceptor, Register, Message, Time
     def a_read_finds_nothing(self, w: State) -> bool:
         """A read has returned None."""
         return any(answer.value is None for answer in w.replies)
+
+    picture = pictures.draw_paxos_nodes
+    caption = pictures.describe_paxos_node_step
+    message_label = pictures.label_paxos_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

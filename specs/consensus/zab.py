@@ -44,6 +44,7 @@ from __future__ import annotations
 from typing import Annotated, Any, Never
 
 from checker.lang import Between, Cluster, LaneEvent, Send, Size, always, evolve, frozen, sometimes
+from specs.consensus import pictures
 from specs.consensus.zab_messages import History, Message, NewLeader, Node, Value
 from specs.consensus.zab_server import Next, Oracle, Phase, Server, ZabServer
 from specs.consensus.zab_world import Broadcast, Past, Primary, State, server_drawn
@@ -327,6 +328,10 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
         if action == "timer_fires":
             return arguments["node"], ("its oracle names ", arguments["timer"].leader)
         return super().lane_event(action, arguments, after)
+
+    picture = pictures.draw_zab
+    caption = pictures.describe_zab_step
+    message_label = pictures.label_zab_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

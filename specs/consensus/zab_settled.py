@@ -35,6 +35,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.consensus import pictures
 from specs.consensus.zab_messages import AckNewLeader, CEpoch, Message, Node, Value
 from specs.consensus.zab_server import Next, Oracle, Phase, Server, ZabServer
 from specs.consensus.zab_world import server_drawn
@@ -128,6 +129,10 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
         if action == "timer_fires":
             return arguments["node"], ("its oracle names ", arguments["timer"].leader)
         return super().lane_event(action, arguments, after)
+
+    picture = pictures.draw_zab
+    caption = pictures.describe_zab_step
+    message_label = pictures.label_zab_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

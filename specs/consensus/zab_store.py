@@ -21,6 +21,7 @@ from abc import ABC, abstractmethod
 from typing import Annotated
 
 from checker.lang import Between, World, always, frozen, sometimes
+from specs.consensus import pictures
 from specs.consensus.zab_messages import Node, Propose, Value
 from specs.consensus.zab_store_server import (
     Command,
@@ -64,6 +65,10 @@ class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value], ABC):
     def a_write_is_read_elsewhere(self, w: State) -> bool:
         """A read has returned a value that was written through another server."""
         return self.has_remote_read(w)
+
+    picture = pictures.draw_zab
+    caption = pictures.describe_zab_step
+    message_label = pictures.label_zab_message
 
 
 @frozen

@@ -15,6 +15,7 @@ Modelling decisions.
 from __future__ import annotations
 
 from checker.lang import Model, Size, Sort, action, always, frozen, initial, sometimes
+from specs.locks import pictures
 
 
 class Client(Sort, label="c"):
@@ -59,6 +60,9 @@ class Mutex(Model[Holders]):
     @sometimes
     def somebody_holds(self, s: Holders) -> bool:
         return len(s.holders) > 0
+
+    picture = pictures.draw_mutex
+    caption = pictures.describe_step
 
 
 @frozen

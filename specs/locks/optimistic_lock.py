@@ -52,6 +52,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.locks import pictures
 from specs.locks.concurrency_control import ConcurrencyControl
 from specs.locks.serialisation import History, Item, Operation, Transaction, Use, nothing_done
 
@@ -394,6 +395,9 @@ class OptimisticLock(ConcurrencyControl[State]):
         local = s.local[lane]
         reads = tuple(f"{x} v{seen}" for x, seen in local.seen.items() if seen is not None)
         return local.phase.value, reads, tuple(f"{x}=" for x in local.seen if x in local.writes)
+
+    picture = pictures.draw_optimistic_lock
+    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -67,6 +67,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.locks import pictures
 from specs.locks.mutex import Client, Holders, Mutex
 
 
@@ -474,3 +475,6 @@ class PessimisticLock(Model[State]):
             return (f"fence {s.fence}",)
         (local,) = (s.local[c] for c in s.local if c == lane)
         return local.phase.value, f"{local.left} left", f"token {local.token}" if local.token else ""
+
+    picture = pictures.draw_leases
+    caption = pictures.describe_lease_step

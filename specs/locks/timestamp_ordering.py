@@ -55,6 +55,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.locks import pictures
 from specs.locks.concurrency_control import StrictConcurrencyControl
 from specs.locks.serialisation import History, Item, Operation, Transaction, Use, nothing_done
 
@@ -313,6 +314,9 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     def lane_state(self, lane: Transaction, s: State) -> tuple[object, ...]:
         return (f"timestamp {s.local[lane].timestamp}",)
+
+    picture = pictures.draw_timestamp_ordering
+    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

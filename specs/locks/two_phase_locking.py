@@ -57,6 +57,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.locks import pictures
 from specs.locks.concurrency_control import StrictConcurrencyControl
 from specs.locks.serialisation import History, Item, Operation, Transaction, Use, nothing_done
 
@@ -370,3 +371,6 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         """The phase of a transaction, and the locks that it holds."""
         local = s.local[lane]
         return local.phase.value, tuple(sorted(local.locks, key=repr))
+
+    picture = pictures.draw_two_phase_locking
+    caption = pictures.describe_step

@@ -47,6 +47,7 @@ from checker.lang import (
     lemma,
     sometimes,
 )
+from specs.transactions import pictures
 from specs.transactions.atomic_commitment import Decision, Site
 from specs.transactions.transaction_commit import Outcome, Phase
 from specs.transactions.two_phase_commit import Prepared
@@ -304,6 +305,9 @@ class ForgottenOutcomes(Model[State]):
         """The last record, and how often the money has moved."""
         log = s.log[lane]
         return (f"log: {'empty' if log is None else log.value}", f"moved: {s.moved[lane]}")
+
+    picture = pictures.draw_forgotten_outcomes
+    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

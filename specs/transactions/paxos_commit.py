@@ -61,6 +61,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.transactions import pictures
 from specs.transactions.paxos_commit_lemmas import PaxosCommitLemmas
 from specs.transactions.paxos_commit_messages import (
     Acceptor,
@@ -354,6 +355,9 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
                 return rm, after.phase[arguments["rm"]].value, Leader()
             case _:
                 return rm, f"{after.phase[arguments['rm']].value}, and proposes this"
+
+    picture = pictures.draw_paxos_commit
+    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

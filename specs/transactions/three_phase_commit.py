@@ -68,6 +68,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.transactions import pictures
 from specs.transactions.transaction_commit import RM, Phase, TransactionCommit, TransactionState
 
 Site = RM  # as `specs.transactions.transaction_commit` calls it
@@ -411,6 +412,9 @@ class ThreePhaseCommit(Model[State]):
         if s.phase[n] is Phase.PREPARED:
             return "committable" if n in s.committable else "uncertain"
         return s.phase[n].value
+
+    picture = pictures.draw_three_phase_commit
+    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

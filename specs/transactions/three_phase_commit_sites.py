@@ -61,6 +61,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.transactions import pictures
 from specs.transactions.atomic_commitment import AtomicCommitment, Site
 from specs.transactions.three_phase_commit_site import (
     HowFar,
@@ -223,6 +224,10 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
         local = w.nodes[lane]
         how_far = self.how_far(lane, local) if local.log is Record.YES else self.phase(local)
         return (how_far.value,)
+
+    picture = pictures.draw_three_phase_sites
+    caption = pictures.describe_site_step
+    message_label = pictures.label_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

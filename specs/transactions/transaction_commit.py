@@ -21,6 +21,7 @@ from __future__ import annotations
 from enum import Enum
 
 from checker.lang import Map, Model, Size, Sort, action, always, evolve, final, frozen, initial, sometimes
+from specs.transactions import pictures
 
 
 class RM(Sort):
@@ -119,6 +120,9 @@ class TransactionCommit(Model[TransactionState]):
     @final
     def everybody_has_decided(self, s: TransactionState) -> bool:
         return all(s.phase[rm] in {Phase.COMMITTED, Phase.ABORTED} for rm in s.phase)
+
+    picture = pictures.draw_transaction_commit
+    caption = pictures.describe_step
 
 
 @frozen

@@ -40,6 +40,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.transactions import pictures
 from specs.transactions.transaction_commit import RM, Outcome, Phase, TransactionCommit, TransactionState
 
 __all__ = [
@@ -214,6 +215,9 @@ class TwoPhaseCommit(Model[State]):
     def as_transaction_commit(self, s: State) -> TransactionState:
         """Keep only the phases of the resource managers."""
         return TransactionState(phase=s.phase)
+
+    picture = pictures.draw_two_phase_commit
+    caption = pictures.describe_step
 
 
 @frozen

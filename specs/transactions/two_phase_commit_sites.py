@@ -60,6 +60,7 @@ from checker.lang import (
     taken,
     temporal,
 )
+from specs.transactions import pictures
 from specs.transactions.atomic_commitment import AtomicCommitment, Decision, DecisionReq, Site
 from specs.transactions.transaction_commit import Outcome
 from specs.transactions.two_phase_commit_site import (
@@ -235,6 +236,10 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
 
     def label(self, value: object) -> str | None:
         return f"Vote {'yes' if value.yes else 'no'}" if isinstance(value, Vote) else None
+
+    picture = pictures.draw_two_phase_sites
+    caption = pictures.describe_site_step
+    message_label = pictures.label_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -34,7 +34,8 @@ def test_a_stored_run_still_comes_to_its_end(file: Path) -> None:
     found = replay(model, recorded)
     assert found.divergence is None, found.divergence
     ends = str(not is_broken(type(model.model))).lower()
-    assert found.conclusion == (f"`{recorded.property}` is {ends} in the last state",)
+    places = ("in the last state", "for the last step")
+    assert found.conclusion in [(f"`{recorded.property}` is {ends} {place}",) for place in places]
 
 
 def test_figure_8_shows_that_a_committed_entry_is_overwritten() -> None:

@@ -23,6 +23,7 @@ from checker.frontend.classes import domains_of, methods_in, modules_of, unwrap,
 from checker.frontend.marks import Marked
 from checker.frontend.owners import is_quorate_module, is_user_class
 from checker.frontend.per_class import once_per_class
+from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
@@ -96,7 +97,7 @@ def _is_used_by_sibling(cls: type[Any], name: str) -> bool:
 
 def _check_methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
     """Report uncalled methods that look like a misspelt handler or override, or seem to lack a decorator."""
-    read = _used_names(cls)
+    read = _used_names(cls) | picture_hooks(cls)
     for owner in reversed(user_classes(cls)):
         for name, function in vars(owner).items():
             if name.startswith("_") or not inspect.isfunction(function) or name in marked or name in read:
