@@ -7,6 +7,7 @@ Source: Diego Ongaro and John Ousterhout, "In Search of an Understandable Consen
 servers on an unreliable network with crashes, and states the properties.
 
     raft_server.py         the protocol: figure 2
+    raft_base.py           its basic types, and the hooks for layers
     raft.py                the cluster, what it guarantees (figure 3), and broken variants
     raft_world.py          the state of a cluster, its history, and helper definitions
     raft_log_lemmas.py     the proof: election safety, log matching
@@ -17,8 +18,8 @@ Modelling decisions.
 - Timers have no duration: an election timer may fire whenever it is set. Raft's safety does not depend on
   time; only its liveness does.
 - Log indices count from 1, as in the paper; index 0 comes before the first entry.
-- The state machine is omitted: any state machine applies the entries up to `commit_index` in order.
-  `last_applied` would only track its progress.
+- The state machine is omitted: any state machine applies the entries up to `commit_index` in order
+  (`entries_to_apply`). `last_applied` would only track its progress.
 - A leader sends AppendEntries when it is elected and when its heartbeat timer fires; the timer may
   fire right after a client's request, so nothing sends in between.
 - A server's votes are reset when it stops being a candidate, and its replication progress when it stops being

@@ -35,7 +35,7 @@ class Function:
     """A helper function, called from actions, predicates or other functions.
 
     `name` is unique in the program and a C identifier.  `title` is the name in the source
-    ("RaftServer.is_majority").
+    ("RaftServer.may_commit").
     """
 
     name: str

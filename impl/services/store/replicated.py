@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import count
+from typing import cast
 
 from checker.lang import Receive, Request, Timeout
 from impl.calls import Caller
@@ -38,6 +39,7 @@ from specs.consensus.raft_reads import Read
 from specs.consensus.raft_server import (
     AppendEntries,
     AppendReply,
+    RaftServer,
     Role,
     Timer,
 )
@@ -225,7 +227,7 @@ class Replicated(Service):
             self.applied = snapshot  # they are equal, so keep only one in memory
             self._bytes, self._keys, self._earlier_keys = 0, set(), 0
         last_applied, self._earlier_keys = len(self.applied), len(self._keys)
-        entries = server.log[last_applied : server.commit_index]
+        entries = cast(RaftServer, self._node.protocol).entries_to_apply(server, last_applied)
         self.applied, answers = self.applied.apply_entries(entries, self._record_changes)
         self._bytes += sum(size_of(entry.command) for entry in entries)
         if self._covered is not snapshot:
