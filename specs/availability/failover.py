@@ -70,6 +70,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.availability import pictures
 from specs.availability.failover_lemmas import FailoverLemmas
 from specs.availability.failover_world import (
     Append,
@@ -417,6 +418,9 @@ class Failover(FailoverLemmas, Model[State]):
         """The role, the epoch and the log of a replica."""
         role = "primary" if self.is_primary(s, lane) else "backup"
         return role, f"epoch {s.local[lane].epoch}", s.local[lane].log
+
+    picture = pictures.draw_failover
+    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

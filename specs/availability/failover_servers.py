@@ -44,6 +44,7 @@ from __future__ import annotations
 from typing import Annotated
 
 from checker.lang import Between, Cluster, Packet, always, evolve, frozen, sometimes
+from specs.availability import pictures
 from specs.availability.failover_server import (
     Command,
     Copy,
@@ -219,6 +220,10 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         """The role, the epoch and the copy of a node."""
         local = w.nodes[lane]
         return "primary" if self.is_primary(local) else "backup", f"epoch {local.epoch}", (local.copy,)
+
+    picture = pictures.draw_failover_servers
+    caption = pictures.describe_failover_server_step
+    message_label = pictures.label_failover_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

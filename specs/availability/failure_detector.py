@@ -59,6 +59,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.availability import pictures
 
 
 class Process(Sort, label="p"):
@@ -274,6 +275,9 @@ class FailureDetector(Model[State]):
         if after.watch[p, q].suspected:
             return p, " still suspects ", q
         return "waits ", after.watch[p, q].left, " ticks for the next heartbeat"
+
+    picture = pictures.draw_failure_detector
+    caption = pictures.describe_step
 
 
 @frozen

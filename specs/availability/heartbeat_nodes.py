@@ -44,6 +44,7 @@ from checker.lang import (
     strongly_fair,
     temporal,
 )
+from specs.availability import pictures
 from specs.availability.failure_detector import Process
 from specs.availability.heartbeat_node import Heartbeat, HeartbeatNode, Local, Timer
 
@@ -153,6 +154,9 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
         """Each node that is down has used up a crash, and the timers of all others run."""
         # So there is always a next step.
         return len(w.down) <= w.crashes and all(p in w.down or Timer.TICK in w.timers[p] for p in w.nodes)
+
+    picture = pictures.draw_heartbeat_nodes
+    caption = pictures.describe_heartbeat_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

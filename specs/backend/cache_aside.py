@@ -12,6 +12,7 @@ and a writer's id as the value that it writes. Leases expire at any time, and va
 from typing import Annotated, NamedTuple
 
 from checker.lang import Model, Relaxed, Shared, Size, Sort, action, at_end, frozen, process, sometimes
+from specs.backend import pictures
 from specs.services.key_value_store import KeyValueStore
 from specs.services.table import Table
 
@@ -76,6 +77,8 @@ class CacheAside(Model[State]):
     def a_write_is_cached(self, s: State) -> bool:
         """A written value can reach the cache."""
         return isinstance(s.cache.data.get(KEY), Writer)
+
+    picture = pictures.draw_cache_aside
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -11,6 +11,7 @@ that times out may have taken effect, or may take effect at any later time. Comp
 """
 
 from checker.lang import Model, Shared, always, at_end, choose, frozen, process, sometimes
+from specs.backend import pictures
 from specs.services.table import Table
 
 ORDER = "order"
@@ -72,6 +73,8 @@ class Saga(Model[State]):
     def completes(self, s: State) -> bool:
         """An order can be completed."""
         return s.log.rows.get(ORDER) == "completed"
+
+    picture = pictures.draw_saga
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -9,6 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 from checker.lang import Model, Service, Shared, Size, Sort, action, always, frozen, process, sometimes
+from specs.client import pictures
 from specs.client.lease_lock import LeaseLock
 
 KEY = "counter"
@@ -126,6 +127,8 @@ class LeaseClient(Model[State]):
     def every_client_writes(self, s: State) -> bool:
         """The lock can pass from one client to the next."""
         return s.store.value == self.clients
+
+    picture = pictures.draw_lease_client
 
 
 # -- broken variants ------------------------------------------------------------------------------

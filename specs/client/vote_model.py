@@ -3,6 +3,7 @@
 from typing import Literal
 
 from checker.lang import Model, Service, Shared, Size, Sort, at_end, choose, frozen, process, step, until
+from specs.client import pictures
 from specs.client.vote import RunFailed, vote
 
 Outcome = Literal["right", "wrong", "failed"]
@@ -62,6 +63,8 @@ class VoteClient(Model[State]):
     def the_right_result_is_accepted(self, s: State) -> bool:
         """A minority of wrong results is outvoted."""
         return s.accepted == "right"
+
+    picture = pictures.draw_vote_client
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -69,7 +69,7 @@ def draw_raft(model: Any, w: Any, trace: TracePrefix) -> Picture:
 
     def draw_role(node: Any, server: Any) -> Role:
         role = server.role.value
-        if hasattr(model, "is_asking") and model.is_asking(node, server):
+        if hasattr(server, "backers") and model.is_asking(node, server):
             role = "pre-candidate"
         tones: dict[str, Tone] = {"leader": "active", "follower": "plain"}
         covered = f", snapshot {server.covered}" if getattr(server, "covered", 0) else ""

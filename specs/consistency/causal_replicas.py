@@ -68,6 +68,7 @@ from checker.lang import (
     weakly_fair,
 )
 from checker.lang.world import Given
+from specs.consistency import pictures
 from specs.consistency.causal_replica import (
     Answer,
     CausalReplica,
@@ -303,6 +304,10 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
             self.is_log_empty(w, n) and all(copy is None for copy in w.nodes[n].copies.values())
             for n in w.nodes
         )
+
+    picture = pictures.draw_causal_replicas
+    caption = pictures.describe_causal_step
+    message_label = pictures.label_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -28,6 +28,7 @@ from checker.lang import (
     sometimes,
     weakly_fair,
 )
+from specs.consistency import pictures
 from specs.consistency.histories import History, Key, Operation, Replica, Store, Value
 
 __all__ = ["History", "Item", "Key", "OrderedStore", "Replica", "State", "Value"]
@@ -307,3 +308,6 @@ class OrderedStore(Store[State], ABC):
             for r in s.applied
             for item in s.order[s.applied[r] :]
         )
+
+    picture = pictures.draw_ordered_store
+    caption = pictures.describe_store_step

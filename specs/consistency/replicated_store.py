@@ -32,6 +32,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.consistency import pictures
 from specs.consistency.histories import Count, History, Key, Replica, Store, Value
 
 __all__ = [
@@ -358,3 +359,6 @@ class ReplicatedStore(Store[State], ABC):
     def a_write_is_cut_off(self, s: State) -> bool:
         """A client has made a write that the other replicas will never receive."""
         return not self.partitions or any(self.reached(s, r) < s.vectors[r][r] for r in s.cut)
+
+    picture = pictures.draw_replicated_store
+    caption = pictures.describe_store_step

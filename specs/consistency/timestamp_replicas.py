@@ -17,6 +17,7 @@ Modelling decisions.
 from __future__ import annotations
 
 from checker.lang import Send, World, always, frozen, sometimes
+from specs.consistency import pictures
 from specs.consistency.clients import StoreCalls, StoreClients
 from specs.consistency.histories import Key, Replica
 from specs.consistency.requests import Answer, Get, Number, Put
@@ -112,6 +113,10 @@ class TimestampReplicas(TimestampReplica, StoreClients[Replica, Local, Message, 
             for a in w.nodes.values()
             for b in w.nodes.values()
         )
+
+    picture = pictures.draw_timestamp_replicas
+    caption = pictures.describe_gossip
+    message_label = pictures.label_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

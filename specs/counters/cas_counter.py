@@ -51,6 +51,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.counters import pictures
 from specs.counters.linearizable import Client, Linearizable, Way
 
 
@@ -231,6 +232,9 @@ class CasCounter(Linearizable[Value], Model[State]):
     def all_have_swapped(self, s: State) -> bool:
         """Every client's increment has taken effect, and none has returned."""
         return all(s.local[c].phase is Phase.RETURNING for c in s.local)
+
+    picture = pictures.draw_cas_counter
+    caption = pictures.describe_cas_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 from checker.lang import Send, World, always, evolve, frozen, sometimes
 from specs.consistency.clients import Calls, Clients
+from specs.counters import pictures
 from specs.counters.counter_replica import Add, Answer, Command, CounterReplica, Local, Next, Timer
 from specs.counters.plus_minus_counter import Counts
 from specs.counters.state_based import Replica
@@ -66,6 +67,10 @@ class CounterReplicas(CounterReplica, Clients[Replica, Local, Counts, Timer, Com
             for call in w.history.calls
             if w.nodes[call.node].counts.downs[call.node] == 0
         )
+
+    picture = pictures.draw_counter_replicas
+    caption = pictures.describe_replica_step
+    message_label = pictures.label_counts
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -64,6 +64,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.counters import pictures
 from specs.counters.linearizable import Client, Linearizable
 from specs.counters.replicated_cas_counter_lemmas import ReplicatedCasCounterLemmas
 from specs.counters.replicated_cas_counter_world import (
@@ -353,6 +354,9 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
             local.phase is Phase.PREPARING and local.best.register.told[c] > 0
             for c, local in s.clients.items()
         )
+
+    picture = pictures.draw_replicated_cas_counter
+    caption = pictures.describe_replicated_cas_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -53,6 +53,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.counters import pictures
 
 
 class Replica(Sort, label="r"):
@@ -223,3 +224,6 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
     def all_have_heard_of_all(self, s: Replicas[P, U]) -> bool:
         """Every update was made, and has reached every replica."""
         return all(len(copy.heard) == self.replicas * self.updates for copy in s.copies.values())
+
+    picture = pictures.draw_state_based
+    caption = pictures.describe_state_based_step

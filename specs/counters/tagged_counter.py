@@ -55,6 +55,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.counters import pictures
 
 
 class Client(Sort, label="c"):
@@ -296,6 +297,9 @@ class TaggedCounter(Model[State]):
             local.seen is not None and local.count is None and local.seen.cell != s.pointer.cell
             for local in s.local.values()
         )
+
+    picture = pictures.draw_tagged_counter
+    caption = pictures.describe_tagged_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -68,6 +68,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.fault_tolerance import pictures
 
 
 class Command(Sort, label="c"):
@@ -461,3 +462,6 @@ class CheckAndRecover(Model[State]):
             case "machine_recovers":
                 return Part.MEMORY, ("recovers ", after.memory), Part.DISK
         return Part.DISK, ("a crash leaves the checkpoint ", after.checkpoint, " and the log ", after.log)
+
+    picture = pictures.draw_check_and_recover
+    caption = pictures.describe_step

@@ -52,6 +52,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.fault_tolerance import pictures
 
 
 class Run(Sort, label="r"):
@@ -210,6 +211,9 @@ class MajorityVote(Model[State]):
         if action == "run_ends":
             return arguments["run"], ("comes to ", *judged)
         return Party.VOTER, ("accepts ", *judged)
+
+    picture = pictures.draw_majority_vote
+    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -61,6 +61,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.fault_tolerance import pictures
 
 
 class Replica(Sort, label="r"):
@@ -367,6 +368,9 @@ class QuorumRegister(Model[State]):
             case _:
                 done = "takes" if action == "reader_writes_back" else "returns"
                 return c, (done, " version ", after.reads[arguments["c"]].best)
+
+    picture = pictures.draw_quorum_register
+    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -21,6 +21,7 @@ from checker.lang import Between, World, always, frozen, sometimes
 from specs.consistency.clients import StoreCalls, StoreClients
 from specs.consistency.histories import Replica
 from specs.consistency.requests import Answer, Get, Number
+from specs.fault_tolerance import pictures
 from specs.fault_tolerance.quorum_replica import Command, Copy, Local, Message, Next, QuorumReplica, Timer
 
 State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica, Number]]
@@ -44,6 +45,9 @@ class QuorumReplicas(QuorumReplica, StoreClients[Replica, Local, Message, Timer,
     def a_write_is_read_elsewhere(self, w: State) -> bool:
         """A read has returned a value that was written through another replica."""
         return self.has_remote_read(w)
+
+    picture = pictures.draw_quorum_replicas
+    message_label = pictures.label_quorum_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

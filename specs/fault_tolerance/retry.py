@@ -60,6 +60,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
+from specs.fault_tolerance import pictures
 
 
 class Client(Sort, label="c"):
@@ -418,6 +419,9 @@ class Retry(Model[State]):
     def named(self, message: Message) -> tuple[Any, ...]:
         """Format the call that a message belongs to."""
         return ("call ", message.call.number, ", with id ", message.id)
+
+    picture = pictures.draw_retry
+    caption = pictures.describe_retry_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

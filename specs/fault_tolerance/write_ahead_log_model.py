@@ -11,6 +11,7 @@ Modelling decisions.
 """
 
 from checker.lang import Model, Service, Shared, always, choose, frozen, process, sometimes
+from specs.fault_tolerance import pictures
 from specs.fault_tolerance.write_ahead_log import Checkpoint, CorruptLog, Log, Record
 
 
@@ -146,6 +147,8 @@ class WriteAheadLog(Model[State]):
     def corruption_is_reported(self, s: State) -> bool:
         """Recovery can detect bit rot."""
         return s.reported
+
+    picture = pictures.draw_write_ahead_log
 
 
 # -- broken variants ------------------------------------------------------------------------------

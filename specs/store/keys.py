@@ -10,7 +10,7 @@ A watcher receives the changes of each request as they are derived; retaining an
 from enum import Enum, auto
 
 from checker.lang import Model, action, always, evolve, final, frozen, initial, one_of, sometimes
-from specs.store import machine
+from specs.store import machine, pictures
 from specs.store import operations as op
 from specs.store.changes import Change, diff_states
 from specs.store.leases import TICK_MS
@@ -279,6 +279,9 @@ class Keys(Model[State]):
     def size_is_accurate(self, s: State) -> bool:
         """The store's running total equals the size of its contents, and is within the limit."""
         return s.store.size == measure(s.store) <= self.rules().max_size
+
+    picture = pictures.draw_store
+    caption = pictures.describe_step
 
 
 @frozen

@@ -12,7 +12,7 @@ from enum import Enum
 from typing import Annotated
 
 from checker.lang import Between, Model, action, always, evolve, final, frozen, initial, one_of, sometimes
-from specs.store import machine
+from specs.store import machine, pictures
 from specs.store import operations as op
 from specs.store.machine import Machine, Outcome
 from specs.store.world import (
@@ -268,6 +268,9 @@ class StoreLocks(Model[State]):
             case Reply(Write(token, Also.NOTHING), Transacted(revision=None)):
                 return token in s.tokens and bool(s.leases)
         return False
+
+    picture = pictures.draw_store
+    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -11,7 +11,7 @@ evicted, the counter overflows and the store fills up.
 from enum import Enum
 
 from checker.lang import Model, action, always, evolve, final, frozen, initial, one_of, sometimes
-from specs.store import machine
+from specs.store import machine, pictures
 from specs.store import operations as op
 from specs.store.machine import Machine, Outcome
 from specs.store.world import Answer, Image, Transacted, answer_to_image, from_image, measure, to_image
@@ -179,6 +179,9 @@ class StoreSessions(Model[State]):
     @sometimes
     def the_store_is_full(self, s: State) -> bool:
         return s.reply is not None and isinstance(s.reply.answer, op.Full)
+
+    picture = pictures.draw_store
+    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

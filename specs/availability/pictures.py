@@ -1,0 +1,200 @@
+"""The explorer's pictures and captions for failover and failure detection. No protocol or property depends on them.
+
+The specs import this module, so it treats their states as `Any`.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from checker.lang.views import (
+    Banner,
+    Cell,
+    Grid,
+    Meters,
+    Picture,
+    Role,
+    Tone,
+    TraceStep,
+    format_value,
+)
+
+# -- failover -------------------------------------------------------------------------------------
+
+
+def draw_failover(model: Any, s: Any) -> Picture:
+    """The replicas' logs, below the writes that clients know to be acknowledged."""
+    current = s.configurations[-1]
+
+    def draw_role(r: Any) -> Role:
+        status = "silent" if r in s.silent else f"epoch {s.local[r].epoch}"
+        if r not in current.members:
+            return (
+                Role(r, "old primary", status, "warn")
+                if model.is_primary(s, r)
+                else Role(r, "removed", status, "muted")
+            )
+        if r == current.primary:
+            return Role(r, "primary", status, "muted" if r in s.silent else "active")
+        return Role(r, "backup", status, "muted" if r in s.silent else "plain")
+
+    roles = [draw_role(r) for r in s.local]
+    rows = {
+        Cell(role.node, role.role, role.tone): [Cell(w, color=w) for w in s.local[role.node].log]
+        for role in roles
+    }
+    rows[Cell("clients", "acknowledged")] = [Cell(f"{w} ✓", tone="good", color=w) for w in s.acknowledged]
+    lost = [w for w in s.acknowledged if w not in s.local[current.primary].log]
+    banner = Banner(f"Epoch {len(s.configurations)}: {current.primary} is the primary.")
+    if lost:
+        banner = Banner(
+            f"{format_value(lost)} was acknowledged, but the new primary {current.primary} lacks it.", "bad"
+        )
+    return [*roles, Grid(rows, [f"entry {index + 1}" for index in range(model.writes)]), banner]
+
+
+def draw_failover_servers(model: Any, w: Any) -> Picture:
+    """The epoch and the copy of each node."""
+
+    def draw_role(node: Any, local: Any) -> Role:
+        if node in w.down:
+            return Role(node, "down", f"epoch {local.epoch}", "muted")
+        if model.is_primary(local):
+            return Role(node, "primary", f"epoch {local.epoch}", "active")
+        return Role(
+            node,
+            "candidate" if local.members else "backup",
+            f"epoch {local.epoch}",
+            "warn" if local.members else "plain",
+        )
+
+    def draw_copy(copy: Any) -> Cell:
+        return Cell(copy.value or "empty", f"version {copy.epoch}.{copy.number}", color=copy.epoch)
+
+    roles = [draw_role(*item) for item in w.nodes.items()]
+    rows = {
+        Cell(role.node, role.role, role.tone): [Cell(local.epoch, color=local.epoch), draw_copy(local.copy)]
+        for role, local in zip(roles, w.nodes.values(), strict=True)
+    }
+    latest = max(w.replies, key=lambda copy: (copy.epoch, copy.number), default=None)
+    rows[Cell("clients", "acknowledged")] = [None, None if latest is None else draw_copy(latest)]  # type: ignore[list-item]  # empty cells
+    return [*roles, Grid(rows, ["epoch", "copy"])]
+
+
+def describe_failover_server_step(model: Any, step: TraceStep) -> str | None:
+    """Describe a change of epoch or of the primary."""
+    old, new = step.before.nodes[step.node], step.after.nodes[step.node]
+    if model.is_primary(new) and not model.is_primary(old):
+        return f"{step.node} takes over as the primary of epoch {new.epoch}"
+    if new.epoch > old.epoch and step.timer is not None:
+        return f"{step.node} suspects a failure, and calls the others to epoch {new.epoch}"
+    if new.copy != old.copy and step.message is not None:
+        return f"{step.node} stores version {new.copy.epoch}.{new.copy.number} from {step.sender}"
+    return f"{step.node} joins {step.sender} in epoch {new.epoch}" if new.epoch > old.epoch else None
+
+
+def label_failover_message(model: Any, m: Any) -> str | None:
+    """Label a message with its epoch or version."""
+    match type(m).__name__:
+        case "Call" | "Join" as name:
+            return f"{name.lower()} epoch {m.epoch}"
+        case "Store":
+            return f"store {m.copy.epoch}.{m.copy.number}"
+        case "Stored":
+            return f"stored {m.epoch}.{m.number}"
+    return None
+
+
+# -- failure detection ----------------------------------------------------------------------------
+
+
+def _draw_suspicions(
+    watches: dict[tuple[Any, Any], tuple[int, int, bool]], processes: Any, crashed: Any
+) -> Picture:
+    """Draw, for each pair of processes, the ticks of silence, the timeout and the suspicion."""
+    rows = {}
+    mistakes = []
+    for (p, q), (silence, timeout, is_suspected) in watches.items():
+        if p != q and p not in crashed:
+            tone: Tone = "plain" if not is_suspected else "good" if q in crashed else "bad"
+            reading = Cell("suspected" if is_suspected else "trusted", f"{silence} of {timeout} ticks", tone)
+            rows[f"{p} waits for {q}"] = (silence, timeout, reading)
+            mistakes += [f"{p} suspects {q}"] * (tone == "bad")
+
+    def draw_role(p: Any) -> Role:
+        suspects = [q for (watcher, q), watch in watches.items() if watcher == p != q and watch[2]]
+        if p in crashed:
+            return Role(p, "crashed", tone="muted")
+        return (
+            Role(p, "running", f"suspects {format_value(suspects)}", "warn")
+            if suspects
+            else Role(p, "running")
+        )
+
+    banner = Banner(f"False suspicion: {', '.join(mistakes)}.", "warn") if mistakes else None
+    return [*map(draw_role, processes), Meters(rows, "Silence since the last heartbeat"), banner]
+
+
+def draw_failure_detector(model: Any, s: Any) -> Picture:
+    """How close each timeout is to expiring."""
+    watches = {
+        pair: (watch.timeout - watch.left, watch.timeout, watch.suspected) for pair, watch in s.watch.items()
+    }
+    network = Banner("Delays are bounded." if s.settled else "Delays are not bounded yet.")
+    return [*_draw_suspicions(watches, model.lanes(s), s.crashed), network]
+
+
+def draw_heartbeat_nodes(model: Any, w: Any) -> Picture:
+    """How close each timeout is to expiring."""
+    watches = {
+        (p, q): (local.silent[q], local.patience[q], model.suspects(local, q))
+        for p, local in w.nodes.items()
+        for q in local.silent
+    }
+    return _draw_suspicions(watches, w.nodes, w.down)
+
+
+def describe_heartbeat_step(model: Any, step: TraceStep) -> str | None:
+    """Describe a tick or a heartbeat."""
+    me = step.node
+    if step.message is not None:
+        was_suspected = model.suspects(step.before.nodes[me], step.sender)
+        return f"{me} gets a heartbeat from {step.sender}{', and trusts it again' if was_suspected else ''}"
+    return None if step.timer is None else f"{me} counts a tick, and sends heartbeats"
+
+
+CAPTIONS = {
+    "primary_takes_over": "{r} starts as the primary of epoch {epoch}",
+    "client_writes": "Primary {r} appends {w}, and sends its log to the backups",
+    "client_reads": "{r} answers a read from its own log",
+    "service_leaves_out": "The service removes the silent {gone}; {primary} is the primary of the next epoch",
+    "replica_falls_silent": "{r} falls silent: it has crashed, is paused, or is cut off",
+    "network_settles": "The network settles: from now on, delays are bounded",
+    "process_crashes": "{p} crashes",
+}
+"""The caption of each action, with its arguments in braces."""
+
+
+def describe_step(model: Any, step: TraceStep) -> str:
+    """Describe a step of `failover` or `failure-detector`."""
+    before, after, arguments = step.before, step.after, step.arguments
+    match step.action:
+        case "primary_acknowledges":
+            return f"{model.primary(before, arguments['m'].epoch)} acknowledges {format_value(after.acknowledged)} to the clients"
+        case "backup_stores":
+            m = arguments["m"]
+            return f"{arguments['r']} stores the log of epoch {m.epoch}: {format_value(m.log)}"
+        case "time_passes":
+            watches = getattr(after, "watch", {})
+            new = [(p, q) for p, q in watches if watches[p, q].suspected and not before.watch[p, q].suspected]
+            return "One tick passes" + "".join(f"; {p} now suspects {q}" for p, q in new)
+        case "heartbeat_arrives":
+            p, q = arguments["p"], arguments["q"]
+            old, watch = before.watch[p, q], after.watch[p, q]
+            effect = (
+                f", and trusts it again with a timeout of {watch.timeout}"
+                if old.suspected and not watch.suspected
+                else ""
+            )
+            return f"{p} gets a heartbeat from {q}{effect}"
+    return CAPTIONS.get(step.action, "").format(**{name: format_value(v) for name, v in arguments.items()})

@@ -1,0 +1,219 @@
+"""The explorer's pictures and captions for replicated stores. No protocol or property depends on them.
+
+The specs import this module, so it treats their states as `Any`.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from checker.lang.views import (
+    Banner,
+    Cell,
+    Grid,
+    Picture,
+    Role,
+    TraceStep,
+    format_value,
+)
+
+
+def format_vector(vector: Any) -> str:
+    """Format a vector clock as textbooks do, with its entries in the order of the replicas."""
+    return "[" + " ".join(map(str, vector.values())) + "]"
+
+
+def _draw_replicas(replicas: dict[Any, tuple[Any, dict[Any, Any], list[tuple[str, Any]]]]) -> Grid:
+    """Draw each replica's vector clock, its contents, and the updates that it holds back, with their vectors."""
+    rows = {}
+    for r, (vector, contents, held) in replicas.items():
+        data = ", ".join(
+            f"{key} = {format_value(value)}" for key, value in contents.items() if value is not None
+        )
+        waiting = Cell(
+            ", ".join(text for text, _ in held), ", ".join(format_vector(v) for _, v in held), "warn"
+        )
+        rows[r] = [Cell(format_vector(vector), tone="active"), data or None, waiting if held else None]
+    return Grid(rows, [f"clock [{' '.join(map(str, replicas))}]", "contents", "held back"])
+
+
+def _draw_roles(nodes: Any, down: Any, status: Any) -> list[Role]:
+    return [Role(r, "down", tone="muted") if r in down else Role(r, "replica", status(r)) for r in nodes]
+
+
+# -- node protocols -------------------------------------------------------------------------------
+
+
+def _held_back(me: Any, local: Any) -> list[Any]:
+    """Return the updates that a causal replica has received and not applied."""
+    return [u for u in local.log.values() if u is not None and u.vector[u.by] > local.known[me][u.by]]
+
+
+def _format_write(update: Any) -> str:
+    return f"delete {update.key}" if update.value is None else f"{update.key} = {update.value}"
+
+
+def draw_causal_replicas(model: Any, w: Any) -> Picture:
+    """The vector clocks, and the updates that wait for their causes."""
+    replicas = {
+        r: (
+            local.known[r],
+            {key: copy and copy.value for key, copy in local.copies.items()},
+            [(_format_write(u), u.vector) for u in _held_back(r, local)],
+        )
+        for r, local in w.nodes.items()
+    }
+    waits = [
+        Banner(f"{r} holds back {_format_write(u)}: it lacks a write of {q} that came before.", "warn")
+        for r, local in w.nodes.items()
+        for u in _held_back(r, local)
+        for q in u.vector
+        if u.vector[q] - (q == u.by) > local.known[r][q]
+    ]
+    return [
+        *_draw_roles(w.nodes, w.down, lambda r: format_vector(replicas[r][0])),
+        _draw_replicas(replicas),
+        *waits[:1],
+    ]
+
+
+def describe_causal_step(model: Any, step: TraceStep) -> str | None:
+    """Describe a write, a read, or what becomes of an update."""
+    me, m, command = step.node, step.message, step.command
+    old, new = step.before.nodes[me], step.after.nodes[me]
+    clock = format_vector(new.known[me])
+    if hasattr(command, "value"):
+        return f"A client of {me} writes: {_format_write(command)}. The clock of {me} is now {clock}"
+    if command is not None:
+        return f"A client of {me} reads {command.key} = {format_value(model.value(new, command.key))}"
+    if hasattr(m, "key"):
+        if m in _held_back(me, new):
+            return f"{me} holds back {_format_write(m)}, because it lacks an earlier write"
+        if new.known[me] == old.known[me]:
+            return f"{me} already has {_format_write(m)}"
+        also = (
+            ", and then what it had held back" if len(_held_back(me, new)) < len(_held_back(me, old)) else ""
+        )
+        return f"{me} applies {_format_write(m)}{also}. Its clock is now {clock}"
+    return describe_gossip(model, step)
+
+
+def describe_gossip(model: Any, step: TraceStep) -> str | None:
+    """Describe a step of anti-entropy."""
+    if step.timer is not None:
+        return f"{step.node} tells the others which writes it has"
+    if type(step.message).__name__ == "Progress":
+        return f"{step.node} learns that {step.sender} is at {format_vector(step.message.vector)}, and sends any writes that it lacks"
+    return None
+
+
+def label_message(model: Any, m: Any) -> str | None:
+    """Label an update with its write and its time, and a progress report with its vector."""
+    if type(m).__name__ == "Progress":
+        return f"has {format_vector(m.vector)}"
+    if type(m).__name__ != "Update":
+        return None
+    return (
+        f"{_format_write(m.write)} @{m.clock}"
+        if hasattr(m, "write")
+        else f"{_format_write(m)} {format_vector(m.vector)}"
+    )
+
+
+def draw_timestamp_replicas(model: Any, w: Any) -> Picture:
+    """The writes that each replica has applied, in the order of their timestamps."""
+    rows = {
+        Cell(r, f"clock {local.clock}"): [
+            Cell(_format_write(u.write), f"time {u.clock}, {u.by}", color=u.by)
+            for u in sorted(local.log, key=lambda u: (u.clock, u.write.id))
+        ]
+        for r, local in w.nodes.items()
+    }
+    roles = _draw_roles(w.nodes, w.down, lambda r: f"clock {w.nodes[r].clock}")
+    return [*roles, Grid(rows, title="Writes in timestamp order: the last one wins")]
+
+
+# -- abstract stores ------------------------------------------------------------------------------
+
+
+def _format_written(value: Any) -> str:
+    """Name a written value after its writer and the number of the operation."""
+    return "nothing" if value is None else f"{value.by}.{value.number}"
+
+
+def _format_operation(operation: Any) -> str:
+    if operation.writes:
+        return f"writes {operation.key} = {_format_written(operation.value)}"
+    return f"reads {operation.key}" + (f": {_format_written(operation.value)}" if operation.over else "")
+
+
+def draw_replicated_store(model: Any, s: Any) -> Picture:
+    """The vector clocks, and the updates whose causes a replica has not applied yet."""
+
+    def list_waiting(r: Any) -> list[tuple[str, Any]]:
+        missing = sorted((u for u in s.updates if u.vector[u.value.by] > s.vectors[r][u.value.by]), key=str)
+        return [(_format_written(u.value), u.vector) for u in missing if not model.may_apply(s.vectors[r], u)]
+
+    replicas = {
+        r: (
+            s.vectors[r],
+            {key: copy and _format_written(copy.value) for key, copy in s.copies[r].items()},
+            list_waiting(r),
+        )
+        for r in s.vectors
+    }
+    roles = [
+        Role(
+            r,
+            "cut off" if r in s.cut else "replica",
+            format_vector(s.vectors[r]),
+            "muted" if r in s.cut else "plain",
+        )
+        for r in s.vectors
+    ]
+    return [
+        *roles,
+        _draw_replicas(replicas),
+        Banner("The value r1.2 was written by operation 2 of r1.", "muted"),
+    ]
+
+
+def draw_ordered_store(model: Any, s: Any) -> Picture:
+    """The total order, and how much of it each replica has executed."""
+
+    def draw_item(item: Any) -> Cell:
+        return Cell(f"{'read' if item.value is None else 'write'} {item.key}", f"by {item.by}", color=item.by)
+
+    rows = {
+        "order": [draw_item(item) for item in s.order],
+        **{r: [Cell("✓", tone="good")] * s.applied[r] for r in s.applied},
+    }
+    roles = [
+        Role(r, "cut off" if r in s.cut else "replica", "client waits", "warn")
+        if any(not operation.over for operation in s.history[r])
+        else Role(r, "cut off" if r in s.cut else "replica", f"executed {s.applied[r]}")
+        for r in s.applied
+    ]
+    return [*roles, Grid(rows, title="One total order; ✓ = executed")]
+
+
+def describe_store_step(model: Any, step: TraceStep) -> str | None:
+    """Describe a step of an abstract store."""
+    r, after = step.arguments.get("r"), step.after
+    match step.action:
+        case "client_writes" | "client_reads":
+            operation = after.history[r][-1]
+            return (
+                f"The client of {r} {_format_operation(operation)}{'' if operation.over else ', and waits'}"
+            )
+        case "replica_applies" if "update" in step.arguments:
+            update = step.arguments["update"]
+            return f"{r} applies the update {update.key} = {_format_written(update.value)}"
+        case "replica_applies":
+            item = after.order[after.applied[r] - 1]
+            return f"{r} executes the next operation in the order: {item.by}'s {'read' if item.value is None else 'write'} of {item.key}"
+        case "network_orders":
+            return f"The request of {r} gets position {len(after.order)} in the total order"
+        case "network_cuts":
+            return f"{r} is cut off from the others"
+    return None
