@@ -130,20 +130,20 @@ def test_init_reports_mistakes(arguments: tuple[str, ...], message: str, folder:
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [
-        ("Durable[frozenset[Item]]", "Durable[object]", "`Replica.live` has the type `object`"),
-        ("Replica(0,", "Replica('0',", "the field `made` does not match its type"),
-        ("(SetTimer(Timer.SYNC), SetTimer(Timer.GC))", "[]", "a tuple of effects"),
+        ("Durable[frozenset[Gate]]", "Durable[object]", "`Turnstile.online` has the type `object`"),
+        ("(admitted=0,", "(admitted='0',", "the field `admitted` does not match its type"),
+        ("(SetTimer(Timer.REPORT), SetTimer(Timer.WATCH))", "[]", "a tuple of effects"),
         (
             "    def start(",
-            "    def recover(self, me: Device, node: Replica) -> Replica:\n"
-            "        return evolve(node, made=node.made + 1)\n\n    def start(",
+            "    def recover(self, me: Gate, node: Turnstile) -> Turnstile:\n"
+            "        return evolve(node, admitted=node.admitted + 1)\n\n    def start(",
             "skipped after an early crash",
         ),
         ("lossy: bool = True", "lossy: bool = False", "assumes: no message is lost"),
     ],
 )
 def test_init_examines_the_spec(old: str, new: str, message: str, folder: Path, tmp_path: Path) -> None:
-    edit(spec := Path(shutil.copy(SPECS / "device_sync.py", tmp_path)), old, new)
+    edit(spec := Path(shutil.copy(SPECS / "turnstiles.py", tmp_path)), old, new)
     assert message in run("cluster", "init", "--service", spec)[1]
 
 
@@ -157,16 +157,23 @@ def test_nodes_start_in_the_initial_state_that_a_model_chooses(folder: Path) -> 
 @pytest.mark.parametrize(
     ("arguments", "code", "message"),
     [
-        ("SyncWorld --runs 3", 0, "invariants held in"),
-        ("SyncWithTimedGc --runs 50 --seconds 0.5", 1, "the invariant no_resurrection is violated"),
+        ("Turnstiles --runs 3", 0, "invariants held in"),
+        (
+            "TurnstilesForgetOfflineGates --runs 50 --seconds 0.5",
+            1,
+            "the invariant totals_never_drop is violated",
+        ),
         pytest.param(
-            "SyncWorld --runs 1 --seed 27 -c fifo=False", 1, "-c fifo=False --seed 27", marks=pytest.mark.full
+            "Turnstiles --runs 1 --seed 9 -c fifo=False",
+            1,
+            "-c fifo=False --seed 9",
+            marks=pytest.mark.full,
         ),
     ],
 )
 def test_the_simulator_checks_invariants(arguments: str, code: int, message: str) -> None:
     name, *options = arguments.split()
-    exit_code, output = run("cluster", "simulate", f"{SPECS}/device_sync.py:{name}", *options, "--jobs", "1")
+    exit_code, output = run("cluster", "simulate", f"{SPECS}/turnstiles.py:{name}", *options, "--jobs", "1")
     assert exit_code == code
     assert message in output
     assert "not checked" not in output
@@ -191,7 +198,7 @@ def test_a_simulation_that_leaves_the_model_claims_no_invariants(spec: str, verd
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("spec", "code", "message"),
-    [("device_sync.py", 0, "no_resurrection held in"), ("shelf.py", 1, "a step of the protocol failed")],
+    [("turnstiles.py", 0, "totals_never_drop held in"), ("shelf.py", 1, "a step of the protocol failed")],
 )
 def test_torture(spec: str, code: int, message: str, tmp_path: Path) -> None:
     exit_code, output = run(
