@@ -27,6 +27,7 @@ DONE = [
     "raft-membership", "raft-store", "paxos-nodes", "causal-replicas", "zab",
     "outbox", "cache-aside", "saga",
     "counter-replicas", "sequential-servers",
+    "fifo-broadcast", "causal-broadcast", "total-order-broadcast",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
@@ -46,7 +47,8 @@ PENDING = [
 SMALL = [
     "two-phase-commit", "paxos", "consensus", "voting", "transaction-commit", "mutex", "cas-counter",
     "grow-only-counter", "versioned-counter", "plus-minus-counter", "heartbeat-nodes", "failure-detector",
-    "majority-vote", "retry", "optimistic-lock", "forgotten-outcomes",
+    "majority-vote", "retry", "optimistic-lock", "forgotten-outcomes", "fifo-broadcast", "causal-broadcast",
+    "total-order-broadcast",
 ]  # fmt: skip
 """The specs whose mutants take seconds.  Others take up to 20 minutes each: run `quorate mutate ID` after changing one."""
 
