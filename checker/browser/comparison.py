@@ -5,15 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from checker.browser.divergence import find_divergence
 from checker.browser.indicators import build_indicators
 from checker.browser.simulator import Execution, RefusedStep, Simulator, TraceState
-from checker.browser.view import build_chart
+from checker.browser.view import build_frame
 from checker.display.changes import ABSENT, changes
 from checker.display.show import show
 from checker.frontend.constants import with_shared_constants
 from checker.lang.errors import CallError
 from checker.lang.model import Model, constants_of, identify
-from checker.library.discovery import is_path, variant_of, with_variants
+from checker.library.discovery import is_broken, is_path, variant_of, with_variants
 
 MAX_DIFFERENCES = 12
 
@@ -41,7 +42,12 @@ def compare_trace(game: Simulator, moments: Sequence[TraceState], other: Simulat
         "differs": _first_difference(moments, played),
         "parted": None if parted is None else _describe_refusal(moments, parted),
         "lights": build_indicators(other, played.states, stuck=False) if played.states else [],
-        "chart": build_chart(other, played.states) if played.states else None,
+        "broken": is_broken(type(other.model)),
+        "divergence": find_divergence(game, moments, other, played),
+        "frames": [
+            {key: frame[key] for key in ("state", "scene", "picture", "verdict")}
+            for frame in (build_frame(other, played.states[: at + 1]) for at in range(len(played.states)))
+        ],
     }
 
 
@@ -75,15 +81,25 @@ def _format_value(value: Any) -> str:
     return "" if value is ABSENT else show(value)
 
 
+def find_correct_model(name: str, cls: type[Model[Any]]) -> dict[str, type[Model[Any]]]:
+    """Return the correct model that a broken variant derives from, by name; nothing if there is none."""
+    base: type[Model[Any]] | None = cls
+    while base is not None and is_broken(base):
+        base = variant_of(base)
+    return {} if base is None or base is cls else {_name_base(name, cls, base): base}
+
+
+def _name_base(name: str, cls: type[Model[Any]], base: type[Model[Any]]) -> str:
+    if is_path(name) and base.__module__ == cls.__module__:
+        return f"{name.rpartition(':')[0] if '.py:' in name else name}:{base.__name__}"
+    return identify(base)
+
+
 def find_related_models(name: str, cls: type[Model[Any]]) -> dict[str, type[Model[Any]]]:
     """Return the models that `cls` can be compared with, by name: its base model first, then the other variants."""
     base = variant_of(cls)
     if base is None:
         return dict(with_variants(name)[1:])
-    if is_path(name):
-        file = name.rpartition(":")[0] if ".py:" in name else name
-        base_name = f"{file}:{base.__name__}" if base.__module__ == cls.__module__ else identify(base)
-    else:
-        base_name = identify(base)
+    base_name = _name_base(name, cls, base)
     variants = dict(with_variants(base_name))
     return {base_name: base, **{other: variant for other, variant in variants.items() if variant is not cls}}

@@ -6,19 +6,22 @@
     {"table": [[key, value], ...]}              a map
     {"record": name, "fields": [[name, value], ...]}
 
-A leaf is formatted by the model's `label` method, or else by `show`.
+A leaf is formatted by the model's `label` method, or else in plain words.
 """
 
 from __future__ import annotations
 
+from enum import Enum
 from typing import Any
 
 import attrs
 
+from checker.browser.captions import format_text
 from checker.display import drawing
-from checker.display.show import FrozenList, entries_of, show
+from checker.display.show import FrozenList, entries_of
 from checker.lang.model import Model
 from checker.lang.values import Bag, Map, order
+from checker.lang.views import format_value
 
 MAX_INLINE_RECORD = 36
 """Maximum length of a record that is drawn as a single leaf."""
@@ -38,15 +41,18 @@ def draw_value(value: Any, model: Model[Any], *, inside: bool = False) -> Any:
         }
     if kind is Map and not inside:
         return {
-            "table": [[show(key), draw_value(item, model, inside=True)] for key, item in entries_of(value)]
+            "table": [
+                [format_label(key, model), draw_value(item, model, inside=True)]
+                for key, item in entries_of(value)
+            ]
         }
     text = format_label(value, model)
     if (
         inside
-        or text != show(value)
         or len(text) <= MAX_INLINE_RECORD
         or not attrs.has(kind)
         or hasattr(kind, "shown_as")
+        or text != format_value(value)
     ):
         return text
     fields = [(attribute.name, getattr(value, attribute.name)) for attribute in attrs.fields(kind)]
@@ -56,6 +62,7 @@ def draw_value(value: Any, model: Model[Any], *, inside: bool = False) -> Any:
 def format_label(value: Any, model: Model[Any]) -> str:
     """Return the model's label for a value, or else its default text."""
     try:
-        return drawing.draw_value(model, value)
+        # Enum members keep the spec's spelling, which exercises ask for.
+        return drawing.draw_value(model, value) if isinstance(value, Enum) else format_text(model, value)
     except Exception:  # ignore a failing drawing hook
-        return show(value)
+        return format_value(value)

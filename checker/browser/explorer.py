@@ -13,7 +13,7 @@ from typing import Any
 from attrs import define, evolve, field
 
 from checker.browser.background_search import BackgroundSearch
-from checker.browser.comparison import alike, compare_trace, find_related_models
+from checker.browser.comparison import alike, compare_trace, find_correct_model, find_related_models
 from checker.browser.indicators import explain_status
 from checker.browser.links import LinkedTrace, decode_link, encode_link, parse_step
 from checker.browser.network import lose_message
@@ -117,8 +117,10 @@ class Explorer:
     @restart_if_outgrown
     def look(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Return the view of a trace at one position. If the request has `take`, that step replaces the rest
-        of the trace.
+        of the trace. If it has `trace`, that names a featured trace.
         """
+        if request.get("trace") is not None:
+            request = {**request, "run": self._link_featured(str(request["trace"]))}
         run, game, played, at = self._replay(request)
         if request.get("take") is not None:
             taken = parse_step(request["take"])
@@ -179,8 +181,10 @@ class Explorer:
     def beside(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Replay the trace in a related model."""
         _, game, played, _ = self._replay(request)
-        models = self._relatives = self._relatives or find_related_models(self.name, self.cls)
         name = str(request.get("other"))
+        models = find_correct_model(self.name, self.cls)
+        if name not in models:  # finding the other variants imports the whole library
+            models = self._relatives = self._relatives or find_related_models(self.name, self.cls)
         if name not in models:
             raise CallError(
                 "explore/no-relative",
@@ -257,16 +261,27 @@ class Explorer:
             )
         at = min(at, len(played.states) - 1)
         steps = tuple(moment.taken for moment in played.states)
-        view = build_view(game, played.states, at, played.refused)
+        view = build_view(game, played.states, at, played.refused, self.name)
         if self.of_real_nodes:
             view["state"]["shared"] = []  # these are only indices into the search's tables
         return {
             "run": encode_link(evolve(run, steps=steps)),
             "about": self._describe_model(game, run),
             "starts": _starts(game) if at == 0 else [],
-            "stories": self._link_examples() if at == 0 else [],
+            "stories": self._link_examples(),
             **view,
         }
+
+    def _link_featured(self, name: str) -> str:
+        """Return the link to a featured trace; raise CallError if this model has none of that name."""
+        links = {example["name"]: example["run"] for example in self._link_examples()}
+        if name not in links:
+            raise CallError(
+                "explore/no-run",
+                f"`{self.name}` has no featured trace `{name}`",
+                instead=suggestion(name, links) if links else "Remove `trace` from the address.",
+            )
+        return links[name]
 
     def _link_examples(self) -> list[dict[str, str]]:
         """Return links to the library's example traces for this model."""
@@ -294,6 +309,7 @@ class Explorer:
             "name": declaration.name,
             "doc": declaration.doc,
             "broken": is_broken(self.cls),
+            "correct": next(iter(find_correct_model(self.name, self.cls)), None),
             "cluster": isinstance(game.model, Cluster),
             "constants": constants,
             "given": list(self.assignments),

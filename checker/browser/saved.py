@@ -1,30 +1,28 @@
 """Saves a trace as a self-contained HTML file: the explorer page with the view of every state embedded.
 
-The page's modules are concatenated into one script, without their imports. Controls that need a server are
-hidden.
+The page's modules are bundled into one script. Controls that need a server are hidden.
 """
 
 from __future__ import annotations
 
 import json
 import re
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 from checker.browser.explorer import Explorer
 from checker.browser.indicators import explain_status, format_status
-from checker.browser.view import build_view
+from checker.browser.site_scripts import bundle
+from checker.lang.errors import QuorateError
 from checker.lang.guesses import restart_if_outgrown
 
 PAGE = Path(__file__).with_name("page")
 
-SCRIPTS = ("dom.js", "source.js", "values.js", "state.js", "chart.js", "lights.js", "tools.js", "app.js")
-"""The page's JavaScript modules, in dependency order."""
+STYLESHEET = re.compile(r'<link rel="stylesheet" href="([^"]+)">')
 
-STYLES = ("page.css", "parts.css")
-
-IMPORT = re.compile(r"^import .*;\n", re.MULTILINE)
-EXPORT = re.compile(r"^export ", re.MULTILINE)
+FRAME_KEYS = ("at", "state", "steps", "lights", "scene", "picture", "verdict")
+"""The parts of a view that differ from step to step."""
 
 POLICY = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:"
 
@@ -34,8 +32,8 @@ def render_saved_page(explorer: Explorer, link: str) -> str:
     data = json.dumps(_views(explorer, link), ensure_ascii=False, separators=(",", ":")).replace(
         "<", "\\u003c"
     )
-    scripts = "".join(EXPORT.sub("", IMPORT.sub("", _read_page_file(name))) for name in SCRIPTS)
-    styles = "".join(map(_read_page_file, STYLES))
+    scripts = bundle(["app.js"], {})
+    styles = "".join(map(_read_page_file, STYLESHEET.findall(_read_page_file("index.html"))))
     page = re.sub(r"<link .*\n", "", _read_page_file("index.html"))
     head = (
         f'<meta http-equiv="Content-Security-Policy" content="{POLICY}">\n<style>\n{styles}</style>\n</head>'
@@ -58,7 +56,7 @@ def _views(explorer: Explorer, link: str) -> dict[str, Any]:
     cache: dict[tuple[str, int], dict[str, Any]] = {}
     views = []
     for at in range(len(moments)):
-        current = build_view(game, moments, at)
+        current = explorer.look({"run": link, "at": at})
         reasons = {}
         for indicator in current["lights"]:
             name, since = indicator["name"], indicator["since"]
@@ -68,7 +66,7 @@ def _views(explorer: Explorer, link: str) -> dict[str, Any]:
             if (name, since) not in cache:
                 cache[name, since] = explain_status(game, moments[: at + 1], name)
             reasons[name] = cache[name, since]
-        views.append({key: current[key] for key in ("at", "state", "steps", "lights")} | {"reasons": reasons})
+        views.append({key: current[key] for key in FRAME_KEYS} | {"reasons": reasons})
     common = {
         "run": "",
         "about": first_view["about"],
@@ -77,4 +75,10 @@ def _views(explorer: Explorer, link: str) -> dict[str, Any]:
         "stories": [],
         "parted": first_view["parted"],
     }
-    return {"common": common, "views": views}
+    comparison = None
+    if correct := first_view["about"]["correct"]:
+        with suppress(QuorateError):  # the correct protocol may refuse the variant's constants
+            comparison = explorer.beside({"run": link, "other": correct})
+    if comparison is None:
+        common["about"] = {**first_view["about"], "correct": None}
+    return {"common": common, "views": views, "comparison": comparison}

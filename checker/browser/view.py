@@ -7,8 +7,11 @@ from typing import Any, cast
 
 from checker.browser.cards import Cards
 from checker.browser.indicators import build_indicators
+from checker.browser.pictures import build_picture
+from checker.browser.scene import build_scene
 from checker.browser.simulator import UNKNOWN, RefusedStep, Simulator, TraceState
 from checker.browser.steps import group_enabled_steps
+from checker.browser.verdict import build_verdict
 from checker.checking.decisive import decisive_step
 from checker.checking.message_origins import MessageTracker
 from checker.display.show import show
@@ -16,31 +19,44 @@ from checker.result.trace import Decisive
 
 
 def build_view(
-    game: Simulator, moments: Sequence[TraceState], at: int, parted: RefusedStep | None = None
+    simulator: Simulator,
+    states: Sequence[TraceState],
+    at: int,
+    refused: RefusedStep | None = None,
+    spec: str = "",
 ) -> dict[str, Any]:
-    """Return the view at index `at`: the state, its enabled steps, the property indicators and the sequence chart."""
-    prefix = moments[: at + 1]
-    state = prefix[-1].state
-    steps = group_enabled_steps(game, prefix)
-    before = prefix[-2].state if at else None
-    inside = not game.is_out_of_bounds(state) and game.system.inside(state)
-    stuck = not steps["moves"] and inside and not game.system.final(state)
+    """Return the view at index `at`: its frame, and the sequence chart of the whole trace."""
     return {
-        "at": at,
-        "state": Cards(game.drawing, game.system.processes).build(state, before),
-        "steps": steps,
-        "lights": build_indicators(game, prefix, stuck=stuck and not _is_blocked_by_bound(game, steps)),
-        "chart": build_chart(game, moments),
-        "parted": None if parted is None else {"step": parted.step, "what": parted.what, "why": parted.why},
+        **build_frame(simulator, states[: at + 1], spec),
+        "chart": build_chart(simulator, states),
+        "parted": None
+        if refused is None
+        else {"step": refused.step, "what": refused.what, "why": refused.why},
     }
 
 
-def _is_blocked_by_bound(game: Simulator, steps: dict[str, Any]) -> bool:
-    """True if some step is disabled only by a bound, in which case the state is not a deadlock."""
-    return any(
-        step["bound"]
-        for step in (*steps["others"], *(each for card in steps["cards"].values() for each in card))
+def build_frame(simulator: Simulator, states: Sequence[TraceState], spec: str = "") -> dict[str, Any]:
+    """Return what the page shows of the last state of a trace. `spec` selects the narration of a featured trace."""
+    state = states[-1].state
+    steps = group_enabled_steps(simulator, states)
+    buttons = [*steps["others"], *(step for card in steps["cards"].values() for step in card)]
+    inside = not simulator.is_out_of_bounds(state) and simulator.system.inside(state)
+    stuck = not steps["moves"] and inside and not simulator.system.final(state)
+    # A state in which only a bound prevents a step is not a deadlock.
+    indicators = build_indicators(
+        simulator, states, stuck=stuck and not any(step["bound"] for step in buttons)
     )
+    deliveries = [message["deliver"] for message in steps["messages"] if message["deliver"]]
+    before = states[-2].state if len(states) > 1 else None
+    return {
+        "at": len(states) - 1,
+        "state": Cards(simulator.drawing, simulator.system.processes).build(state, before),
+        "steps": steps,
+        "lights": indicators,
+        "scene": build_scene(simulator, states, spec),
+        "picture": build_picture(simulator.drawing, states),
+        "verdict": build_verdict(simulator, state, indicators, [*buttons, *deliveries]),
+    }
 
 
 def build_chart(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any]:

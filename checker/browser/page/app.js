@@ -1,16 +1,27 @@
 // The page's controller: holds the current view, mirrors it in the URL, and handles buttons and keys.
-import { fill, h, words } from "./dom.js";
+import { fill, h, prose, words } from "./dom.js";
 import { ask, saved } from "./source.js";
 import { stateParts } from "./state.js";
 import { chartParts } from "./chart.js";
 import { lightParts } from "./lights.js";
+import { createPlayer } from "./player.js";
+import { drawComparison, drawScene, verdictParts } from "./stage.js";
 import { asked, forget, hunt, toolParts } from "./tools.js";
+
+const query = new URLSearchParams(location.search);
+const isExercise = query.has("exercise");
+const isEmbedded = query.get("embed") === "1";
+const byId = (id) => document.getElementById(id);
 
 let view = null;
 let opened = { name: null, said: "", lines: [] };
 let turn = 0; // request counter: only the response to the latest request is shown
 let aim = null; // the step that repeated key presses are heading for while a request is in flight
 let revealed = null; // the trace whose decisive step is revealed; hidden by default because exercises ask for it
+let other = ""; // the name of the model that plays beside this one
+let comparison = null; // the trace as that model plays it
+
+const player = createPlayer({ here, last: () => view.chart.rows.length - 1, go });
 
 const act = {
   take: (step) => change("look", { take: step }),
@@ -52,11 +63,7 @@ const act = {
     asked.relatives = (await tryAsk("relatives", {}))?.relatives || [];
     tools();
   },
-  async beside(other) {
-    asked.other = other;
-    asked.beside = other ? await tryAsk("beside", { run: view.run, other }) : null;
-    tools();
-  },
+  beside: compare,
   async forbidden() {
     if (asked.forbidden) return;
     asked.forbidden = (await tryAsk("refused", { run: view.run, at: view.at }))?.forbidden || [];
@@ -71,14 +78,12 @@ async function tryAsk(question, data) {
 async function change(question, data) {
   const request = ++turn;
   aim = null;
+  player.pause();
   try {
     const next = await ask(question, { run: view.run, at: view.at, ...data });
     if (request !== turn) return;
     forget();
     show(next, true);
-    const row = view.chart.rows[view.at];
-    const broken = row.broken.length ? ` Violated: ${row.broken.map(words).join(", ")}.` : "";
-    announce(`Step ${view.at}: ${row.at ? row.at + " " : ""}${words(row.label)}.${broken}`);
   } catch (error) {
     showError(error);
   }
@@ -94,7 +99,6 @@ async function go(at) {
   if (!next) return;
   forget();
   show(next, false);
-  announce(`Step ${at} of ${view.chart.rows.length - 1}`);
 }
 
 function here() {
@@ -102,6 +106,8 @@ function here() {
 }
 
 function show(next, push) {
+  const isNextStep = view !== null && next.at === view.at + 1;
+  if (view?.run !== next.run) comparison = null;
   view = next;
   showError(null);
   if (!saved) {
@@ -110,7 +116,9 @@ function show(next, push) {
     if (link !== location.hash) history[push ? "pushState" : "replaceState"](null, "", link);
   }
   if (opened.name) explain(opened.name);
-  draw();
+  draw(isNextStep);
+  announce(`Step ${view.at} of ${view.chart.rows.length - 1}. ${byId("caption").firstChild.textContent} ${view.verdict.title}`);
+  if (other && !comparison) compare(other);
 }
 
 async function explain(name) {
@@ -127,6 +135,25 @@ function toggle(name) {
   lights();
 }
 
+// -- side by side --
+
+async function compare(name) {
+  other = name;
+  comparison = null;
+  if (name) {
+    const { run } = view;
+    const answer = await tryAsk("beside", { run, other: name });
+    if (name !== other || run !== view.run) return;
+    if (answer) comparison = answer;
+    else other = "";
+  }
+  draw();
+}
+
+function toggleComparison() {
+  if (!isExercise && (other || view.about.correct)) compare(other ? "" : view.about.correct);
+}
+
 // -- drawing --
 
 function lights() {
@@ -134,7 +161,7 @@ function lights() {
 }
 
 function tools() {
-  redraw("tools", () => toolParts(view, act));
+  redraw("tools", () => toolParts(view, act, { isExercise, other, comparison }));
 }
 
 // Redraw a section, keeping its expanded <details> elements open.
@@ -145,107 +172,198 @@ function redraw(id, parts) {
   fill(id, made);
 }
 
-function draw() {
+function draw(isNextStep = false) {
   const { about, at } = view;
-  const last = view.chart.rows.length - 1;
-  document.title = `${about.spec} – step ${at} – Quorate`;
-  fill("head", h("div", {}, h("h1", {}, about.spec, about.broken && h("span", { class: "mark bad" }, "broken on purpose")), h("p", {}, about.doc.split("\n\n")[0].replace(/^Broken:\s*/, ""))), h("button", { type: "button", class: "live", "data-key": "copy", onclick: copy }, "Copy link"));
+  const name = about.spec.split(/[\\/]/).pop();
+  document.title = `${name} – step ${at} – Quorate`;
+  fill("title", name, about.broken && h("span", { class: "mark bad" }, "broken on purpose"));
+  byId("compare").hidden = isExercise || !(other || about.correct);
+  byId("compare").setAttribute("aria-pressed", String(Boolean(other)));
+  const motion = isNextStep ? player.speed() : 0;
+  const controls = saved || isEmbedded ? {} : { deliver, select };
+  fill("stage", comparison ? drawComparison(view, name, comparison, other, motion) : drawScene(view, motion, controls));
+  fill("caption", captionParts());
+  byId("verdict").hidden = Boolean(comparison);
+  byId("verdict").className = "strip " + view.verdict.status;
+  fill("verdict", verdictParts(view.verdict));
+  fill("refusal", view.parted && refusalPart());
+  redraw("about", aboutParts);
   lights();
-  redraw("state", () => [last === 0 && welcome(), decisive(), view.parted && refusalPart(), view.starts.length > 1 && startsPart(), ...stateParts(view, act)]);
-  redraw("run", () => chartParts(view, go, isRevealed() ? null : revealDecisive));
+  redraw("state", () => [decisive(), view.starts.length > 1 && startsPart(), ...stateParts(view, act)]);
+  const scrolled = document.querySelector("#run .chart")?.scrollTop ?? 0;
+  redraw("run", () => chartParts(isExercise ? withoutDecisiveStep(view) : view, go, isRevealed() ? null : revealDecisive));
   tools();
-  const button = (key, label, said, to, steps) => h("button", { type: "button", "data-key": key, "aria-label": said, disabled: to < 0 || to > last || to === at, onclick: () => go(steps ? here() + steps : to) }, label);
-  fill("bar", button("first", "|◀", "to the beginning", 0), button("back", "◀", "one step back", at - 1, -1), h("span", {}, `step ${at} of ${last}`), button("on", "▶", "one step forward", at + 1, 1), button("last", "▶|", "to the end", last));
-  showRow();
+  player.update(byId("caption").textContent.length);
+  showRow(scrolled);
+}
+
+const paragraphs = () => (isExercise ? [] : view.about.doc.replace(/^Broken:\s*(.)/, (_, first) => first.toUpperCase()).split("\n\n").filter(Boolean));
+const withoutDecisiveStep = (all) => ({ ...all, chart: { ...all.chart, rows: all.chart.rows.map((row) => ({ ...row, late: "" })) } });
+
+function captionParts() {
+  const { caption, narration } = view.scene;
+  const text = (!isExercise && narration) || (view.at === 0 && paragraphs()[0]) || caption;
+  const isEmpty = view.chart.rows.length === 1 && !saved;
+  return [h("p", {}, prose(text)), isEmpty && featuredPart()];
+}
+
+function featuredPart() {
+  if (isExercise || !view.stories.length) return null;
+  return h("p", { class: "featured" }, view.stories.map((story) => h("a", { href: `#at=0&run=${story.run}` }, "Watch: " + story.name.replaceAll("-", " "))));
+}
+
+function aboutParts() {
+  return [paragraphs().length > 0 && h("p", { class: "faint" }, prose(paragraphs()[0])), view.chart.rows.length > 1 && featuredPart()];
 }
 
 // Scroll the chart to the current step without scrolling the page.
-function showRow() {
+function showRow(scrolled) {
   const chart = document.querySelector("#run .chart");
   const row = chart.querySelector("li.here");
-  const above = row.offsetTop - chart.querySelector(".rows").offsetTop;
-  if (above < chart.scrollTop) chart.scrollTop = above;
-  else if (above + 3 * row.offsetHeight > chart.scrollTop + chart.clientHeight) chart.scrollTop = above + 3 * row.offsetHeight - chart.clientHeight;
+  const lowest = row.offsetTop + 3 * row.offsetHeight - chart.clientHeight;
+  chart.scrollTop = Math.min(row.offsetTop, Math.max(scrolled, lowest));
 }
 
 const isRevealed = () => Boolean(saved) || revealed === view.run;
 
 function revealDecisive() {
   revealed = view.run;
-  const place = view.chart.rows.findIndex((row) => row.late);
-  if (place === view.at) draw();
-  else go(place);
+  const step = view.chart.rows.findIndex((row) => row.late);
+  byId("drawer").scrollTop = 0;
+  if (step === view.at) draw();
+  else go(step);
 }
 
 // Show what the correct protocol would do, followed by the variant's own description of its bug.
 function decisive() {
   const { late } = view.chart.rows[view.at];
-  if (!late || !isRevealed()) return null;
-  const why = view.about.doc.split("\n\n").slice(1);
-  return h("div", { class: "welcome" }, h("p", {}, h("strong", {}, "This is the decisive step. "), `The correct protocol behaves differently: ${late}. It could take all the later steps.`), why.map((text) => h("p", {}, text)));
-}
-
-function welcome() {
-  return h("p", { class: "welcome live" }, "This is the initial state. Each button on a card is an enabled step. Try to violate a property.", view.stories.map((story) => h("a", { href: `#at=0&run=${story.run}` }, "Or watch an example: " + story.name.replaceAll("-", " "))));
+  if (!late || isExercise || !isRevealed()) return null;
+  return h("div", { class: "welcome" }, h("p", {}, h("strong", {}, "This is the decisive step. "), `The correct protocol behaves differently: ${late}. It could take all the later steps.`), paragraphs().slice(1).map((text) => h("p", {}, prose(text))));
 }
 
 function refusalPart() {
   const { step, what, why } = view.parted;
-  return h("div", { class: "panel answer bad", role: "alert" }, h("p", {}, h("strong", {}, `The trace ends before step ${step}. `), `The protocol cannot ${what} here.`), h("pre", {}, why.join("\n")));
+  return h("div", { class: "panel answer bad", role: "alert" }, h("p", {}, h("strong", {}, `The trace ends before step ${step}. `), `The protocol cannot ${words(what)} here.`), h("pre", {}, why.join("\n")));
 }
 
 function startsPart() {
-  return h("p", { class: "live" }, h("label", {}, "Initial state ", h("select", { "data-key": "start", onchange: (event) => act.begin(view.starts[event.target.value].do) }, view.starts.map((start, place) => h("option", { value: place, selected: start.label === view.chart.rows[0].label }, words(start.label))))));
+  return h("p", { class: "live" }, h("label", {}, "Initial state ", h("select", { "data-key": "start", onchange: (event) => act.begin(view.starts[event.target.value].do) }, view.starts.map((start, index) => h("option", { value: index, selected: start.label === view.chart.rows[0].label }, words(start.label))))));
 }
 
 function announce(text) {
-  document.getElementById("news").textContent = text;
+  byId("news").textContent = text;
 }
 
 function showError(error) {
-  const place = document.getElementById("trouble");
-  place.hidden = !error;
-  if (error) place.scrollIntoView({ block: "nearest" });
-  place.replaceChildren(...(error ? [h("strong", {}, error.what || String(error)), " ", error.why || "", " ", error.instead || ""] : []));
+  const alert = byId("trouble");
+  alert.hidden = !error;
+  if (error) player.pause();
+  if (error) alert.scrollIntoView({ block: "nearest" });
+  alert.replaceChildren(...(error ? [h("strong", {}, error.what || String(error)), " ", error.why || "", " ", error.instead || ""] : []));
+}
+
+// -- the drawer, and steps taken on the stage --
+
+function setDrawer(isOpen) {
+  const drawer = byId("drawer");
+  if (!isOpen && drawer.contains(document.activeElement)) byId("drawer-button").focus();
+  drawer.hidden = !isOpen || isEmbedded;
+  byId("drawer-button").setAttribute("aria-expanded", String(!drawer.hidden));
+}
+
+function toggleDrawer() {
+  setDrawer(byId("drawer").hidden);
+  if (!byId("drawer").hidden) byId("drawer").scrollIntoView({ block: "nearest" });
+}
+
+function select(group) {
+  setDrawer(true);
+  const card = document.querySelector(`#state [data-group="${CSS.escape(group)}"]`);
+  card?.scrollIntoView({ block: "nearest" });
+  card?.querySelector("button")?.focus({ preventScroll: true });
+}
+
+function deliver(index) {
+  const step = view.steps.messages[index].deliver;
+  if (step && !step.bound && !step.idle) act.take(step.do);
+  else select("network"); // the list says why it cannot arrive
 }
 
 async function copy(event) {
   const button = event.target;
-  await navigator.clipboard.writeText(location.href).catch(() => showError({ what: "The browser denied access to the clipboard.", instead: "Copy the URL instead: it contains the trace." }));
+  try {
+    await navigator.clipboard.writeText(location.href);
+  } catch {
+    return showError({ what: "The browser denied access to the clipboard.", instead: "Copy the URL instead: it contains the trace." });
+  }
   button.textContent = "Copied";
   setTimeout(() => (button.textContent = "Copy link"), 1500);
 }
 
+function toggleFullScreen() {
+  if (document.fullscreenElement) document.exitFullscreen();
+  else if (document.fullscreenEnabled) document.documentElement.requestFullscreen().catch(() => {});
+}
+
 // -- keys, links --
 
+const KEYS = {
+  ...player.keys,
+  f: toggleFullScreen,
+  d: toggleDrawer,
+  c: toggleComparison,
+  "?": () => byId("help").showModal(),
+  Escape: () => setDrawer(false),
+};
+
 document.addEventListener("keydown", (event) => {
-  if (event.ctrlKey || event.metaKey || event.altKey || event.target.closest("input, select, textarea") || !view) return;
-  const to = { ArrowLeft: here() - 1, ArrowRight: here() + 1, Home: 0, End: view.chart.rows.length - 1 }[event.key];
-  if (to === undefined) return;
+  const { target } = event;
+  if (!view || event.ctrlKey || event.metaKey || event.altKey || byId("help").open) return;
+  if (target.closest("input:not([type=range]), select, textarea, [contenteditable], #editor, #exercise")) return;
+  if (event.key === " " && target.closest("button, summary")) return;
+  const handler = KEYS[event.key.length === 1 ? event.key.toLowerCase() : event.key];
+  if (!handler) return;
   event.preventDefault();
-  go(to);
+  handler();
 });
+
+// After a click with the mouse, the space bar should play, and not press the same button again.
+for (const id of ["head", "bar"]) byId(id).addEventListener("click", (event) => event.detail > 0 && event.target.closest("#head > button, #bar > button")?.blur());
+
+for (const [id, handler] of Object.entries({ "drawer-button": toggleDrawer, compare: toggleComparison, "full-screen": toggleFullScreen, "help-button": KEYS["?"], "help-close": () => byId("help").close(), copy })) {
+  byId(id).addEventListener("click", handler);
+}
 
 document.querySelector(".skip").addEventListener("click", (event) => {
   event.preventDefault(); // the URL fragment holds the trace
-  document.getElementById("state").focus();
+  setDrawer(true);
+  byId("state").focus();
 });
 
 async function open() {
   const given = new URLSearchParams(location.hash.slice(1));
+  const featured = !given.has("run") && !isExercise && query.get("trace");
+  const linked = { run: given.get("run") || "", at: given.has("at") ? Number(given.get("at")) : null };
   const request = ++turn;
+  const isFirst = !view;
+  player.pause();
   try {
-    const next = await ask("look", saved ? { at: 0 } : { run: given.get("run") || "", at: given.has("at") ? Number(given.get("at")) : null });
-    if (request === turn) {
-      forget();
-      show(next, false);
-    }
+    const next = await ask("look", saved ? { at: 0 } : featured ? { trace: featured, at: 0 } : linked);
+    if (request !== turn) return;
+    forget();
+    aim = comparison = null; // the editor may have changed the protocol
+    if (isFirst) setDrawer(next.chart.rows.length === 1 && !saved);
+    if (isFirst && query.get("compare") === "1" && !isExercise) other = next.about.correct || "";
+    show(next, false);
   } catch (error) {
+    if (!view && (featured || linked.run)) await ask("look", {}).then((next) => show(next, true), () => {});
     showError(error);
-    if (!view && given.get("run")) show(await ask("look", {}), true), showError(error);
   }
 }
 
-if (saved) document.body.classList.add("saved");
+document.body.classList.toggle("saved", Boolean(saved));
+document.body.classList.toggle("embedded", isEmbedded);
+document.body.classList.toggle("in-exercise", isExercise);
+byId("full-screen").hidden = !document.fullscreenEnabled;
 window.addEventListener("popstate", open);
 open();

@@ -1,16 +1,16 @@
 // Draws the trace as a sequence chart: a lane per node, a row per step, and an arrow per message.
 import { h, svg, words } from "./dom.js";
 
-const ROW = 40;
-const NARROW = 34;
-const WIDE = 72;
+const NARROW = 30;
+const MAX_WIDTH = 190;
 const LETTER = 8;
 
 // `tell` reveals the decisive step; it is null once the step is revealed.
 export function chartParts(view, go, tell) {
-  const { lanes } = view.chart;
+  const fits = view.chart.lanes.length * widthOf(view.chart.lanes) <= MAX_WIDTH;
+  const lanes = fits ? view.chart.lanes : []; // without lanes, each row names its node
   const rows = tell ? view.chart.rows.map((row) => ({ ...row, late: "" })) : view.chart.rows;
-  const lane = Math.min(WIDE, Math.max(NARROW, LETTER + LETTER * Math.max(0, ...lanes.map((name) => name.length))));
+  const lane = widthOf(lanes);
   const list = h(
     "ol",
     { class: "rows", start: "0" },
@@ -26,18 +26,28 @@ export function chartParts(view, go, tell) {
           { type: "button", "data-key": "row " + place, "aria-current": place === view.at ? "step" : null, "aria-label": `step ${place}, ${where}${label}`, title: row.label, onclick: () => go(place) },
           h("span", { class: "number" }, String(place)),
           h("span", { class: "lanes" }),
-          h("span", { class: "label" }, h("span", {}, lanes.includes(row.at) || !row.at ? label : `${row.at}: ${label}`), (row.late || row.broken.length > 0) && h("em", { title: row.late }, row.late && h("strong", {}, "decisive "), row.broken.length > 0 && "✖ " + row.broken.map(words).join(", "))),
+          h("span", { class: "label" }, h("span", {}, lanes.includes(row.at) ? label : where + label), (row.late || row.broken.length > 0) && h("em", { title: row.late }, row.late && h("strong", {}, "decisive "), row.broken.length > 0 && "✖ " + row.broken.map(words).join(", "))),
         ),
       );
     }),
   );
   for (const room of list.querySelectorAll(".lanes")) room.style.width = lanes.length * lane + "px";
+  const drawn = h("div", { class: "drawn" }, list);
+  // Rows are as high as their text needs, so the arrows are drawn once the rows are laid out.
+  const observer = new ResizeObserver(() => {
+    if (!list.isConnected) return observer.disconnect();
+    drawn.querySelector("svg")?.remove();
+    drawn.prepend(arrowsOf(view, lanes, rows, lane, list));
+  });
+  if (lanes.length) observer.observe(list);
   return [
     h("h2", {}, "Trace", h("span", { class: "count" }, `${rows.length - 1} step${rows.length === 2 ? "" : "s"}`)),
     tell && view.chart.rows.some((row) => row.late) && h("p", {}, h("button", { type: "button", "data-key": "late", onclick: tell }, "When was it too late?")),
-    h("div", { class: "chart" }, lanes.length ? namesOf(lanes, lane) : null, h("div", { class: "drawn" }, lanes.length ? picture(view, lanes, rows, lane) : null, list)),
+    h("div", { class: "chart" }, lanes.length ? namesOf(lanes, lane) : null, drawn),
   ];
 }
+
+const widthOf = (lanes) => Math.max(NARROW, LETTER + LETTER * Math.max(0, ...lanes.map((name) => name.length)));
 
 function namesOf(lanes, lane) {
   const names = h("div", { class: "names", "aria-hidden": "true" }, lanes.map((lane) => h("span", {}, lane)));
@@ -45,10 +55,10 @@ function namesOf(lanes, lane) {
   return names;
 }
 
-function picture(view, lanes, rows, width) {
+function arrowsOf(view, lanes, rows, width, list) {
   const x = (lane) => lanes.indexOf(lane) * width + width / 2;
-  const y = (place) => place * ROW + ROW / 2;
-  const height = rows.length * ROW;
+  const y = (place) => list.children[place].offsetTop + list.children[place].offsetHeight / 2;
+  const height = list.offsetHeight;
   const parts = lanes.map((lane) => svg("line", { class: "life", x1: x(lane), x2: x(lane), y1: 0, y2: height }));
   rows.forEach((row, place) => {
     const kind = place > view.at ? " ahead" : place === view.at ? " here" : "";
@@ -56,7 +66,7 @@ function picture(view, lanes, rows, width) {
     if (lanes.includes(row.from)) parts.push(arrow(x(row.from), y(row.sent === null ? place : row.sent), x(row.at), y(place), kind));
     parts.push(svg("circle", { class: "dot" + kind + (row.fault ? " fault" : ""), cx: x(row.at), cy: y(place), r: 5 }));
   });
-  return svg("svg", { class: "picture", width: lanes.length * width, height, "aria-hidden": "true" }, parts);
+  return svg("svg", { class: "arrows", width: lanes.length * width, height, "aria-hidden": "true" }, parts);
 }
 
 function arrow(x1, y1, x2, y2, kind) {

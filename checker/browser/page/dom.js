@@ -18,10 +18,23 @@ export function svg(tag, options, ...children) {
   return element;
 }
 
-// Make a label such as `timer_fires ELECTION` readable. Only lower-case names are split into words,
-// except those of fields, as in `log_term=1 node_id=2`, which would run together.
+// Make a label such as `timer_fires ELECTION` or `Vote(yes=True)` readable. Source code in backticks stays as it
+// is, and so do the fields of real nodes, as in `log_term=1 node_id=2`, which would run together.
 export function words(text) {
-  return text.replace(/\b[a-z][a-z0-9]*(_[a-z0-9]+)+\b(?!=)/g, (name) => name.replaceAll("_", " ")).replace(/\(\)$/, "");
+  const reword = (part) =>
+    part
+      .replace(/(\w)\(\)/g, "$1")
+      .replace(/(\(|, )(\w+)=(True|False|None)?/g, (_, start, name, constant) => `${start}${name}: ${CONSTANTS[constant] ?? ""}`)
+      .replace(/(\w)\(/g, "$1 (")
+      .replace(/\b[a-z][a-z0-9]*(_[a-z0-9]+)+\b(?![=.]\w)/g, (name) => name.replaceAll("_", " "));
+  return text.split("`").map((part, index) => (index % 2 ? part : reword(part))).join("`");
+}
+
+const CONSTANTS = { True: "yes", False: "no", None: "none" };
+
+// Turn the `code` spans of a sentence into elements.
+export function prose(text) {
+  return text.split("`").map((part, index) => (index % 2 ? h("code", {}, part) : part));
 }
 
 // Replace the content of a section, preserving the keyboard focus.

@@ -1,7 +1,7 @@
 // The status indicator of each property. Clicking one shows a summary and the deciding conditions.
 import { h, words } from "./dom.js";
 
-const SIGNS = { holds: "●", violated: "✖", reached: "✔", open: "○" };
+const SIGNS = { holds: "●", violated: "✖", reached: "◆", open: "◇" };
 const MEANING = { holds: "true so far", violated: "violated", reached: "reached", open: "not reached yet" };
 
 export function lightParts(view, opened, toggle) {

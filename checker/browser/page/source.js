@@ -17,6 +17,7 @@ export async function ask(question, data) {
 }
 
 function fromSaved(question, data) {
+  if (question === "beside") return saved.comparison;
   const last = saved.views.length - 1;
   const at = data.at === null || data.at === undefined ? last : Math.min(data.at, last);
   if (question === "why") return saved.views[at].reasons[data.property];

@@ -2,16 +2,17 @@
 import { h, words } from "./dom.js";
 import { ask } from "./source.js";
 
-const FOUND = { hunting: false, answer: null, progress: "", relatives: null, other: "", beside: null, forbidden: null };
+const FOUND = { hunting: false, answer: null, progress: "", relatives: null, forbidden: null };
 export const asked = { ...FOUND };
 
-// Clear the results, which only apply to one state. The model chosen for comparison stays selected.
+// Clear the results, which only apply to one state.
 export function forget() {
-  Object.assign(asked, { hunting: false, answer: null, progress: "", beside: null, forbidden: null });
+  Object.assign(asked, { hunting: false, answer: null, progress: "", forbidden: null });
 }
 
-export function toolParts(view, act) {
-  return [huntPart(act), besidePart(act), forbiddenPart(act), constantsPart(view, act), helpPart()];
+// In an exercise, a search or a comparison would give the answer away.
+export function toolParts(view, act, { isExercise, other, comparison }) {
+  return [!isExercise && [huntPart(act), besidePart(act, other, comparison)], forbiddenPart(act), constantsPart(view, act)];
 }
 
 function tool(name, title, opened, ...parts) {
@@ -25,7 +26,7 @@ function huntPart(act) {
     { class: "panel tool live hunt", "data-group": "hunt" },
     h("button", { type: "button", class: "main", "data-key": "hunt", onclick: hunting ? act.endHunt : act.hunt }, hunting ? "Stop the search" : "Can it still go wrong from here?"),
     hunting && h("p", { class: "faint" }, progress || "Starting the search. A large protocol is compiled first, which takes a while the first time."),
-    answer && h("div", { class: "answer " + (answer.found ? "bad" : "") }, h("p", {}, answer.said), answer.found && h("p", {}, "The steps were added to the trace. Press ▶ to see them."), answer.more.length > 0 && h("details", {}, h("summary", {}, answer.found ? "Deciding conditions" : "bounds"), h("pre", {}, answer.more.join("\n")))),
+    answer && h("div", { class: "answer " + (answer.found ? "bad" : "") }, h("p", {}, answer.said), answer.found && h("p", {}, "The steps were added to the trace. Press Play to see them."), answer.more.length > 0 && h("details", {}, h("summary", {}, answer.found ? "Deciding conditions" : "bounds"), h("pre", {}, answer.more.join("\n")))),
   );
 }
 
@@ -40,8 +41,8 @@ export async function hunt(run, at, show) {
   return found.answer;
 }
 
-function besidePart(act) {
-  const { relatives, other, beside } = asked;
+function besidePart(act, other, beside) {
+  const { relatives } = asked;
   return tool(
     "beside",
     "The same steps in another protocol",
@@ -93,13 +94,4 @@ function constantsPart(view, act) {
     act.choose(Object.fromEntries(changed.map((one) => [one.name, event.target.elements[one.name].value])));
   };
   return tool("constants", "How many nodes, crashes, terms …", null, h("form", { onsubmit: chosen }, fields, h("button", { type: "submit", "data-key": "choose" }, "Use these")), h("p", { class: "faint small" }, "The trace is replayed with these constants, up to the first impossible step."));
-}
-
-function helpPart() {
-  return tool(
-    "help",
-    "How to use this page",
-    null,
-    h("ul", {}, ["Each button is a step that the protocol allows now. Press one, and see what changes: changed fields are marked.", "◀ and ▶, or the arrow keys, move through the trace. A new step from an earlier state replaces the rest of the trace.", "Press a property to see why it holds or fails.", "The URL contains the whole trace: copy it to share the trace with anyone who has Quorate."].map((text) => h("li", {}, text))),
-  );
 }

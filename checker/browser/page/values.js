@@ -1,10 +1,8 @@
 // Draws values as nested boxes. The layout is computed in Python, in `checker.browser.drawing`.
-import { h } from "./dom.js";
-
-const NOTHING = { None: "none", True: "yes", False: "no" };
+import { h, prose } from "./dom.js";
 
 export function value(data) {
-  if (typeof data === "string") return h("span", { class: data in NOTHING ? "text faint" : "text" }, NOTHING[data] || data);
+  if (typeof data === "string") return h("span", { class: "text" }, prose(data));
   if (data.row) return boxes(data.row, "row", "empty");
   if (data.set) return boxes(data.set, "set", "none");
   if (data.table) return h("span", { class: "table" }, data.table.map(([key, item]) => h("span", { class: "pair" }, h("i", {}, key), value(item))));

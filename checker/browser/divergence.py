@@ -1,0 +1,166 @@
+"""Finds the step at which two related models diverge on a trace, and the source lines that make the difference.
+
+The step is taken again in both models, with a profiler that records what their differing methods return. The
+first method whose results differ is the cause.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+import sys
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from difflib import SequenceMatcher
+from pathlib import Path
+from textwrap import dedent
+from types import FrameType
+from typing import Any
+
+from checker.browser.simulator import Execution, Simulator, TraceState
+from checker.display.show import show
+from checker.frontend.lowering.lowered import lowering_of
+from checker.frontend.picture_hooks import picture_hooks
+from checker.lang import source
+from checker.result.why.named_steps import decode_arguments, find_action
+
+MAX_LINES = 4
+"""Maximum number of lines shown of a method's body."""
+
+DRAWING_HOOKS = frozenset({"lanes", "lane_event", "lane_state", "label"})
+
+Function = Callable[..., Any]
+
+
+def find_divergence(
+    own: Simulator, states: Sequence[TraceState], other: Simulator, replay: Execution
+) -> dict[str, Any] | None:
+    """Return the first step with different outcomes, and each model's source for it; None if there is none."""
+    step = _find_step(own, states, other, replay)
+    if step is None:
+        return None
+    pairs = _list_differing_methods(own, other)
+    calls: list[list[tuple[str, Any]]] = [[], []]
+    if step > 0:
+        calls = [
+            _record_calls(
+                simulator, trace[step - 1], states[step], {name: pair[side] for name, pair in pairs.items()}
+            )
+            for side, (simulator, trace) in enumerate(((own, states), (other, replay.states)))
+        ]
+    cause = next((pair for pair in zip(*calls, strict=False) if pair[0] != pair[1]), None)
+    names = [name for name, _ in (*(cause or ()), *calls[0], *calls[1])]
+    if not names and (step == 0 or own.system.processes.instances):
+        names = list(pairs)  # processes run as generated code, so their own methods are never called
+    if not names:
+        return {"step": step, "method": None, "sources": []}
+    functions = pairs[names[0]]
+    bodies = [_read_body(function) for function in functions]
+    results = [result if name == names[0] else None for name, result in cause] if cause else [None, None]
+    sources = [_quote(functions[side], bodies[side], bodies[1 - side], results[side]) for side in (0, 1)]
+    return {"step": step, "method": names[0], "sources": sources}
+
+
+def _find_step(
+    own: Simulator, states: Sequence[TraceState], other: Simulator, replay: Execution
+) -> int | None:
+    for index, (ours, theirs) in enumerate(zip(states, replay.states, strict=False)):
+        has_same_type = type(ours.state) is type(theirs.state)
+        if has_same_type and ours.state != theirs.state:
+            return index
+        if not has_same_type and _format_state(own, ours) != _format_state(other, theirs):
+            if index == 0:
+                break  # the models have different variables, so only a refused step tells them apart
+            return index
+    return None if replay.refused is None else replay.refused.step
+
+
+def _format_state(simulator: Simulator, state: TraceState) -> str:
+    return show(simulator.system.processes.visible(state.state))
+
+
+def _list_differing_methods(own: Simulator, other: Simulator) -> dict[str, list[Function | None]]:
+    """Return the methods that the models do not share, other than properties and drawing hooks."""
+    classes, ignored = [], set(DRAWING_HOOKS)
+    for simulator in (own, other):
+        declaration = simulator.system.declaration
+        lowering = lowering_of(declaration.model)
+        classes.append(type(simulator.model) if lowering is None else lowering.original)
+        ignored |= picture_hooks(classes[-1])
+        ignored |= {
+            each.name for each in (*declaration.properties, *declaration.lemmas, *declaration.temporal)
+        }
+    names = dict.fromkeys(name for cls in classes for base in cls.__mro__ for name in vars(base))
+    pairs = {
+        name: [_find_method(cls, name) for cls in classes]
+        for name in names
+        if not name.startswith("__") and name not in ignored
+    }
+    return {name: pair for name, pair in pairs.items() if pair[0] is not pair[1]}
+
+
+def _find_method(cls: type[Any], name: str) -> Function | None:
+    member = inspect.getattr_static(cls, name, None)
+    member = member.fget if isinstance(member, property) else getattr(member, "__func__", member)
+    return inspect.unwrap(member) if inspect.isfunction(member) else None
+
+
+def _record_calls(
+    simulator: Simulator, before: TraceState, after: TraceState, methods: dict[str, Function | None]
+) -> list[tuple[str, Any]]:
+    """Take a step, and return the name and result of each call of these methods, in the order of their returns."""
+    names = {function.__code__: name for name, function in methods.items() if function is not None}
+    calls: list[tuple[str, Any]] = []
+
+    def record(frame: FrameType, event: str, result: Any) -> None:
+        if event == "return" and frame.f_code in names:
+            calls.append((names[frame.f_code], result))
+
+    previous = sys.getprofile()
+    with suppress(Exception):  # the model may lack the action, or refuse its arguments
+        index = find_action(simulator.system.declaration, after.taken[0])
+        arguments = decode_arguments(simulator.system.declaration.actions[index], after.taken[1])
+        if arguments in simulator.system.available(index, before.state):
+            sys.setprofile(record)
+            try:
+                simulator.system.apply(index, before.state, arguments)
+            finally:
+                sys.setprofile(previous)
+    return calls
+
+
+def _read_body(function: Function | None) -> list[tuple[int, str]]:
+    """Return the numbered lines of a function's body, without its docstring and blank lines."""
+    definition = None if function is None else source.function_node(function)
+    if definition is None:
+        return []
+    file, node = definition
+    statements = node.body[ast.get_docstring(node) is not None :] or node.body
+    first = statements[0].lineno
+    text = dedent("\n".join(source.module_text(file).split("\n")[first - 1 : node.end_lineno]))
+    return [(number, line) for number, line in enumerate(text.split("\n"), first) if line.strip()]
+
+
+def _quote(
+    function: Function | None, body: list[tuple[int, str]], other: list[tuple[int, str]], result: Any
+) -> dict[str, Any] | None:
+    """Return the lines of a body around its first difference from the other body; None if there is no source."""
+    if function is None or not body:
+        return None
+    matcher = SequenceMatcher(
+        None, *([line.strip() for _, line in lines] for lines in (body, other)), autojunk=False
+    )
+    edits = [(start, end) for tag, start, end, _, _ in matcher.get_opcodes() if tag != "equal"]
+    differing = {index for start, end in edits for index in range(start, end)}
+    focus = min(differing, default=edits[0][0] if edits else 0)
+    start = max(0, min(focus - 1, len(body) - MAX_LINES))
+    window = list(enumerate(body))[start : start + MAX_LINES]
+    texts = dedent("\n".join(line for _, (_, line) in window)).split("\n")
+    return {
+        "file": Path(function.__code__.co_filename).name,
+        "result": show(result) if isinstance(result, int) else None,
+        "lines": [
+            {"number": number, "text": text, "differs": index in differing}
+            for (index, (number, _)), text in zip(window, texts, strict=True)
+        ],
+    }

@@ -1,0 +1,152 @@
+// Draws the nodes in two rows, and the messages in the network between them.
+// Everything is laid out by the browser, so nothing overlaps. What does not fit is left to the drawer, and counted.
+import { h, svg, words } from "./dom.js";
+import { value } from "./values.js";
+
+const MAX_WAITING = 2; // older messages that are shown beside those of the current step
+const MAX_AGE = 3; // in steps; a message in flight for longer is only counted
+const TRAVEL_MS = 650;
+
+export function drawCluster(frame, motion, controls) {
+  const { cards } = frame.state;
+  const roles = new Map(frame.picture.filter((view) => view.view === "role").map((view) => [view.node, view]));
+  const nodes = new Map(cards.map((card) => [card.name, drawNode(card, roles.get(card.name), card.name === frame.scene.actor, controls)]));
+  const all = frame.scene.messages;
+  const recent = all.filter((message) => message.fate === "waiting" && message.age <= MAX_AGE).slice(0, MAX_WAITING);
+  const messages = all.filter((message) => message.fate !== "waiting" || recent.includes(message)).map((message) => ({ ...message, element: drawMessage(message, controls) }));
+  const count = h("span", { class: "older" });
+  const network = h("div", { class: "traffic" });
+  const wires = svg("svg", { class: "wires", "aria-hidden": "true" });
+  const elements = [...nodes.values()];
+  const half = Math.max(1, Math.floor(elements.length / 2));
+  const cluster = h("div", { class: "cluster" }, wires, h("div", { class: "nodes" }, elements.slice(0, half)), network, h("div", { class: "nodes" }, elements.slice(half)), count);
+
+  let speed = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : motion;
+  whenLaidOut(cluster, () => {
+    const middle = (message) => [message.from, message.to].reduce((sum, name) => sum + (nodes.has(name) ? center(nodes.get(name)).x : 0), 0);
+    network.replaceChildren(...messages.toSorted((a, b) => middle(a) - middle(b)).map((message) => message.element));
+    const shown = [...messages];
+    const updateCount = () => {
+      const hidden = all.filter((message) => "index" in message).length - shown.filter((message) => "index" in message).length;
+      count.textContent = hidden ? `+${hidden} in flight` : "";
+    };
+    const dropMessage = (isDispensable) => () => {
+      if (!shown.length || !isDispensable(shown.at(-1))) return false;
+      shown.pop().element.remove();
+      updateCount();
+      return true;
+    };
+    updateCount();
+    fit(cluster, [dropMessage((message) => message.fate === "waiting"), () => dropField(cluster), dropMessage((message) => shown.length > 1 && message.fate === "sent")]);
+    wires.replaceChildren(...shown.filter((message) => message.fate !== "waiting").map((message) => drawWire(message, nodes, cluster)));
+    if (speed) animate(shown, nodes, wires, TRAVEL_MS / speed);
+    speed = 0;
+  });
+  return cluster;
+}
+
+// The fields that belong to no node, for a spec without a picture.
+export function drawFields(fields) {
+  const panel = h("div", { class: "variables" }, h("div", { class: "fields" }, fields.map(drawField), h("span", { class: "more" })));
+  whenLaidOut(panel, () => fit(panel, [() => dropField(panel)]));
+  return panel;
+}
+
+function drawNode(card, role, isActor, controls) {
+  const marks = card.marks.filter((mark) => mark !== "down");
+  const isDownShown = role && /\b(down|crashed)\b/.test(`${role.role} ${role.status}`);
+  const hint = card.hint.filter((part) => part !== "" && part.row?.length !== 0);
+  const details = role
+    ? [role.role && h("span", { class: "role" }, role.role), role.status && h("span", {}, role.status)]
+    : h("span", { class: "fields" }, marks.length > 0 && h("span", { class: "field role" }, marks.join(", ")), hint.length ? hint.map((part) => h("span", { class: "field" }, value(typeof part === "string" ? words(part) : part))) : card.fields.map(drawField), h("span", { class: "more" }));
+  const options = { class: `node tone-${card.down ? "muted" : (role?.tone ?? "plain")}` + (card.down ? " crashed" : "") + (isActor ? " actor" : ""), "data-node": card.name };
+  const button = controls.select && { type: "button", "data-key": "node " + card.name, title: "Show its steps and fields", onclick: () => controls.select(card.name) };
+  const name = /^[A-Z_]{2,}$/.test(card.name) ? card.name.toLowerCase().replaceAll("_", " ") : card.name;
+  return h(button ? "button" : "div", { ...options, ...button }, h("b", { class: "name" }, card.down && h("span", { class: "cross" }, "✖ "), name), card.down && !isDownShown && h("span", { class: "role cross" }, "crashed"), details);
+}
+
+function drawField(field) {
+  return h("span", { class: "field" + (field.changed ? " changed" : "") }, h("span", { class: "faint" }, field.name), " ", value(field.value));
+}
+
+function drawMessage(message, controls) {
+  const isLost = message.fate === "lost";
+  const button = controls.deliver && "index" in message && { type: "button", title: "Deliver this message", onclick: () => controls.deliver(message.index) };
+  const route = isLost ? `✖ lost, to ${message.to}` : "index" in message && `${message.from} → ${message.to}` + (message.copies > 1 ? ` ×${message.copies}` : "");
+  return h(button ? "button" : "div", { class: "packet " + message.fate, ...button }, h("b", {}, words(message.text)), route && h("span", {}, route));
+}
+
+// -- fitting --
+
+function whenLaidOut(element, layOut) {
+  const observer = new ResizeObserver(() => (element.isConnected ? layOut() : observer.disconnect()));
+  observer.observe(element);
+}
+
+// Use the largest text that fits, down to the stage's base size. Then leave things out, with each reducer in turn.
+function fit(element, reducers) {
+  const overflows = () => element.scrollHeight > element.clientHeight + 1 || element.scrollWidth > element.clientWidth + 1;
+  for (const field of element.querySelectorAll(".field")) field.hidden = false;
+  for (const note of element.querySelectorAll(".more")) note.textContent = "";
+  for (const scale of [1.25, 1.12, 1]) {
+    element.style.fontSize = `${scale}em`;
+    if (!overflows()) return;
+  }
+  for (const reduce of reducers) while (overflows() && reduce());
+}
+
+// Hide one field of the highest list: the last one that the step has not changed, if there is one.
+function dropField(element) {
+  const visible = (list) => [...list.querySelectorAll(".field:not([hidden])")];
+  const [list] = [...element.querySelectorAll(".fields")].filter((each) => visible(each).length).sort((a, b) => b.offsetHeight - a.offsetHeight);
+  if (!list) return false;
+  (visible(list).findLast((field) => !field.matches(".changed")) ?? visible(list).at(-1)).hidden = true;
+  list.querySelector(".more").textContent = `+${list.querySelectorAll(".field[hidden]").length} in Controls`;
+  return true;
+}
+
+// -- wires and motion --
+
+function center(element) {
+  const box = element.getBoundingClientRect();
+  return { x: box.left + box.width / 2, y: box.top + box.height / 2, box };
+}
+
+// An arrow from the sender through the message to the receiver. That of a lost message ends at the message.
+function drawWire(message, nodes, cluster) {
+  const origin = cluster.getBoundingClientRect();
+  const packet = center(message.element);
+  const point = (x, y) => `${x - origin.left} ${y - origin.top + cluster.scrollTop}`;
+  const port = (name, gap) => {
+    const node = center(nodes.get(name));
+    const side = node.y < packet.y ? 1 : -1;
+    const reach = node.box.width * 0.35;
+    const shift = (gap ? 1 : -1) * node.box.width * 0.08;
+    return { x: node.x + Math.max(-reach, Math.min(reach, (packet.x - node.x) / 3 + shift)), y: node.y + side * (node.box.height / 2 + gap), side };
+  };
+  const curve = (end) => `M${point(packet.x, packet.y)} C${point((packet.x + end.x) / 2, packet.y)} ${point(end.x, (packet.y + end.y) / 2)} ${point(end.x, end.y)}`;
+  const parts = nodes.has(message.from) ? [svg("path", { d: curve(port(message.from, 0)) })] : [];
+  if (message.fate !== "lost" && nodes.has(message.to)) {
+    const end = port(message.to, 18);
+    parts.push(svg("path", { d: curve(end) }), svg("path", { class: "tip", d: `M${point(end.x - 9, end.y)} h18 l-9 ${-15 * end.side} z` }));
+  }
+  return svg("g", { class: "wire " + message.fate }, parts);
+}
+
+// The received message travels to its node first. Then what the node sends leaves it.
+function animate(messages, nodes, wires, duration) {
+  const offset = (element, name) => {
+    const [from, to] = [center(element), center(nodes.get(name) ?? element)];
+    return `translate(${to.x - from.x}px, ${to.y - from.y}px) scale(0.5)`;
+  };
+  const delay = messages.some((message) => message.fate === "received") ? duration : 0;
+  for (const { element, fate, from, to } of messages) {
+    if (fate === "received") {
+      const [start, end] = [offset(element, from), offset(element, to)];
+      element.animate([{ transform: start, opacity: 0.3 }, { transform: "none", opacity: 1, offset: 0.3 }, { transform: end, opacity: 1, offset: 0.65 }, { transform: end, opacity: 0, offset: 0.7 }, { transform: "none", opacity: 0, offset: 0.71 }, { transform: "none", opacity: 1 }], duration * 1.6);
+    } else if (fate !== "waiting") {
+      element.animate([{ transform: offset(element, from), opacity: 0 }, { opacity: 1, offset: 0.2 }, { transform: "none" }], { duration, delay, easing: "ease-out", fill: "backwards" });
+    }
+  }
+  for (const wire of wires.querySelectorAll(".sent, .lost")) wire.animate({ opacity: [0, 1] }, { duration, delay, fill: "backwards" });
+}

@@ -1,0 +1,60 @@
+// Draws the stage: one protocol with its nodes and its picture, or two protocols side by side.
+import { drawCluster, drawFields } from "./cluster.js";
+import { h, prose } from "./dom.js";
+import { drawPicture } from "./pictures.js";
+
+const SIGNS = { violated: "✖", blocked: "■", bounded: "▲" };
+
+const hasPicture = (frame) => frame.picture.some((view) => view.view !== "role");
+
+// `motion` is the speed at which messages travel, or 0. With `pictureOnly`, a picture replaces the nodes.
+export function drawScene(frame, motion, controls, pictureOnly = false) {
+  const { cards, shared } = frame.state;
+  const isDrawn = frame.picture.some((view) => !["role", "banner"].includes(view.view));
+  const nodes = cards.length > 0 && !(pictureOnly && isDrawn) && drawCluster(frame, motion, controls);
+  const panels = [
+    !isDrawn && shared.length > 0 && drawFields(shared),
+    hasPicture(frame) && h("div", { class: "picture" }, drawPicture(frame.picture)),
+  ].filter(Boolean);
+  return h("div", { class: "scene" + (nodes && panels.length ? " split" : "") }, nodes, panels.length > 0 && h("div", { class: "board" }, panels));
+}
+
+export function verdictParts({ status, title, text }) {
+  return [title && h("strong", {}, h("span", { "aria-hidden": "true" }, SIGNS[status] + " "), title), title && " ", text && h("span", {}, prose(text))];
+}
+
+export function drawComparison(view, name, comparison, otherName, motion) {
+  const { divergence, frames, parted } = comparison;
+  const hasDiverged = divergence !== null && view.at >= divergence.step;
+  const hasStopped = view.at >= frames.length;
+  const frame = frames[Math.min(view.at, frames.length - 1)];
+  const stopped = hasStopped && { status: "stopped", title: "", text: `Step ${parted.step} cannot happen here.` };
+  const side = (index, title, isBroken, shown, verdict, speed) =>
+    h(
+      "section",
+      { class: "side " + (isBroken ? "broken" : "correct") },
+      h("h2", {}, h("b", {}, isBroken ? "Broken" : "Correct"), " ", title.split(/[\\/]/).pop()),
+      shown ? drawScene(shown, speed, {}, true) : h("div"),
+      hasDiverged && divergence.method ? drawSource(divergence, index) : h("div"),
+      h("p", { class: "strip " + verdict.status }, verdictParts(verdict.status === "violated" ? { ...verdict, text: "" } : verdict)),
+    );
+  const note = !hasDiverged ? (divergence ? "In step: both are in the same state." : "In step: they never diverge on this trace.") : view.at === divergence.step ? "They diverge at this step." : `They diverged at step ${divergence.step}.`;
+  return h(
+    "div",
+    { class: "pair-of-sides" + (divergence?.step === view.at ? " diverging" : "") },
+    side(0, name, view.about.broken, view, view.verdict, motion),
+    side(1, otherName, comparison.broken, frame, stopped || frame.verdict, hasStopped ? 0 : motion),
+    h("p", { class: "divergence" }, note),
+  );
+}
+
+function drawSource({ method, sources }, index) {
+  const source = sources[index];
+  if (!source) return h("div", { class: "source" }, h("p", {}, "It has no ", h("code", {}, method), "."));
+  return h(
+    "div",
+    { class: "source" },
+    h("p", {}, h("span", {}, h("code", {}, method), source.result !== null && [" returns ", h("b", {}, source.result)]), h("span", { class: "faint" }, `${source.file}:${(source.lines.find((line) => line.differs) ?? source.lines[0]).number}`)),
+    source.lines.map((line) => h(line.differs ? "mark" : "div", { class: "line" }, line.text)),
+  );
+}

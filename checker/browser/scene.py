@@ -1,0 +1,166 @@
+"""Builds what the stage shows of one step: its caption, and the messages that it receives, sends and loses."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import Any
+
+from checker.browser.captions import build_caption, build_step, format_text, label_message
+from checker.browser.network import list_messages
+from checker.browser.packets import extract_packet, iter_in_flight
+from checker.browser.pictures import narrate
+from checker.browser.simulator import Simulator, TraceState
+from checker.display.show import show
+from checker.lang.cluster import Cluster
+from checker.lang.model import Model
+from checker.lang.protocol import Reply, Send
+from checker.lang.values import Sort, order
+from checker.lang.world import Outgoing, Packet
+
+MAX_DOC_LENGTH = 160
+"""Maximum length of a sentence from a docstring that a caption quotes."""
+
+
+def build_scene(simulator: Simulator, states: Sequence[TraceState], spec: str) -> dict[str, Any]:
+    """Return the scene of the last step of a trace."""
+    event = states[-1].event
+    return {
+        "caption": describe_step(simulator, *states[-2:]) if len(states) > 1 else "The initial state.",
+        "narration": narrate(spec, simulator.drawing, states),
+        "actor": None if event.at is None else show(event.at),
+        "messages": _list_traffic(simulator, states),
+    }
+
+
+def first_sentence(doc: str) -> str:
+    """Return the first sentence of a docstring, on one line."""
+    paragraph = " ".join(doc.strip().partition("\n\n")[0].split())
+    return re.split(r"(?<=[.!?])(?<!e\.g\.)(?<!i\.e\.) (?=[A-Z])", paragraph, maxsplit=1)[0]
+
+
+# -- captions --
+
+
+def describe_step(simulator: Simulator, before: TraceState, after: TraceState) -> str:
+    """Return the caption of a step: the model's own, or else one made of its names and its docstring."""
+    assert after.action is not None
+    model, action = simulator.drawing, simulator.system.declaration.actions[after.action]
+    arguments, event = _name_arguments(after), after.event
+    if action.name in simulator.system.processes.steps:
+        label = re.sub(r"` \(\S+:\d+\)", "`", event.label)
+        verb = "runs " if label.startswith("`") else "gets " if label.startswith("the reply") else ""
+        return f"{event.at}{' ' if verb or label.startswith('starts') else ': '}{verb}{label}."
+    caption = build_caption(model, action.name, arguments, before.state, after.state)
+    if caption is not None:
+        # A cluster's caption names the losses of `begun` steps. Real nodes lose messages in any step.
+        peers = [] if "begun" in arguments else [lost["to"] for lost in _list_lost(model, before, after)]
+        return caption + (f" What it sends to {' and '.join(dict.fromkeys(peers))} is lost." if peers else "")
+    if event.at is None or event.label.startswith(action.name):
+        sentence = _word_action(model, action.name, arguments)
+    else:
+        route = [format_text(model, lane) for lane in (event.sender, event.at) if lane is not None]
+        sentence = f"{' → '.join(route)}: {event.label}"
+    doc = first_sentence(action.doc)
+    is_useful = len(doc) <= MAX_DOC_LENGTH and action.function.__module__ != _REAL_NODES
+    return f"{sentence}. {doc if is_useful else ''}".strip()
+
+
+_REAL_NODES = "checker.implementations.model"
+"""The module whose docstrings describe the test harness, and not the user's protocol."""
+
+
+def _word_action(model: Model[Any], name: str, arguments: dict[str, Any]) -> str:
+    """Turn a call into a sentence: `rm_prepares(rm=rm1)` is "rm1 prepares", and `reads(reader=r1)` "r1 reads"."""
+    words = [word for word in name.split("_") if word] or [name]
+    remaining, has_subject = dict(arguments), False
+    for parameter, value in arguments.items():
+        if not isinstance(value, Sort):
+            continue
+        nouns = [
+            index for index, word in enumerate(words) if word in (parameter, type(value).__name__.lower())
+        ]
+        if nouns:
+            words[nouns[0]] = format_text(model, value)
+            has_subject = has_subject or nouns[0] == 0
+        elif not has_subject and words[0].endswith("s"):
+            words.insert(0, format_text(model, value))
+            has_subject = True
+        else:
+            continue
+        del remaining[parameter]
+    sentence = " ".join(words)
+    details = ", ".join(
+        f"{parameter.replace('_', ' ')}: {format_text(model, value)}"
+        for parameter, value in remaining.items()
+    )
+    return (sentence if has_subject else sentence[0].upper() + sentence[1:]) + (
+        f" ({details})" if details else ""
+    )
+
+
+def _name_arguments(state: TraceState) -> dict[str, Any]:
+    return dict(zip(state.taken[1], state.arguments, strict=True))
+
+
+# -- messages --
+
+
+def _list_traffic(simulator: Simulator, states: Sequence[TraceState]) -> list[dict[str, Any]]:
+    """Return the messages of the last step, followed by the older ones in flight, newest first.
+
+    The `fate` of a message is "received", "lost", "sent" or "waiting". `index` is its position in the list of
+    messages in flight, which has its buttons.
+    """
+    model, last = simulator.drawing, states[-1]
+    if not isinstance(model, Cluster):
+        event = last.event
+        if event.sender is None or event.at is None:
+            return []
+        return [{"from": show(event.sender), "to": show(event.at), "text": event.label, "fate": "received"}]
+    packets = [packet for packet in map(extract_packet, last.arguments) if packet is not None]
+    traffic = [_encode_packet(model, packet, "received") for packet in packets]
+    copies: dict[Packet[Any, Any], int] = {}
+    if len(states) > 1:
+        traffic += _list_lost(model, states[-2], last)
+        copies = dict(iter_in_flight(states[-2].state))
+    in_flight = [
+        (sent.copies > copies.get(sent.packet, 0), sent, index)
+        for index, sent in enumerate(list_messages(states))
+    ]
+    for is_new, sent, index in sorted(in_flight, key=lambda item: (not item[0], -item[1].step)):
+        message = _encode_packet(model, sent.packet, "sent" if is_new else "waiting")
+        traffic.append({**message, "index": index, "copies": sent.copies, "age": len(states) - 1 - sent.step})
+    return traffic
+
+
+def _encode_packet(model: Model[Any], packet: Packet[Any, Any], fate: str) -> dict[str, Any]:
+    text = label_message(model, packet.message)
+    return {"from": show(packet.sender), "to": show(packet.to), "text": text, "fate": fate}
+
+
+def _list_lost(model: Model[Any], before: TraceState, after: TraceState) -> list[dict[str, Any]]:
+    """Return the outputs that a step of a cluster loses."""
+    arguments = _name_arguments(after)
+    if not isinstance(model, Cluster) or not isinstance(arguments.get("lost"), frozenset):
+        return []
+    texts: dict[int, str] = {}
+    if "begun" in arguments:
+        with suppress(Exception):  # without its text, a message is still shown as lost
+            step = build_step(model, after.taken[0], arguments, before.state, after.state)
+            for index, effect in enumerate(model.begun_step(step.before, step.arguments["begun"])[2][1]):
+                if isinstance(effect, Send | Reply):
+                    texts[index] = (
+                        label_message(model, effect.message) if isinstance(effect, Send) else "reply"
+                    )
+    return [
+        {
+            "from": show(output.sender),
+            "to": show(output.to) if isinstance(output, Outgoing) else "client",
+            "text": texts.get(output.place, "message"),
+            "fate": "lost",
+        }
+        for output in sorted(arguments["lost"], key=order)
+        if hasattr(output, "place")
+    ]

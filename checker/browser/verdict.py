@@ -1,0 +1,97 @@
+"""Sums up a state in one line for the stage: a violation, a system that cannot go on, or neither.
+
+Only a search can show that a protocol is correct, so no verdict here reads as a pass.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from checker.browser.packets import iter_in_flight
+from checker.browser.scene import first_sentence
+from checker.browser.simulator import Simulator
+from checker.display.show import show
+from checker.explore.search import DEADLOCK
+from checker.lang.cluster import Cluster
+from checker.lang.protocol import Reply, Send, SetTimer
+from checker.lang.values import order
+from checker.lang.world import Asking, Firing, Packet
+
+MAX_EVENTS = 200
+"""Maximum number of events to try before giving up on showing that a cluster is blocked."""
+
+
+def build_verdict(
+    simulator: Simulator, state: Any, indicators: Sequence[dict[str, Any]], steps: Sequence[dict[str, Any]]
+) -> dict[str, str]:
+    """Return the `status`, `title` and `text` of the verdict on a state, given the steps that it offers."""
+    violated = sorted(
+        (each for each in indicators if each["state"] == "violated"), key=lambda each: -each["since"]
+    )
+    if violated and violated[0]["name"] == DEADLOCK and len(violated) == 1:
+        return _verdict("blocked", "Deadlock", "No step is enabled, and the protocol has not finished.")
+    if violated := [each for each in violated if each["name"] != DEADLOCK]:
+        more = f" (and {len(violated) - 1} more)" if len(violated) > 1 else ""
+        title = f"Violated: {violated[0]['name'].replace('_', ' ')}{more}"
+        return _verdict("violated", title, first_sentence(violated[0]["doc"]))
+    safe = "No safety property is violated so far."
+    if simulator.is_out_of_bounds(state) or not simulator.system.inside(state):
+        return _verdict("bounded", "Beyond the model's bounds", safe)
+    if simulator.system.final(state):
+        return _verdict(
+            "calm", "", "The protocol may end here. No safety property is violated in this trace."
+        )
+    if is_blocked(simulator, state):
+        down = " or ".join(map(show, sorted(state.down, key=order)))
+        until = f" while {down} is down" if down else ""
+        return _verdict("blocked", "Blocked", f"No running node can make progress{until}.")
+    regular = [step for step in steps if not step["idle"] and not step["fault"]]
+    if not regular:
+        return _verdict("blocked", "Stuck", "Only a fault can change this state, and it is not final.")
+    if all(step["bound"] for step in regular):
+        return _verdict("bounded", "At a bound", f"Going on would exceed {regular[0]['bound']}.")
+    return _verdict("calm", "", safe)
+
+
+def _verdict(status: str, title: str, text: str) -> dict[str, str]:
+    return {"status": status, "title": title, "text": text}
+
+
+def is_blocked(simulator: Simulator, state: Any) -> bool:
+    """True if no timer, message or request can ever change a running node, unless a node crashes or restarts.
+
+    Such a cluster is no deadlock, because it may keep sending messages. This tries every event that could
+    follow, until one changes a node. It is false if that cannot be decided, and for a cluster that has nothing
+    to wait for: no node is down, and no state is final.
+    """
+    model, declaration = simulator.model, simulator.system.declaration
+    if not isinstance(model, Cluster) or declaration.plain or not (state.down or declaration.final):
+        return False
+    if any(not hasattr(Cluster, action.name) and not action.fault for action in declaration.actions):
+        return False
+    requests = [index for index, action in enumerate(declaration.actions) if action.name == "client_requests"]
+    events: list[Any] = [packet for packet, _ in iter_in_flight(state)]
+    events += [Firing(node, timer) for node in state.timers for timer in state.timers[node]]
+    events += [Asking(*given) for index in requests for given in simulator.system.available(index, state)]
+    for event in events:  # the list grows
+        node = event.to if isinstance(event, Packet) else event.node
+        if node in state.down:
+            continue
+        try:
+            after, effects = (
+                model.on_packet(state, event)
+                if isinstance(event, Packet)
+                else model.begun_step(state, event)[2]
+            )
+        except Exception:  # a handler need not cope with an event that cannot occur
+            return False
+        replies = {effect.value for effect in effects if isinstance(effect, Reply)}
+        if after != state.nodes[node] or not replies <= state.replies or len(events) > MAX_EVENTS:
+            return False
+        caused: list[Any] = [
+            Packet(node, each.to, each.message) for each in effects if isinstance(each, Send)
+        ]
+        caused += [Firing(node, each.timer) for each in effects if isinstance(each, SetTimer)]
+        events.extend(each for each in caused if each not in events)
+    return True
