@@ -1,0 +1,1 @@
+"""What the solution of a lab imports. docs/course/labs.md has the statements."""

@@ -1,0 +1,133 @@
+"""Wrong solutions, as small patches of correct ones, with the visible check and the reason that must reject them."""
+
+from pathlib import Path
+from typing import NamedTuple
+
+SOLUTIONS = Path(__file__).with_name("solutions")
+
+
+class Mistake(NamedTuple):
+    name: str
+    solution: str
+    check: int
+    reason: str
+    patch: tuple[str, ...]  # old text, new text, old text, ...
+
+    @property
+    def lab(self):
+        return name_lab(self.solution)
+
+    @property
+    def source(self):
+        text = (SOLUTIONS / self.solution).read_text()
+        for old, new in zip(self.patch[::2], self.patch[1::2], strict=True):
+            assert old in text, old
+            text = text.replace(old, new, 1)
+        return text
+
+
+def name_lab(solution):
+    return "-".join(Path(solution).stem.split("_")[:2])
+
+
+def patches(solution, *rows):
+    return [Mistake(name, solution, check, reason, tuple(patch)) for name, check, reason, *patch in rows]
+
+
+AGAIN, ORDER, STALL = "at_most_once", "linearizable", "No progress"
+IN_VIEW = 'message["view"] == self.view:'
+
+# fmt: off
+MISTAKES = [
+    *patches(
+        "exactly_once_counter.py",
+        ("no retries", 0, STALL, "if self.pending:", "if False:"),
+        ("no duplicate table", 0, AGAIN, 'message["seq"] > seq', "True"),
+        ("old requests run again", 0, AGAIN, 'message["seq"] > seq', 'message["seq"] != seq'),
+        ("duplicates get no reply", 0, STALL, '        self.send(sender, {', '            self.send(sender, {'),
+        ("any reply is taken", 0, ORDER, ' and message["seq"] == self.disk["seq"]', ""),
+        ("a call returns twice", 0, "one_result_per_call", "            self.pending = None\n", ""),
+        ("duplicates get the current string", 1, ORDER, '"result": result', '"result": self.text'),
+        ("one table entry for all clients", 1, ORDER, "last.get(sender,", "last.get(0,", "last[sender]", "last[0]"),
+        ("the table is volatile", 2, AGAIN, 'self.disk.setdefault("last", {})', "{}"),
+        ("the string is volatile", 2, ORDER, 'self.disk.get("text", "")', '""'),
+        ("the call's id is the sequence number", 3, ORDER, 'self.disk.get("seq", 0) + 1', "id"),
+        ("no gaps in sequence numbers", 3, STALL, 'message["seq"] > seq', 'message["seq"] == seq + 1'),
+        ("a stale reply raises", 0, "no_exception", "self.pending and message", "message"),
+    ),
+    *patches(
+        "exactly_once_log.py",
+        ("appends are told apart by their letter", 0, ORDER, "letter is not None:", "letter and letter not in log.values():"),
+        ("incarnations are not counted", 3, ORDER, 'self.disk.get("boots", 0) + 1', "1"),
+    ),
+    *patches(
+        "primary_backup_forwarding.py",
+        ("no replication", 1, ORDER, "elif self.backup is None:", "elif True:"),
+        ("the reply does not wait for the backup", 1, ORDER,
+         "self.pending = call\n            self.forward()",
+         "self.pending = call\n            self.forward()\n            self.send(client, dict(type='reply', id=call[1], value=self.text + call[2]))"),
+        ("a deposed primary serves reads", 1, ORDER, "elif self.backup is None:",
+         "elif not call[2]:\n            self.send(client, dict(type='reply', id=call[1], value=self.text))\n        elif self.backup is None:"),
+        ("a backup serves requests", 0, ORDER, "if self.primary != self.me or not self.synced:",
+         "if self.backup == self.me and not message['value']:\n            self.send(client, dict(type='reply', id=message['id'], value=''))\n        if self.primary != self.me or not self.synced:"),
+        ("forwards of an old view are accepted", 1, ORDER, IN_VIEW, f'kind == "forward" or {IN_VIEW}'),
+        ("no state transfer", 1, ORDER, 'self.text, self.last = message["text"], message["last"]', "pass"),
+        ("a transfer of an old view is accepted", 2, ORDER, IN_VIEW, f'kind == "transfer" or {IN_VIEW}'),
+        ("a duplicate transfer is applied", 1, ORDER, "if not self.synced:\n            self.text", "if True:\n            self.text"),
+        ("the table is not transferred", 2, AGAIN, 'message["text"], message["last"]', 'message["text"], self.last'),
+        ("the table is not replicated", 1, AGAIN, 'self.execute(message["call"])', 'self.count += 1\n            self.text += message["call"][2]'),
+        ("ready before the transfer", 2, ORDER, "if self.synced:", 'self.send(self.service, {"type": "ready", "view": self.view})\n            if self.synced:'),
+        ("requests are served before the transfer", 1, ORDER, " or not self.synced:", ":"),
+        ("forwards are applied in any order", 1, AGAIN, 'if message["n"] == self.count + 1:', "if True:"),
+        ("an ack of an earlier view counts", 2, ORDER, IN_VIEW, f'kind == "ack" or {IN_VIEW}'),
+        ("an ack of an earlier view from the same backup counts", 2, ORDER, IN_VIEW, f'(kind, sender) == ("ack", self.backup) or {IN_VIEW}'),
+        ("an ack of another request counts", 1, ORDER, 'self.pending and message["n"] == self.count + 1', "self.pending"),
+        ("an ack of an earlier transfer counts", 2, ORDER, IN_VIEW, f'(kind, sender) == ("transferred", self.backup) or {IN_VIEW}'),
+        ("old views are adopted", 1, ORDER, 'message["view"] > self.view', 'message["view"] != self.view'),
+        ("only the last id is a duplicate", 0, AGAIN, "call[1] <= self.last", "call[1] == self.last"),
+        ("the same backup gets no transfer", 2, ORDER, "            self.view, self.primary, self.backup = m",
+         "            same = (self.primary, self.backup) == (message['primary'], message['backup'])\n            self.view, self.primary, self.backup = m",
+         "self.synced = self.backup is None", "self.synced = self.backup is None or same"),
+        ("forwards are not repeated", 0, STALL, "if self.pending:", "if False:"),
+        ("duplicates get no reply", 0, STALL, "if self.is_done(call):\n            self.answer(call)", "if self.is_done(call):\n            pass"),
+        ("ready only in the first view", 1, STALL, "self.synced = self.backup is None", "self.synced = False",
+         "self.send(self.backup, {\"type\": \"transfer\"", "self.view > 1 or self.send(self.backup, {\"type\": \"transfer\""),
+        ("a reply without an id", 0, "message_format", '"id": id, ', ""),
+    ),
+    *patches(
+        "primary_backup_log.py",
+        ("a shorter log replaces a longer one", 1, ORDER, "if (view, len(log)) > self.stamp:", "if True:"),
+        ("a longer log of an old view is kept", 2, ORDER, "(view, len(log)) > self.stamp", "len(log) > len(self.log)"),
+        ("reordered forwards", 1, ORDER, "self.log, self.stamp = log, (view, len(log))", "self.log += [entry for entry in log[-1:] if entry not in self.log]",
+         "(view, len(log)) > self.stamp", "True"),
+        ("acks survive a view change", 2, ORDER, "if view > self.view:", "if False:"),
+        ("unacknowledged entries are answered", 1, ORDER, "self.log[: self.acked]", "self.log"),
+    ),
+    *patches(
+        "raft_election_roles.py",
+        ("votes twice", 0, "one_vote_per_term", " and self.voted_for in (None, sender)", ""),
+        ("a candidate forgets its own vote", 0, "one_vote_per_term", '"candidate", self.me,', '"candidate", None,'),
+        ("a heartbeat clears the vote", 0, "one_vote_per_term", '                self.role = "follower"', '                self.role, self.voted_for = "follower", None'),
+        ("the vote is volatile", 1, "one_vote_per_term", 'self.disk.get("voted_for")', "None"),
+        ("a candidacy is not saved", 1, "terms_never_decrease", '"heartbeat")\n        self.persist()', '"heartbeat")'),
+        ("the term is volatile", 1, "terms_never_decrease", 'self.disk.get("term", 0)', "0"),
+        ("stale requests get a vote", 0, "votes_answer_requests", "granted = term == self.term and", "granted ="),
+        ("votes of an old term count", 0, "leader_has_majority", ' and term == self.term and message["granted"]', ' and message["granted"]'),
+        ("refusals count", 0, "leader_has_majority", ' and message["granted"]', ""),
+        ("duplicate votes count", 3, "leader_has_majority", "self.votes.add(sender)", "self.votes.add(-len(self.votes))"),
+        ("votes survive into the next election", 3, "leader_has_majority", "self.me, {self.me}", "self.me, self.votes | {self.me}"),
+        ("half is a majority", 3, "leader_has_majority", "> self.nodes", ">= self.nodes"),
+        ("a leader does not step down", 0, "leader_has_majority", 'term, "follower", None', "term, self.role, None"),
+        ("terms of replies are ignored", 0, "terms_never_decrease", "if term > self.term:", 'if term > self.term and kind != "heartbeat_reply":'),
+        ("no election restriction", 2, "election_restriction", " and is_up_to_date", ""),
+        ("the longer log wins", 2, "election_restriction", '(message["last_term"], message["last_index"]) >= self.log', 'message["last_index"] >= self.log[1]'),
+        ("only last terms are compared", 2, "election_restriction", '(message["last_term"], message["last_index"]) >= self.log', 'message["last_term"] >= self.log[0]'),
+        ("both term and index must be ahead", 2, STALL, ">= self.log", '>= self.log and message["last_index"] >= self.log[1]'),
+        ("every vote is needed", 0, STALL, "2 * len(self.votes) > self.nodes", "len(self.votes) == self.nodes"),
+        ("only one node stands", 0, STALL, 'self.role != "leader"', 'self.role != "leader" and self.me == 0'),
+        ("a candidate never tries again", 0, STALL, 'self.role != "leader"', 'self.role == "follower"'),
+        ("a single heartbeat", 0, STALL, 'timer == "heartbeat" and', "False and"),
+        ("a vote without its answer", 0, "message_format", ', "granted": granted', ""),
+    ),
+]
+# fmt: on
