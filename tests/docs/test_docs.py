@@ -40,7 +40,7 @@ PAGES_TO_RUN = [
         page, id=str(page.relative_to(ROOT)), marks=pytest.mark.full if page in FULL else pytest.mark.slow
     )
     for page in PAGES
-    if page.name != "what-sketches-get-wrong.zh.md"  # test_sketches.py: it has the blocks of the English page
+    if not page.name.endswith(".zh.md")  # test_translations.py: it has the blocks of the English page
 ]
 EXIT = re.compile(r"#\s*exit (\d+)\s*$")
 SECONDS = re.compile(r"\d+(\.\d+)? s\b|(?<=[✓✗?] )\d+\.\d\d")

@@ -1,4 +1,4 @@
-"""The page on introductory texts covers every sketch, and its two translations show the same commands."""
+"""The page on introductory texts covers every sketch, in both languages."""
 
 from __future__ import annotations
 
@@ -31,12 +31,6 @@ def test_every_sketch_of_the_library_is_on_the_page(page: Path) -> None:
     """Each sketch appears in a `quorate check` command."""
     checked = set(re.findall(r"^quorate check ([\w-]+)", page.read_text(encoding="utf-8"), re.MULTILINE))
     assert checked == {entry.id for entry in library()[0] if "sketch" in entry.id}
-
-
-def test_both_languages_show_the_same_runs() -> None:
-    """Only the English page is executed, so the Chinese page must have identical blocks."""
-    english, chinese = (BLOCK.findall(page.read_text(encoding="utf-8")) for page in (ENGLISH, CHINESE))
-    assert english == chinese
 
 
 @pytest.mark.parametrize("page", [ENGLISH, CHINESE], ids=["english", "chinese"])
