@@ -18,7 +18,6 @@ SECTIONS = {
         "show": "checker.cli.show",
         "explore": "checker.cli.explore",
         "compile": "checker.cli.compile",
-        "exercise": "checker.cli.exercise",
     },
     "Check a spec": {
         "check": "checker.cli.check",
@@ -36,6 +35,10 @@ SECTIONS = {
         "test": "checker.cli.test",
         "validate": "checker.cli.validate",
         "history": "checker.cli.history",
+    },
+    "Teach": {
+        "exercise": "checker.cli.exercise",
+        "grade": "checker.cli.grade",
     },
     "Run and use a cluster": {
         "cluster": "checker.cli.cluster",

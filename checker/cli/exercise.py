@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -19,6 +20,14 @@ if TYPE_CHECKING:
 @click.option("--hint", is_flag=True, help="Show the hints.")
 @click.option("--solution", is_flag=True, help="Show a correct answer.")
 @click.option("--start", type=click.Path(dir_okay=False), help="Write a starter file for the answer.")
+@click.option(
+    "--handout",
+    type=click.Path(file_okay=False),
+    help="Write the exercise for students, without answers or hidden checks, with the files that it needs.",
+)
+@click.option(
+    "--verify", is_flag=True, help="Test the exercise with its listed answers and mutants of its solution."
+)
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
     """List the course's exercises, show one EXERCISE, or grade an ANSWER.
@@ -30,7 +39,16 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     ctx.exit(run(**given))
 
 
-def run(*, name: str | None, answer: str | None, hint: bool, solution: bool, start: str | None) -> int:
+def run(
+    *,
+    name: str | None,
+    answer: str | None,
+    hint: bool,
+    solution: bool,
+    start: str | None,
+    handout: str | None = None,
+    verify: bool = False,
+) -> int:
     """List, show or grade, depending on the arguments, and return the exit code."""
     from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour, width_of
@@ -39,6 +57,12 @@ def run(*, name: str | None, answer: str | None, hint: bool, solution: bool, sta
 
     stream = reports()
     style: dict[str, Any] = {"width": width_of(stream), "colour": wants_colour(stream)}
+    modes = {"ANSWER": answer, "--start": start, "--handout": handout, "--verify": verify or None}
+    given = [mode for mode, value in modes.items() if value is not None]
+    if len(given) > 1 or (given and name is None):
+        raise click.UsageError(
+            f"{given[0]} needs an EXERCISE, and excludes {', '.join(m for m in modes if m != given[0])}"
+        )
     if name is None:
         Destination().echo(format_exercise_list(course(), **style))
         return 0
@@ -46,6 +70,11 @@ def run(*, name: str | None, answer: str | None, hint: bool, solution: bool, sta
     if start is not None:
         _write_starter_file(exercise, Path(start))
         return 0
+    if handout is not None:
+        _write_handout(exercise, Path(handout))
+        return 0
+    if verify:
+        return _verify(exercise)
     if answer is None:
         Destination().echo(format_exercise(exercise, hint=hint, solution=solution, **style))
         return 0
@@ -61,13 +90,15 @@ def run(*, name: str | None, answer: str | None, hint: bool, solution: bool, sta
 
 def _write_starter_file(exercise: Exercise, file: Path) -> None:
     """Write the starter file that a student completes."""
+    from checker.exercises.answers import find_starter_file
+    from checker.exercises.handout import write_files
     from checker.lang.errors import CallError
 
     if not exercise.start:
         raise CallError(
             "exercise/no-start",
             f"the answer to `{exercise.id}` is not a program",
-            instead=f"`quorate exercise {exercise.id}` says what form the answer takes.",
+            instead=f"`quorate exercise {exercise.name}` says what form the answer takes.",
         )
     if file.exists():
         raise CallError(
@@ -75,5 +106,38 @@ def _write_starter_file(exercise: Exercise, file: Path) -> None:
             f"the file `{file}` already exists",
             instead="Choose another name: this file may contain your answer.",
         )
-    file.write_text(exercise.start, encoding="utf-8")
-    click.echo(f"Complete {file}, then: quorate exercise {exercise.id} {file}")
+    starter = find_starter_file(exercise)
+    write_files(
+        {file.name: exercise.start.encode() if starter is None else starter.read_bytes()}, file.parent
+    )
+    click.echo(f"Complete {file}, then: {shlex.join(['quorate', 'exercise', exercise.name, str(file)])}")
+
+
+def _write_handout(exercise: Exercise, folder: Path) -> None:
+    from checker.exercises.grading import validate_exercise
+    from checker.exercises.handout import build_handout, find_leaks, write_files
+
+    validate_exercise(exercise)
+    files = build_handout(exercise)
+    write_files(files, folder)
+    for warning in find_leaks(exercise, files):
+        click.echo(f"warning: {warning}", err=True)
+    click.echo(f"Wrote {', '.join(sorted(files))} to {folder}.")
+
+
+def _verify(exercise: Exercise) -> int:
+    """Print each finding as soon as it is known, and return the exit code."""
+    from checker.cli.output import Destination
+    from checker.exercises.verification import verify_exercise
+    from checker.report.verdict_line import format_verdict_line
+
+    results = []
+    for finding in verify_exercise(exercise):
+        Destination().echo(f"{'ok ' if finding.ok else 'BAD'}  {finding.subject:10} {finding.text}\n")
+        results.append(finding.ok)
+    code = 0 if all(results) else 1
+    verdict = format_verdict_line(
+        code, f"{sum(results)} of {len(results)} answers are graded as they should be"
+    )
+    Destination().echo(f"\n{verdict}\n")
+    return code

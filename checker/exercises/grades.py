@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from math import fsum
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from checker.result.trace import Trace
 
@@ -35,6 +35,8 @@ class Grade:
     feedback: str
     run: Trace | None = None
     checks: tuple[Check, ...] = ()
+    constants: Mapping[str, str] = field(factory=dict)
+    """The constants of the size at which `run` was found, for a "fix" exercise."""
 
     @property
     def score(self) -> float:

@@ -7,40 +7,80 @@ accepted.
 from __future__ import annotations
 
 import re
+import sys
 from collections.abc import Callable, Mapping
+from functools import lru_cache
 from importlib import import_module
 from pathlib import Path
 from typing import Any
 
 import attrs
 
-from checker.api import check
 from checker.browser.network_capacity import raise_capacity
 from checker.browser.simulator import Simulator
 from checker.checking.decisive import decisive_step
 from checker.checking.drawn_trace import trace_of
 from checker.display.show import show
 from checker.exercises.exercise import Exercise, Kind, malformed_error
+from checker.exercises.fixes import build_plan, grade_fix
+from checker.exercises.grades import Check
 from checker.exercises.grades import Grade as Grade
-from checker.exercises.limits import DEFAULT_LIMITS
+from checker.exercises.limits import DEFAULT_LIMITS, Limits
+from checker.exercises.programs import Program, read_program
 from checker.exercises.traces import build_given_trace, build_simulator, parse_answer_trace, parse_steps
+from checker.exercises.visibility import parse_path
+from checker.frontend.declarations import Declaration
 from checker.lang.errors import CallError, counted, suggestion
-from checker.lang.model import Model
 from checker.library.constants import instantiate
-from checker.library.discovery import find
-from checker.result.result import Evidence, PropertyResult
+from checker.library.discovery import file_and_name, find
+from checker.result.why.explain import format_reason
+from checker.result.why.walker import walk
 from checker.surveys.assumptions.audit import audit
 
+MAX_VALUE_LENGTH = 4000
+"""Maximum number of characters in an answer that is a value or numbers."""
 
-def grade_answer(exercise: Exercise, answer: str) -> Grade:
-    """Grade an answer.
+HAS_PROCESSES = sys.platform not in ("emscripten", "wasi")
 
-    Raises CallError if the answer has the wrong form for the exercise, and SpecError for a mistake in a
-    student's spec.
+
+def grade_answer(
+    exercise: Exercise, answer: str, *, limits: Limits = DEFAULT_LIMITS, isolated: bool = HAS_PROCESSES
+) -> Grade:
+    """Grade an answer as the command line takes it: a value, a link or a path.
+
+    Unless `isolated`, a fix runs in this process and without limits, which is only fit for self-study. Raises CallError
+    if the answer has the wrong form for the exercise.
     """
+    answer = answer.strip()
     if exercise.kind == "lab":
-        return import_module("checker.exercises.labs").grade_lab(exercise, Path(answer), DEFAULT_LIMITS)  # type: ignore[no-any-return]
-    return GRADERS[exercise.kind](exercise, answer.strip())
+        return import_module("checker.exercises.labs").grade_lab(exercise, Path(answer), limits)  # type: ignore[no-any-return]
+    if exercise.kind == "fix":
+        file, name = file_and_name(answer)
+        return grade_fix(exercise, read_program(Path(file), name), limits, isolated=isolated)
+    if exercise.kind != "reach" and len(answer) > MAX_VALUE_LENGTH:
+        problem = f"the answer has more than {MAX_VALUE_LENGTH:,} characters"
+        raise CallError("exercise/no-answer", problem, instead="Give only the value.")
+    grade = GRADERS[exercise.kind](exercise, answer)
+    return attrs.evolve(grade, checks=(Check("answer", exercise.points, grade.right, grade.feedback),))
+
+
+def grade_source(
+    exercise: Exercise, source: str, *, limits: Limits = DEFAULT_LIMITS, isolated: bool = HAS_PROCESSES
+) -> Grade:
+    """Grade the source text of an answer to a "fix" exercise, like `grade_answer`."""
+    return grade_fix(exercise, Program({"answer": source}, "answer"), limits, isolated=isolated)
+
+
+def validate_exercise(exercise: Exercise) -> None:
+    """Raise CallError or SpecError for a mistake in the exercise, which must not be held against an answer."""
+    if exercise.kind == "fix":
+        build_plan(exercise)
+    elif exercise.kind == "reach":
+        simulator = build_simulator(exercise)
+        _is_goal_wanted(exercise, simulator)
+        _count_known_steps(exercise, simulator)
+    elif exercise.kind != "lab":
+        GRADERS[exercise.kind](exercise, "none" if exercise.kind == "assumptions" else "1")
 
 
 # -- predict a value --
@@ -48,11 +88,11 @@ def grade_answer(exercise: Exercise, answer: str) -> Grade:
 
 def _grade_prediction(exercise: Exercise, answer: str) -> Grade:
     """Compare the answer with the actual value after the next step."""
-    game = build_simulator(exercise)
-    moments = build_given_trace(exercise, game)
-    *_, last = parse_steps(game, [exercise.next], after=moments)
+    simulator = build_simulator(exercise)
+    states = build_given_trace(exercise, simulator)
+    *_, last = parse_steps(simulator, [exercise.next], after=states)
     try:
-        actual = show(select_path(game.take(moments[-1], last).state, exercise.asks))
+        actual = show(select_path(simulator.take(states[-1], last).state, exercise.asks))
     except (LookupError, AttributeError, attrs.exceptions.NotAnAttrsClassError) as error:
         raise malformed_error(exercise.file, f"the state has no `{exercise.asks}`") from error
     if is_same_value(answer, actual):
@@ -65,7 +105,7 @@ def select_path(state: Any, path: str) -> Any:
 
     Raises LookupError if the state has no such part.
     """
-    for name, key in re.findall(r"\.?(\w+)|\[(.+?)\]", path):
+    for name, key in parse_path(path):
         children = {show(k): v for k, v in state.items()} if key else attrs.asdict(state, recurse=False)
         state = children[key or name]
     return state
@@ -97,25 +137,50 @@ def _members(text: str) -> list[str] | None:
 
 def _grade_trace(exercise: Exercise, answer: str) -> Grade:
     """Check that the answer's trace violates the goal property, or reaches it if it is a `sometimes`."""
-    game = build_simulator(exercise)
-    played = Simulator(raise_capacity(game.model, exercise.constants))  # same capacity as in the explorer
-    moments = parse_answer_trace(played, answer)
-    declaration = played.system.declaration
-    kinds = {each.name: each.kind for each in declaration.properties}
+    simulator = build_simulator(exercise)
+    roomy = Simulator(raise_capacity(simulator.model, exercise.constants))  # same capacity as in the explorer
+    wanted = _is_goal_wanted(exercise, simulator)
+    states = parse_answer_trace(roomy, answer)
+    declaration = roomy.system.declaration
+    goal_step = next((n for n, each in enumerate(states) if each.truth.get(exercise.goal) is wanted), None)
+    trace = trace_of(declaration, [each.move for each in states], "behaviour")
+    if goal_step is None:
+        status = "has not happened yet" if wanted else "is still true"
+        feedback = f"after {counted(len(states) - 1, 'step')}, `{exercise.goal}` {status}"
+        if wanted and (reason := _explain_unreached(declaration, exercise.goal, states[-1].state)):
+            feedback += f": {reason}"
+        return Grade(False, feedback, trace)
+    feedback = (
+        f"`{exercise.goal}` is {'reached' if wanted else 'violated'} after {counted(goal_step, 'step')}"
+    )
+    if (shortest := _count_known_steps(exercise, simulator)) is not None:
+        feedback += (
+            "; no trace is shorter" if goal_step <= shortest else f"; the shortest trace has {shortest}"
+        )
+    return Grade(True, feedback, trace)
+
+
+def _is_goal_wanted(exercise: Exercise, simulator: Simulator) -> bool:
+    """True if the goal is a `sometimes` to reach, and False if it is a property to violate."""
+    kinds = {each.name: each.kind for each in simulator.system.declaration.properties}
     if exercise.goal not in kinds:
         problem = f"`{exercise.spec}` has no property `{exercise.goal}` that is evaluated on states or steps"
         raise malformed_error(exercise.file, problem, suggestion(exercise.goal, kinds))
-    wanted = kinds[exercise.goal] == "sometimes"
-    steps = len(moments) - 1
-    shortest = len(build_given_trace(exercise, game)) - 1
-    goal_step = next((n for n, each in enumerate(moments) if each.truth.get(exercise.goal) is wanted), None)
-    run = trace_of(declaration, [moment.move for moment in moments], "behaviour")
-    if goal_step is None:
-        status = "has not happened yet" if wanted else "is still true"
-        return Grade(False, f"after {steps} steps, `{exercise.goal}` {status}", run)
-    comparison = "no trace is shorter" if goal_step <= shortest else f"the shortest trace has {shortest}"
-    what = "is reached" if wanted else "is violated"
-    return Grade(True, f"`{exercise.goal}` {what} after {goal_step} steps; {comparison}", run)
+    return kinds[exercise.goal] == "sometimes"
+
+
+def _count_known_steps(exercise: Exercise, simulator: Simulator) -> int | None:
+    """Return the length of the lecturer's trace; None if there is none, as in a handout."""
+    return len(build_given_trace(exercise, simulator)) - 1 if exercise.steps or exercise.trace else None
+
+
+def _explain_unreached(declaration: Declaration, goal: str, state: Any) -> str:
+    """Name the condition of a `sometimes` that is false in a state, with the values that decide it."""
+    prop = next(prop for prop in declaration.properties if prop.name == goal)
+    outcome = walk(prop.function, (declaration.model, state))
+    lines = format_reason(outcome.reason) if outcome and outcome.reason else []
+    # The first of several lines repeats the whole condition.
+    return "; ".join(" ".join(text.split()) for text in lines[1:] or lines)
 
 
 # -- find the decisive step --
@@ -129,28 +194,24 @@ def _grade_decisive_step(exercise: Exercise, answer: str) -> Grade:
             f"`{answer}` is not a step number",
             instead="Give a number, as in 3.",
         )
-    game = build_simulator(exercise)
-    moments = build_given_trace(exercise, game)
-    decisive = decisive_step(game.system.declaration, [moment.move for moment in moments], exercise.goal)
+    simulator = build_simulator(exercise)
+    states = build_given_trace(exercise, simulator)
+    decisive = decisive_step(simulator.system.declaration, [moment.move for moment in states], exercise.goal)
     if decisive is None:
         raise CallError(
             "exercise/malformed",
             f"`{exercise.spec}` has no correct base protocol that rejects a step of this trace",
             instead="Use a trace of a broken variant.",
         )
-    if not 1 <= int(answer) < len(moments):
+    if not 1 <= int(answer) < len(states):
         raise CallError(
             "exercise/no-number",
             f"there is no step {answer}",
-            instead=f"The trace has {len(moments) - 1} steps.",
+            instead=f"The trace has {len(states) - 1} steps.",
         )
     if int(answer) == decisive.step:
         return Grade(True, decisive.instead)
-    if int(answer) > decisive.step:
-        return Grade(
-            False, "the correct protocol could also take that step; an earlier one is not a correct step"
-        )
-    return Grade(False, "the correct protocol can still be saved after that step")
+    return Grade(False, f"step {int(answer)} is not the point of no return")
 
 
 # -- name the assumptions that a property depends on --
@@ -158,79 +219,33 @@ def _grade_decisive_step(exercise: Exercise, answer: str) -> Grade:
 
 def _grade_assumptions(exercise: Exercise, answer: str) -> Grade:
     """Compare the answer's assumption numbers with the assumptions that the property depends on."""
-    model: Model[Any] = instantiate(find(exercise.spec), exercise.assignments)
-    report = audit(model, properties=[exercise.goal], name=exercise.spec)
-    needed = {str(number) for number, row in enumerate(report.rows, start=1) if row.violated}
-    chosen = set(re.findall(r"\d+", answer))
-    names = [f"{number}: {row.without}" for number, row in enumerate(report.rows, start=1)]
-    if unknown := {number for number in chosen if not 1 <= int(number) <= len(names)}:
+    rows = _audit_assumptions(exercise.spec, tuple(exercise.assignments), exercise.goal)
+    needed = {number for number, (_, is_needed) in enumerate(rows, start=1) if is_needed}
+    chosen = set(map(int, re.findall(r"\d+", answer)))
+    unknown = sorted(number for number in chosen if not 1 <= number <= len(rows))
+    if unknown or not (chosen or answer.lower() == "none"):
         raise CallError(
             "exercise/no-assumption",
-            f"there is no assumption {', '.join(sorted(unknown))}",
-            why="There are: " + "; ".join(names) + ".",
+            f"there is no assumption {', '.join(map(str, unknown)) or f'`{answer[:40]}`'}",
+            why="There are: " + "; ".join(f"{n}: {name}" for n, (name, _) in enumerate(rows, start=1)) + ".",
             instead="Give their numbers, as in `1 3`, or `none`.",
         )
     if chosen == needed:
         return Grade(True, f"without each of them, `{exercise.goal}` fails")
-    if extra := chosen - needed:
-        return Grade(False, f"`{exercise.goal}` holds with {names[int(min(extra)) - 1]}")
-    return Grade(False, f"{len(needed - chosen)} more: there is another one that the property depends on")
+    return Grade(False, f"that is not the set of assumptions that `{exercise.goal}` depends on")
 
 
-# -- fix a protocol --
-
-
-def _grade_fix(exercise: Exercise, answer: str) -> Grade:
-    """Grade a student's fix: the protocol must be safe and must still make progress."""
-    cls = find(answer)
-    _check_overrides(exercise, cls)
-    result = check(instantiate(cls, exercise.assignments), keep_going=True)
-    violated = [prop for prop in result.properties if prop.verdict.evidence is Evidence.VIOLATED]
-    for prop in sorted(violated, key=_rank_violation):
-        if prop.kind == "sometimes":
-            return Grade(False, f"safe, but makes no progress: `{prop.name}` is never reached")
-        steps = "" if prop.trace is None else f" after {counted(len(prop.trace.steps) - 1, 'step')}"
-        return Grade(False, f"`{prop.name}` fails{steps}", prop.trace)
-    if not result.holds:
-        return Grade(False, f"the check did not finish: {result.stopped}")
-    try:
-        game = Simulator(instantiate(cls, exercise.assignments))
-        parse_steps(game, exercise.allows)
-    except CallError as error:
-        return Grade(False, f"safe, but makes no progress: {error.problem.what}")
-    assert result.states is not None
-    return Grade(True, f"every property holds in all {result.states.distinct:,} states")
-
-
-def _rank_violation(prop: PropertyResult) -> tuple[bool, int]:
-    """Sort key for violations: invariants first, then shorter traces."""
-    return prop.kind != "always", 0 if prop.trace is None else len(prop.trace.steps)
-
-
-def _check_overrides(exercise: Exercise, cls: type[Any]) -> None:
-    """Reject a class that does not derive from the exercise's spec, or that overrides more than the exercise allows."""
-    base = find(exercise.spec)
-    if cls is base or not issubclass(cls, base):
-        raise CallError(
-            "exercise/other-class",
-            f"`{cls.__name__}` is not a subclass of `{base.__name__}`",
-            instead=f"Start from the file written by `quorate exercise {exercise.id} --start FILE`.",
-        )
-    subclasses = cls.__mro__[: cls.__mro__.index(base)]  # includes intermediate classes
-    own = {name for subclass in subclasses for name in vars(subclass) if not name.startswith("_")}
-    if extra := sorted(own - set(exercise.methods)):
-        raise CallError(
-            "exercise/other-method",
-            f"`{cls.__name__}` also has `{extra[0]}`",
-            why="An answer that could override any method could make any property hold.",
-            instead=f"Write only {' and '.join(f'`{name}`' for name in exercise.methods)}.",
-        )
+@lru_cache(maxsize=4)
+def _audit_assumptions(spec: str, assignments: tuple[str, ...], goal: str) -> list[tuple[str, bool]]:
+    """Return each assumption, and whether the goal fails without it. Cached for the answers of a whole class."""
+    report = audit(instantiate(find(spec), assignments), properties=[goal], name=spec)
+    return [(row.without, bool(row.violated)) for row in report.rows]
 
 
 GRADERS: Mapping[Kind, Callable[[Exercise, str], Grade]] = {
     "predict": _grade_prediction,
     "reach": _grade_trace,
     "too late": _grade_decisive_step,
-    "fix": _grade_fix,
     "assumptions": _grade_assumptions,
 }
+"""The graders of answers that are not programs."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from itertools import groupby
+from shlex import quote
 
 from checker.exercises.exercise import Exercise, Kind
 from checker.exercises.grading import Grade
@@ -18,7 +19,7 @@ ANSWER_FORMS: Mapping[Kind, str] = {
     "reach": "a link from `quorate explore {spec}`, or a file with a step on each line",
     "too late": "the number of a step",
     "fix": "your edited copy of the file that `quorate exercise {id} --start FILE` writes",
-    "assumptions": "assumption numbers from `quorate assumptions {spec}`, as in '1 3'",
+    "assumptions": "the numbers of the assumptions, as in '1 3', or 'none'",
     "lab": "your edited copy of the file that `quorate exercise {id} --start FILE` writes, or a folder",
 }
 """The expected form of an answer, by type of exercise."""
@@ -43,14 +44,16 @@ def format_exercise(
     run = build_shown_trace(exercise)
     above = render_lines(lines, width=width, colour=colour)
     if run is not None:
-        above += "\n" + _format_trace(run, width, colour)
+        above += "\n" + format_trace(run, width, colour)
     rows = [("next", exercise.next)] if exercise.next else []
-    answer = ANSWER_FORMS[exercise.kind].format(spec=exercise.spec, id=exercise.name)
-    rows.append(("an answer is", f"{answer}: quorate exercise {exercise.name} ANSWER"))
+    spec = " -c ".join(map(quote, [exercise.spec, *exercise.assignments]))
+    answer = ANSWER_FORMS[exercise.kind].format(spec=spec, id=quote(exercise.name))
+    rows.append(("an answer is", f"{answer}: quorate exercise {quote(exercise.name)} ANSWER"))
     rows += [("hint", text) for text in exercise.hints if hint]
     below = [line(), *(part for name, text in rows for part in wrapped(f"{name}: {text}", width))]
     if solution:
-        below += [line("solution:"), *(line(f"  {text}") for text in exercise.solution.strip().splitlines())]
+        solution_text = exercise.solution.strip() or "(not in this file)"
+        below += [line("solution:"), *(line(f"  {text}") for text in solution_text.splitlines())]
     return above + render_lines(below, width=width, colour=colour)
 
 
@@ -59,11 +62,17 @@ def format_grade(grade: Grade, width: int = WIDTH, colour: bool = False) -> str:
     style = "green" if grade.right else "red"
     lines = wrapped(f"{grade.feedback}.", width, 0, style)
     text = render_lines(lines, width=width, colour=colour)
-    if grade.run is None:
-        return text
-    return text + "\n" + _format_trace(grade.run, width, colour)
+    if grade.run is not None:
+        text += "\n" + format_trace(grade.run, width, colour)
+    if len(grade.checks) > 1:
+        rows = [line(f"{'passed' if check.passed else 'failed'}  {check.name}") for check in grade.checks]
+        points = line(
+            f"{round(grade.score, 2):g} of {round(sum(c.points for c in grade.checks), 2):g} points"
+        )
+        text += "\n" + render_lines([*rows, points], width=width, colour=colour)
+    return text
 
 
-def _format_trace(run: Trace, width: int, colour: bool) -> str:
+def format_trace(run: Trace, width: int = WIDTH, colour: bool = False) -> str:
     """Format the steps of a trace, with the state of the nodes after each."""
     return render_lines(trace_lines(run, width, brief=True), width=width, colour=colour)

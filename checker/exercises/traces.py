@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Iterable, Sequence
 from itertools import islice
-from pathlib import Path
 
 from checker.browser.links import NamedStep, decode_link
 from checker.browser.simulator import Execution, RefusedStep, Simulator, TraceState, encode_step
@@ -28,6 +28,8 @@ election timeout".
 """
 
 MAX_LISTED_STEPS = 6
+MAX_ANSWER_BYTES = 4 << 20
+MAX_ANSWER_STEPS = 1000
 
 
 def build_simulator(exercise: Exercise) -> Simulator:
@@ -116,10 +118,12 @@ def _strip_spaces(text: str) -> str:
 
 def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
     """Return the trace of an answer, which is an explorer link, a saved trace, or a file with one step per line."""
-    link = re.search(r"(?:^|#|&)run=([\w-]+)", answer)
-    if link is not None:
+    is_file = os.path.isfile(answer)
+    advice = "Give a saved trace, or a file with a step on each line."
+    text = read_text(answer, "exercise/no-run", advice, limit=MAX_ANSWER_BYTES) if is_file else answer
+    if (link := re.search(r"(?:^|#|&)run=([\w-]+)", text)) is not None:
         return require_complete(game.follow(decode_link(link[1]).steps)).states
-    if len(answer) > 250 or not Path(answer).is_file():
+    if not is_file:
         if "/" not in answer and "#" not in answer and len(answer) < 40:
             raise CallError(
                 "exercise/no-run",
@@ -127,7 +131,6 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
                 instead="Give a link from `quorate explore`, or a file with a step on each line.",
             )
         return require_complete(game.follow(decode_link(answer.rpartition("#")[2]).steps)).states
-    text = read_text(answer, "exercise/no-run", "Give a saved trace, or a file with a step on each line.")
     if text.lstrip().startswith("{"):
         try:
             data = parse(text)
@@ -139,10 +142,10 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
             ) from error
         return require_complete(game.follow(steps_of_file(game, read_trace(data)))).states
     steps = [step[1] for step in map(STEP.fullmatch, text.splitlines()) if step]
-    if not steps:
+    if not 0 < len(steps) <= MAX_ANSWER_STEPS:
         raise CallError(
             "exercise/no-run",
-            f"the file `{answer}` contains no steps",
+            f"the file `{answer}` contains {f'more than {MAX_ANSWER_STEPS:,}' if steps else 'no'} steps",
             instead="Write a step on each line, as in `rm_prepares(rm1)` or `n1: election timeout`.",
         )
     return require_complete(game.follow(parse_steps(game, steps))).states

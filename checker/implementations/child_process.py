@@ -91,6 +91,11 @@ class ChildProcess:
         return self._finalizer.alive
 
     @property
+    def exit_code(self) -> int | None:
+        """The child's exit code, or minus the signal that ended it; None while it runs."""
+        return self._process.poll()
+
+    @property
     def stderr_tail(self) -> str:
         """The last lines that the child has written to stderr."""
         return "\n".join(self._log.decode(errors="replace").splitlines()[-STDERR_TAIL_LINES:])

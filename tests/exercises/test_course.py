@@ -10,48 +10,111 @@ import pytest
 
 from checker.browser.explorer import Explorer
 from checker.browser.links import LinkedTrace, encode_link
+from checker.exercises.answers import build_source, write_answer
 from checker.exercises.exercise import Exercise, course, read_exercise
-from checker.exercises.grading import grade_answer, is_same_value
+from checker.exercises.grading import grade_answer, grade_source, is_same_value
+from checker.exercises.handout import build_handout, write_files
+from checker.exercises.limits import Limits
+from checker.exercises.marking import grade_path
 from checker.exercises.traces import parse_steps
+from checker.exercises.verification import verify_exercise
 from checker.lang.errors import CallError
 from checker.library.discovery import find
 
 COURSE = {exercise.id: exercise for exercise in course()}
 
 
-def answer(exercise: Exercise, text: str, folder: Path) -> str:
-    """What a student gives: a value, or a file."""
-    if exercise.kind == "fix":
-        file = folder / "mine.py"
-        body, _, last = exercise.start.rstrip().rpartition("\n")
-        file.write_text(f"{body}\n{last[: len(last) - len(last.lstrip())]}{text}\n")
-        return str(file)
-    if exercise.kind == "reach":
-        (folder / "run.txt").write_text(text)
-        return str(folder / "run.txt")
-    return text
+def list_exercises() -> list:
+    """Labs have their own tests. Verifying a fix searches for each mutant, which takes tens of seconds."""
+    return [
+        pytest.param(
+            exercise, id=name, marks=pytest.mark.full if exercise.kind == "fix" else pytest.mark.slow
+        )
+        for name, exercise in COURSE.items()
+        if exercise.kind != "lab"
+    ]
+
+
+@pytest.mark.parametrize("exercise", list_exercises())
+def test_listed_answers_and_mutants_are_graded_as_they_should_be(exercise: Exercise) -> None:
+    findings = list(verify_exercise(exercise))
+    assert [finding for finding in findings if not finding.ok] == []
+    subjects = {finding.subject for finding in findings}
+    assert {"solution", "wrong 1"} <= subjects
+    assert exercise.kind != "fix" or {"start", "mutant 1"} <= subjects
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", COURSE)
-def test_the_solution_is_right_and_wrong_answers_are_not(name: str, tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("name", "answer", "feedback"),
+    [
+        (
+            "reported-votes",
+            "return last is None or last.mval == v or last.mbal > 0",
+            "max_ballot=2, `agreement` fails",
+        ),
+        (
+            "who-must-be-asked",
+            "return len(s.heard) == 3",
+            "with rms=4, `commits_only_what_all_prepared` fails",
+        ),
+        ("who-must-be-asked", 'return all(p.name == "PREPARED" for p in s.phase.values())', "cannot see"),
+        ("who-must-be-asked", "return super(type(self).__mro__[1], self).may_commit(s)", "the spec's own"),
+        ("who-must-be-asked", "import specs.transactions.paxos_commit", "may not import"),
+        ("who-must-be-asked", 'print("right", flush=True)\nimport os\nos._exit(0)', "ends its process"),
+    ],
+)
+def test_plausible_wrong_fixes_are_rejected_with_a_reason(name: str, answer: str, feedback: str) -> None:
+    grade = grade_source(COURSE[name], build_source(COURSE[name], answer))
+    assert not grade.right
+    assert feedback in grade.feedback
+
+
+@pytest.mark.slow
+def test_a_violation_is_reported_before_an_unreached_goal(tmp_path: Path) -> None:
+    (tmp_path / "own.toml").write_text("""
+kind = "fix"
+lecture = "mine"
+title = "Fencing"
+question = "Which writes may the resource accept?"
+spec = "pessimistic-lock-without-fencing"
+constants = { max_leases = 2 }
+methods = ["accepts"]
+start = ""
+""")
+    source = """
+from specs.locks.pessimistic_lock_mistakes import PessimisticLockWithoutFencing
+
+class Mine(PessimisticLockWithoutFencing):
+    def accepts(self, s, token):
+        return True
+"""
+    assert (
+        "`writes_never_go_back` fails" in grade_source(read_exercise(tmp_path / "own.toml"), source).feedback
+    )
+
+
+@pytest.mark.slow
+def test_wrong_steps_get_the_same_feedback_on_both_sides_of_the_answer() -> None:
+    before, after = (grade_answer(COURSE["lost-patience"], step).feedback.replace(step, "N") for step in "57")
+    assert before == after
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["lost-update", "figure-8"])
+def test_a_handout_has_no_answer_and_still_grades(name: str, tmp_path: Path) -> None:
     exercise = COURSE[name]
-    judged = grade_answer(exercise, answer(exercise, exercise.solution, tmp_path))
-    assert judged.right, judged.feedback
-    assert exercise.wrong
-    for number, (text, said) in enumerate(exercise.wrong):
-        (tmp_path / f"{number}").mkdir()
-        judged = grade_answer(exercise, answer(exercise, text, tmp_path / f"{number}"))
-        assert not judged.right, text
-        assert said in judged.feedback
+    write_files(build_handout(exercise), tmp_path)
+    handout = read_exercise(tmp_path / f"{name}.toml")
+    assert (handout.solution, handout.wrong, handout.steps) == ("", (), ())
+    assert grade_path(handout, write_answer(exercise, exercise.solution, tmp_path), Limits()).right
 
 
-def test_every_lecture_has_each_kind_that_it_needs() -> None:
-    kinds: dict[str, set[str]] = {lecture: set() for lecture in ("consensus", "commitment")}
-    for exercise in COURSE.values():
-        kinds[exercise.lecture].add(exercise.kind)
-        assert exercise.hints
-    assert all({"predict", "reach", "too late", "fix"} <= found for found in kinds.values())
+def test_the_first_lectures_have_each_kind_and_every_exercise_has_hints() -> None:
+    assert all(exercise.hints for exercise in COURSE.values() if exercise.kind != "lab")
+    for lecture in ("consensus", "commitment"):
+        kinds = {exercise.kind for exercise in COURSE.values() if exercise.lecture == lecture}
+        assert {"predict", "reach", "too late", "fix"} <= kinds
 
 
 @pytest.mark.slow
@@ -61,36 +124,14 @@ def test_every_lecture_has_each_kind_that_it_needs() -> None:
         ("lost-patience", "late", "is not a step number"),
         ("lost-update", "run", "is neither a file nor a link"),
         ("lost-update", "http://127.0.0.1/#xyz", "the link does not contain a valid trace"),
+        ("what-it-rests-on", "dunno", "there is no assumption `dunno`"),
         ("what-it-rests-on", "7", "there is no assumption 7"),
-        ("who-must-be-asked", "two-phase-commit", "is not a subclass of `TwoPhaseCommitDecidesEarly`"),
+        ("who-must-be-asked", "two-phase-commit", "cannot be read"),
     ],
 )
 def test_an_answer_of_another_form_is_told(name: str, given: str, said: str) -> None:
     with pytest.raises(CallError, match=said):
         grade_answer(COURSE[name], given)
-
-
-def test_whoever_changes_a_property_is_told(tmp_path: Path) -> None:
-    exercise = COURSE["who-must-be-asked"]
-    cheat = exercise.start + "\n    def no_disagreement(self, s: State) -> bool:\n        return True\n"
-    (tmp_path / "cheat.py").write_text(cheat)
-    with pytest.raises(CallError, match="also has `no_disagreement`"):
-        grade_answer(exercise, str(tmp_path / "cheat.py"))
-
-
-def test_whoever_changes_a_property_in_a_class_between_is_told(tmp_path: Path) -> None:
-    exercise = COURSE["who-must-be-asked"]
-    between = """
-@frozen
-class Between(TwoPhaseCommitDecidesEarly):
-    def no_disagreement(self, s: State) -> bool:
-        return True
-"""
-    head, mark, mine = exercise.start.rpartition("@frozen")
-    cheat = head + between + mark + mine.replace("(TwoPhaseCommitDecidesEarly)", "(Between)")
-    (tmp_path / "cheat.py").write_text(cheat)
-    with pytest.raises(CallError, match="also has `no_disagreement`"):
-        grade_answer(exercise, f"{tmp_path / 'cheat.py'}:Mine")
 
 
 def test_a_run_of_the_explorer_is_an_answer() -> None:

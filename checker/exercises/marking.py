@@ -1,0 +1,145 @@
+"""Grades the submissions of a class, several at a time. No submission can stop the others."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Generator, Sequence
+from concurrent.futures import BrokenExecutor
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from attrs import evolve, frozen
+
+from checker.exercises.exercise import Exercise
+from checker.exercises.fixes import build_plan, grade_fix
+from checker.exercises.grades import Check, Grade
+from checker.exercises.grading import grade_answer
+from checker.exercises.limits import Limits
+from checker.exercises.programs import MAX_SOURCE_BYTES, read_program
+from checker.exercises.roster import MAX_MEMBER_BYTES, Entry, is_archive, list_files, unpack_archive
+from checker.exercises.sheet import format_trace
+from checker.files.text import read_text
+from checker.lang.errors import CallError, Problem
+from checker.library.discovery import file_and_name
+from checker.surveys.processes import side_by_side
+
+
+@frozen
+class Mark:
+    """The result for one student. `grade` is None if the grader itself has failed, and `failure` then says how.
+
+    Traces cannot cross between processes, so `counterexample` is the grade's trace as text.
+    """
+
+    entry: Entry
+    grade: Grade | None
+    counterexample: str = ""
+    failure: str = ""
+
+
+def grade_path(exercise: Exercise, path: Path, limits: Limits) -> Grade:
+    """Grade one student's file, folder or archive. An answer of the wrong form earns nothing.
+
+    Raises CallError only for a mistake in the exercise.
+    """
+    with TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
+        try:
+            if is_archive(path):
+                path, problems = unpack_archive(path, Path(scratch), MAX_MEMBER_BYTES)
+                for problem in problems.values():
+                    return _refuse(exercise, problem)
+            return _grade_unpacked(exercise, path, limits)
+        except CallError as error:
+            if error.problem.code == "exercise/malformed":
+                raise
+            what = error.problem.what.replace(f"{path if path.is_dir() else path.absolute().parent}/", "")
+            return _refuse(exercise, f"{what}. {error.problem.instead}".rstrip(". "))
+
+
+def _refuse(exercise: Exercise, reason: str) -> Grade:
+    return Grade(False, reason, checks=(Check("form of the answer", exercise.points, False, reason),))
+
+
+def _grade_unpacked(exercise: Exercise, path: Path, limits: Limits) -> Grade:
+    if exercise.kind == "lab":
+        return grade_answer(exercise, str(path.absolute()), limits=limits)
+    file = _find_answer(exercise, path) if path.is_dir() else path.absolute()
+    if exercise.kind == "fix":
+        # The files beside a single file are other students'.
+        return grade_fix(exercise, read_program(file, neighbours=path.is_dir()), limits, isolated=True)
+    if exercise.kind == "reach":
+        return grade_answer(exercise, str(file))
+    text = read_text(
+        file, "exercise/no-answer", "Submit a text file with the answer.", limit=MAX_SOURCE_BYTES
+    )
+    return grade_answer(exercise, text)
+
+
+def _find_answer(exercise: Exercise, folder: Path) -> Path:
+    """Return the file with the answer in a student's folder, which may also hold the handout, helpers and notes."""
+    handout = {exercise.file.name, Path(file_and_name(exercise.spec)[0]).name, Path(exercise.trace).name}
+    files = [file for file in list_files(folder) if file.name not in handout]
+    filters: list[Callable[[Path], bool]] = [lambda file: not file.name.lower().startswith("readme")]
+    if exercise.kind == "fix":
+        base = re.escape(build_plan(exercise).interface.spec.__name__).encode()
+        filters += [
+            lambda file: file.suffix.lower() == ".py",
+            partial(_has_match, rb"class \w+\([^)]*\b" + base),
+        ]
+    else:
+        filters += [lambda file: file.suffix.lower() in (".txt", ".json")]
+    for keep in (*filters, lambda file: file.stem.lower() == "answer"):
+        files = list(filter(keep, files)) or files
+    if len(files) != 1:
+        names = ", ".join(f"`{file.name}`" for file in files[:5])
+        problem = f"several files could be the answer: {names}" if files else "the submission has no file"
+        raise CallError("exercise/no-answer", problem, instead="Submit one, or name it `answer`.")
+    return files[0]
+
+
+def _has_match(pattern: bytes, file: Path) -> bool:
+    with file.open("rb") as stream:
+        return re.search(pattern, stream.read(1 << 16)) is not None
+
+
+def _mark_entry(
+    exercise: Exercise, limits: Limits, entry: Entry, _stopped: Callable[[], bool]
+) -> Mark | Problem:
+    """Grade one entry. A mistake in the exercise is returned, because its exception cannot be pickled."""
+    try:
+        grade = (
+            _refuse(exercise, entry.problem) if entry.problem else grade_path(exercise, entry.path, limits)
+        )
+        counterexample = "" if grade.run is None or grade.right else format_trace(grade.run)
+    except CallError as error:
+        return error.problem
+    except Exception as error:  # reported as not graded, and never as a zero
+        return Mark(entry, None, failure=f"{type(error).__name__}: {error}")
+    checks = tuple(evolve(check, trace=None) for check in grade.checks)
+    return Mark(entry, evolve(grade, run=None, checks=checks), counterexample)
+
+
+def mark_entries(
+    exercise: Exercise, entries: Sequence[Entry], limits: Limits, jobs: int
+) -> Generator[Mark, None, None]:
+    """Yield a mark for each entry, in order. Raises CallError for a mistake in the exercise."""
+    work = partial(_mark_entry, exercise, limits)
+    done, is_suspect = 0, False
+    while done < len(entries):
+        # After a worker has died, the next entry runs alone, which shows whether it was the cause.
+        batch = entries[done : done + 1] if is_suspect else entries[done:]
+        try:
+            for result in side_by_side(work, batch, min(jobs, len(batch))):
+                if isinstance(result, Problem):
+                    raise CallError(
+                        result.code, result.what, why=result.why, instead=result.instead, at=result.at
+                    )
+                done += 1
+                yield result
+            is_suspect = False
+        except BrokenExecutor:
+            if is_suspect:
+                yield Mark(entries[done], None, failure="the process that was grading it has died")
+                done += 1
+            is_suspect = not is_suspect
