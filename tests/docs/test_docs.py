@@ -34,6 +34,10 @@ FULL = {
     ROOT / "docs" / "running.md",
     ROOT / "docs" / "what-sketches-get-wrong.md",
     *(ROOT / "docs" / "protocols").glob("*.md"),
+    *(
+        ROOT / "docs" / "course" / f"{name}.md"  # each starts a cluster
+        for name in ("failover", "recovery", "locks", "counters", "consistency")
+    ),
 }
 PAGES_TO_RUN = [
     pytest.param(
