@@ -62,7 +62,8 @@ def build_step(
             return evolve(step, node=node, command=command)
         case Starting(node):
             return evolve(step, node=node)
-    return evolve(step, **{name: step.arguments.get(name) for name in ("node", "timer", "command")})
+    node, timer, command = map(step.arguments.get, ("node", "timer", "command"))
+    return evolve(step, node=node, timer=timer, command=command)
 
 
 def build_caption(

@@ -29,7 +29,7 @@ __all__ = ["build_caption", "build_picture", "label_message", "narrate"]
 
 JSON = dict[str, Any]
 
-MAX_TIMELINE_COLUMNS = 9
+MAX_TIMELINE_COLUMNS = 12
 """Maximum number of intervals on a time axis. Earlier ones scroll out, so that the bars' text stays legible."""
 
 
@@ -162,9 +162,9 @@ def _convert_timeline(model: Model[Any], view: Timeline) -> JSON:
     """Merge equal neighbours into bars. A column is a run of states in which no bar or arrow starts or ends."""
     headings = [heading for heading, _ in view.rows.items()]
     rows = [_convert_row(model, cells) for _, cells in view.rows.items()]
-    cuts = {i for row in rows for i in range(len(row)) if i == 0 or row[i] != row[i - 1]}
+    cuts = {i for row in rows for i in range(len(row)) if row[i] != (row[i - 1] if i else None)}
     cuts |= {index for arrow in view.arrows for index in (arrow.start, arrow.end)}
-    starts = sorted(cuts)[-MAX_TIMELINE_COLUMNS:]
+    starts = sorted(cuts or {0})[-MAX_TIMELINE_COLUMNS:]
 
     def merge(row: list[JSON | None]) -> list[JSON]:
         columns = [(column, row[start]) for column, start in enumerate(starts) if start < len(row)]

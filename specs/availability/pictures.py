@@ -14,7 +14,9 @@ from checker.lang.views import (
     Meters,
     Picture,
     Role,
+    Timeline,
     Tone,
+    TracePrefix,
     TraceStep,
     format_value,
 )
@@ -135,13 +137,22 @@ def _draw_suspicions(
     return [*map(draw_role, processes), Meters(rows, "Silence since the last heartbeat"), banner]
 
 
-def draw_failure_detector(model: Any, s: Any) -> Picture:
-    """How close each timeout is to expiring."""
+def draw_failure_detector(model: Any, s: Any, trace: TracePrefix) -> Picture:
+    """How close each timeout is to expiring, and when each process was suspected."""
     watches = {
         pair: (watch.timeout - watch.left, watch.timeout, watch.suspected) for pair, watch in s.watch.items()
     }
-    network = Banner("Delays are bounded." if s.settled else "Delays are not bounded yet.")
-    return [*_draw_suspicions(watches, model.lanes(s), s.crashed), network]
+
+    def draw_process(state: Any, q: Any) -> Cell:
+        is_suspected = any(state.watch[p, q].suspected for p in model.lanes(state))
+        if q in state.crashed:
+            return Cell(
+                "crashed", "suspected" if is_suspected else "trusted", "good" if is_suspected else "muted"
+            )
+        return Cell("running", "suspected", "bad") if is_suspected else Cell("running", "trusted")
+
+    rows = {q: [draw_process(state, q) for state in trace.states] for q in model.lanes(s)}
+    return [Timeline(rows), *_draw_suspicions(watches, model.lanes(s), s.crashed)]
 
 
 def draw_heartbeat_nodes(model: Any, w: Any) -> Picture:

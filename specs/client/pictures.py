@@ -45,7 +45,7 @@ def draw_store(model: Any, s: Any) -> Picture:
     }
     results = {caller: Cell(f"returned {result}", tone="good") for caller, result in s.results.items()}
     return [
-        Grid(keys or {"key": None}, title="The store"),
+        Grid(keys or {"key": Cell("absent", tone="muted")}, title="The store"),
         Grid(results, title="Completed calls") if results else None,
     ]
 

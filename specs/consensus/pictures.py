@@ -49,7 +49,8 @@ def draw_logs(history: Sequence[Logs], roles: Sequence[Role], title: str) -> Pic
     grid = Grid(rows, [f"index {index + 1}" for index in range(width)], f"{title}; ✓ = committed")
     for (node, index), entry in replaced.items():
         if (index, entry) in committed and entry not in history[-1][node][0][index : index + 1]:
-            return [*roles, grid, Banner(f"{entry.value} was committed, and {node} has lost it.", "bad")]
+            verb = "overwritten" if index < len(history[-1][node][0]) else "lost"
+            return [*roles, grid, Banner(f"{entry.value} was committed, and {node} has {verb} it.", "bad")]
     entries = ", ".join(f"{entry.value} at index {index + 1}" for index, entry in committed)
     return [
         *roles,
@@ -267,7 +268,7 @@ def draw_ballots(
     if chosen:
         return [
             grid,
-            Banner(f"{chosen[0][1]} is chosen: a quorum voted for it in ballot {chosen[0][0]}.", "good"),
+            Banner(f"{chosen[0][1]} is chosen by a quorum in ballot {chosen[0][0]}.", "good"),
         ]
     return [grid, Banner("No value is chosen yet.")]
 

@@ -14,7 +14,9 @@ from checker.lang.views import (
     Hub,
     Picture,
     Role,
+    Timeline,
     Tone,
+    TracePrefix,
     TraceStep,
     format_value,
 )
@@ -22,29 +24,33 @@ from checker.lang.views import (
 # -- retries --------------------------------------------------------------------------------------
 
 
-def draw_retry(model: Any, s: Any) -> Picture:
-    """For each call: its messages in flight, how often it was executed, and whether it was answered."""
-    rows = {}
-    for c, local in s.clients.items():
-        for number in range(1, max(1, local.number) + 1):
-            sent = sorted(_name_message(m) for m in s.sent if (m.call.client, m.call.number) == (c, number))
-            times = sum((call.client, call.number) == (c, number) for call in s.effects.elements())
-            is_answered = any((call.client, call.number) == (c, number) for call in s.answered)
-            client = (
-                Cell("answered", tone="good")
-                if is_answered
-                else Cell("waiting", tone="warn")
-                if local.waits and number == local.number
-                else None
+def draw_retry(model: Any, s: Any, trace: TracePrefix) -> Picture:
+    """The calls, the messages in flight and the executions, on a time axis."""
+
+    def draw_call(local: Any) -> Cell | None:
+        return Cell(f"call {local.number}", color=local.number) if local.waits else None
+
+    rows: dict[Any, list[Cell | None]] = {
+        c: [draw_call(state.clients[c]) for state in trace.states] for c in s.clients
+    }
+    rows |= {"network": [None], "server": [None]}
+    for step in trace.steps:
+        names = sorted({_name_message(message) for message in step.after.sent})
+        is_lost = step.action == "network_loses"
+        rows["network"].append(
+            Cell("lost", tone="warn") if is_lost else Cell(", ".join(names)) if names else None
+        )
+        execution = None
+        if step.after.effects != step.before.effects:
+            call = step.arguments["request"].call
+            is_again = step.after.effects[call] > 1
+            execution = Cell(
+                "again" if is_again else "runs",
+                f"call {call.number}",
+                "bad" if is_again else "plain",
+                call.number,
             )
-            executed = (
-                Cell("once", tone="good") if times == 1 else Cell("twice", tone="bad") if times else None
-            )
-            rows[Cell(f"call {number}", f"of {c}")] = [
-                client,
-                Cell(", ".join(sent)) if sent else None,
-                executed,
-            ]
+        rows["server"].append(execution)
     remembered = [str(answer.id) for answer in s.record.values() if answer is not None]
     is_repeated = any(count > 1 for _, count in s.effects.items())
     return [
@@ -55,7 +61,7 @@ def draw_retry(model: Any, s: Any) -> Picture:
             for c, local in s.clients.items()
         ),
         Role(model.lanes(s)[-1], "", f"last id: {', '.join(remembered)}" if remembered else "no record"),
-        Grid(rows, ["client", "in flight", "executed"]),
+        Timeline(rows),
         Banner("A retry has executed the same call twice.", "bad") if is_repeated else None,
     ]
 
@@ -196,7 +202,7 @@ def _draw_recovery(acknowledged: Any, memory: Any, checkpoint: Any, log: list[tu
                 record.command,
             )
         )
-    rows = {
+    rows: dict[Any, list[Any]] = {
         "acknowledged": draw_commands(acknowledged, "good"),
         "memory": draw_commands(memory),
         Cell("checkpoint", "on disk"): draw_commands(checkpoint),

@@ -45,7 +45,7 @@ def draw_leases(model: Any, s: Any, trace: TracePrefix) -> Picture:
     storage: list[Cell | None] = [None]
     arrows = []
     starts: dict[Any, int] = {}  # the state in which each pending write began
-    paused = set()
+    paused: set[Any] = set()
     verdict = None
     for index, step in enumerate(trace.steps, start=1):
         c, stored = step.arguments.get("c"), storage[-1]
@@ -56,18 +56,20 @@ def draw_leases(model: Any, s: Any, trace: TracePrefix) -> Picture:
         elif step.action == "resource_receives":
             local = step.before.local[c]
             if not model.accepts(step.before, local.token):
-                stored = Cell("refused", f"token {local.token}", "good")
+                stored = Cell(
+                    owners[step.before.applied], f"{c} refused", "good", owners[step.before.applied]
+                )
                 verdict = Banner(
                     f"Fenced: token {local.token} is below {step.before.fence}, so {c}'s late write is refused.",
                     "good",
                 )
             elif local.number < step.before.applied:
-                stored = Cell("stale", f"token {local.token}", "bad", c)
+                stored = Cell(c, "late write", "bad", c)
                 verdict = Banner(
                     f"{c}'s late write has overwritten the data of {owners[step.before.applied]}.", "bad"
                 )
             else:
-                stored = Cell(c, f"token {local.token}", color=c)
+                stored = Cell(c, "write", color=c)
             arrows.append(Arrow(c, starts.pop(c), "storage", index, stored.tone))
         starts = {c: start for c, start in starts.items() if step.after.local[c].phase.value == "writing"}
         paused &= starts.keys()
@@ -77,7 +79,7 @@ def draw_leases(model: Any, s: Any, trace: TracePrefix) -> Picture:
             bar = (
                 Cell("paused", tone="warn")
                 if client in paused
-                else Cell("holds", color=client)
+                else Cell("has lock", color=client)
                 if is_holder
                 else None
             )
@@ -91,10 +93,7 @@ def draw_leases(model: Any, s: Any, trace: TracePrefix) -> Picture:
             Cell("wait", tone="muted") if owner is None else Cell(owner, f"token {state.token}", color=owner)
         )
 
-    first, *others = activity.items()
-    rows = dict(
-        [first, ("lease", [draw_lease(state) for state in trace.states]), *others, ("storage", storage)]
-    )
+    rows = {**activity, "lease": [draw_lease(state) for state in trace.states], "storage": storage}
     believers = [c for c in s.local if model.believes(s, c)]
     if len(believers) > 1:
         verdict = Banner(f"{' and '.join(map(str, believers))} both believe that they hold the lock.", "bad")

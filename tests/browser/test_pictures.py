@@ -140,7 +140,7 @@ def test_the_late_write_starts_in_one_lease_and_arrives_in_the_next(spec, tone):
     late = timeline["arrows"][-1]
     assert first["start"] <= late["start"] < first["end"] <= second["start"] <= late["end"] < second["end"]
     assert late["tone"] == tone
-    assert [bar["cell"]["text"] for bar in bars["c1"]] == ["holds", "paused"]
+    assert [bar["cell"]["text"] for bar in bars["c1"]] == ["has lock", "paused"]
 
 
 def test_sites_are_blocked_only_once_the_coordinator_is_down():
@@ -245,9 +245,9 @@ def test_a_long_timeline_shows_its_end():
         return views.Timeline(rows, [views.Arrow("power", 0, "lamp", 1), views.Arrow("power", 0, "lamp", 29)])
 
     (timeline,) = draw(picture, 30)
-    assert (timeline["cut"], timeline["columns"]) == (True, 9)
-    assert [(bar["start"], bar["end"]) for bar in timeline["rows"][1]["bars"]] == [(0, 9)]
-    assert [(arrow["start"], arrow["end"]) for arrow in timeline["arrows"]] == [(0, 7)]
+    assert (timeline["cut"], timeline["columns"]) == (True, 12)
+    assert [(bar["start"], bar["end"]) for bar in timeline["rows"][1]["bars"]] == [(0, 12)]
+    assert [(arrow["start"], arrow["end"]) for arrow in timeline["arrows"]] == [(0, 10)]
 
 
 @pytest.mark.parametrize(
@@ -267,6 +267,15 @@ def test_a_failing_picture_says_why(hook, message):
     (banner,) = draw(hook)
     assert banner["error"]
     assert re.search(message, banner["text"])
+
+
+def test_the_spec_in_the_manual_is_drawn(tmp_path):
+    manual = (SPECS.parent / "docs" / "pictures.md").read_text(encoding="utf-8")
+    (tmp_path / "tokens.py").write_text(manual.split("```python\n")[1].split("```")[0], encoding="utf-8")
+    simulator, states = walk(find(str(tmp_path / "tokens.py"))(), 3)
+    check_trace(simulator, states)
+    assert [view["view"] for view in build_picture(simulator.drawing, states)] == ["role", "timeline", "grid"]
+    assert all(f"`{name}`" in manual for name in RUNS)
 
 
 def test_a_failing_caption_says_why():

@@ -6,6 +6,7 @@
 import { h, svg } from "./dom.js";
 
 const PIC_COLORS = 6;
+const PIC_LEGIBLE_FONT = 18;
 const PIC_MIN_FONT = 11;
 
 export function drawPicture(views) {
@@ -23,9 +24,18 @@ export function drawPicture(views) {
 
 function picFit(picture, content) {
   const largest = Math.max(20, Math.round(Math.min(innerHeight / 28, innerWidth / 50)));
-  for (let size = largest; size >= PIC_MIN_FONT; size -= 1) {
-    content.style.fontSize = `${size}px`;
-    if (content.scrollWidth <= picture.clientWidth && content.offsetHeight <= picture.clientHeight) break;
+  const fits = (from, to) => {
+    for (let size = from; size >= to; size -= 1) {
+      content.style.fontSize = `${size}px`;
+      if (content.scrollWidth <= picture.clientWidth && content.offsetHeight <= picture.clientHeight) return true;
+    }
+    return false;
+  };
+  // Titles and spacing give way before the text gets too small for a projector.
+  content.classList.remove("pic-compact");
+  if (!fits(largest, PIC_LEGIBLE_FONT)) {
+    content.classList.add("pic-compact");
+    fits(largest, PIC_MIN_FONT);
   }
   for (const arrow of content.querySelectorAll(".pic-arrow")) arrow.place();
 }
