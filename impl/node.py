@@ -26,6 +26,7 @@ Instance = str
 """Identifies one execution of the protocol, such as a transaction. A protocol that runs once uses ``""``."""
 
 Event = Start | Receive[Any, Any] | Timeout[Any] | Request[Any]
+"""Anything that a node's protocol handles: a start, a message, a timeout or a client's request."""
 Effect = Send[Any, Any] | SetTimer[Any] | CancelTimer[Any] | Reply[Any]
 
 Records = Mapping[str, bytes]

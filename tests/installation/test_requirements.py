@@ -29,7 +29,7 @@ FROM_PYPI = re.compile(
 )
 
 
-@pytest.mark.parametrize("group", sorted(DECLARED.keys() - {"test"}))
+@pytest.mark.parametrize("group", sorted(DECLARED.keys() - {"book", "test"}))  # these need a checkout
 def test_the_table_matches_pyproject(group: str) -> None:
     assert set(REQUIREMENTS[group].values()) == {line.partition(";")[0] for line in DECLARED[group]}
 
