@@ -87,9 +87,8 @@ def _list_differing_methods(own: Simulator, other: Simulator) -> dict[str, list[
         lowering = lowering_of(declaration.model)
         classes.append(type(simulator.model) if lowering is None else lowering.original)
         ignored |= picture_hooks(classes[-1])
-        ignored |= {
-            each.name for each in (*declaration.properties, *declaration.lemmas, *declaration.temporal)
-        }
+        ignored |= {each.name for each in (*declaration.properties, *declaration.lemmas)}
+        ignored |= {each.name for each in declaration.temporal}
     names = dict.fromkeys(name for cls in classes for base in cls.__mro__ for name in vars(base))
     pairs = {
         name: [_find_method(cls, name) for cls in classes]
@@ -147,9 +146,8 @@ def _quote(
     """Return the lines of a body around its first difference from the other body; None if there is no source."""
     if function is None or not body:
         return None
-    matcher = SequenceMatcher(
-        None, *([line.strip() for _, line in lines] for lines in (body, other)), autojunk=False
-    )
+    ours, theirs = ([line.strip() for _, line in lines] for lines in (body, other))
+    matcher = SequenceMatcher(None, ours, theirs, autojunk=False)
     edits = [(start, end) for tag, start, end, _, _ in matcher.get_opcodes() if tag != "equal"]
     differing = {index for start, end in edits for index in range(start, end)}
     focus = min(differing, default=edits[0][0] if edits else 0)

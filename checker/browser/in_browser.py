@@ -1,7 +1,7 @@
 """The Python side of the static site: handles the explorer's requests, and checks specs that the user has edited.
 
 `worker.js` runs this module in the browser and forwards requests as JSON. A request names its spec by library
-id. Source code comes only from the page's editor: `change` is the only request that carries any, and no URL
+id, or by its path in the site's archive, which is the current folder. Source code comes only from the page's editor: `change` is the only request that carries any, and no URL
 can trigger it.
 """
 
@@ -10,8 +10,10 @@ from __future__ import annotations
 import importlib
 import json
 import linecache
+import os
 import sys
 from collections.abc import Callable, Mapping, Sequence
+from importlib.util import decode_source
 from pathlib import Path
 from typing import Any
 
@@ -22,14 +24,19 @@ from checker.browser.explorer import REQUESTS, Explorer
 from checker.browser.links import LinkedTrace, decode_link, encode_link
 from checker.browser.trace_conversion import steps_of_trace
 from checker.explore.budget import Progress
+from checker.frontend.owners import location_of
 from checker.lang.errors import CallError, Problem, QuorateError, counted
 from checker.lang.model import Model
 from checker.library.constants import instantiate
-from checker.library.discovery import SPECS, find, is_path, load_file
+from checker.library.discovery import file_and_name, find, is_path, load_file
+from checker.library.imports import ROOT
 from checker.result.result import Evidence, PropertyResult, Result
 
 TIMEOUT_S = 120.0
 """The time limit of a check. The user can stop the check earlier."""
+
+OWN_SPECS, OWN_EXERCISES = "own/specs", "own/exercises"
+"""The folders of the archive for a lecturer's specs, and for the handouts of exercises."""
 
 ProgressCallback = Callable[[int, int], None]
 """A callback that receives the number of states explored and the current depth."""
@@ -69,7 +76,7 @@ class Worker:
 
     def _explorer_of(self, spec: str) -> Explorer:
         if self._explorer is None or self._explorer.name != spec:
-            self._explorer = Explorer(spec, _find_library_spec(spec), on_progress=self._progress)
+            self._explorer = Explorer(spec, _find_site_spec(spec), on_progress=self._progress)
         return self._explorer
 
     def _progress(self, progress: Progress) -> None:
@@ -79,18 +86,16 @@ class Worker:
 
     def sources(self, spec: str) -> dict[str, Any]:
         """Return the name of a spec's class and the files that define it, its own file first."""
-        cls = _find_library_spec(spec)
-        modules = dict.fromkeys(
-            base.__module__ for base in cls.__mro__ if base.__module__.startswith("specs.")
-        )
-        files = [module.removeprefix("specs.").replace(".", "/") + ".py" for module in modules]
+        cls = _find_site_spec(spec)
+        locations = (location_of(sys.modules.get(base.__module__)) for base in cls.__mro__)
+        files = dict.fromkeys(filter(None, map(_name_editable, locations)))
         return {
             "class": cls.__name__,
             "files": [{"name": name, "text": self._original(name)} for name in files],
         }
 
     def change(self, request: Mapping[str, Any]) -> dict[str, Any]:
-        """Replace the given library files with edited text, and restore all others.
+        """Replace the given spec files with edited text, and restore all others.
 
         Raises SpecError if an edited file is not valid Python or fails to import.
         """
@@ -98,23 +103,22 @@ class Worker:
         for name in texts:
             self._original(name)
         for name, original in self._originals.items():
-            (SPECS / name).write_text(texts.get(name, original), encoding="utf-8")
+            Path(ROOT, name).write_text(texts.get(name, original), encoding="utf-8")
         self._explorer = None
-        for module in [name for name in sys.modules if name == "specs" or name.startswith("specs.")]:
+        for module in [name for name, each in sys.modules.items() if _name_editable(location_of(each))]:
             del sys.modules[module]
         linecache.clearcache()
         importlib.invalidate_caches()
         for name in texts:
-            load_file(SPECS / name)  # raises an error with the location of any mistake
+            load_file(Path(ROOT, name))  # raises an error with the location of any mistake
         return {}
 
     def _original(self, name: str) -> str:
-        """Return the unedited text of a library file."""
+        """Return the unedited text of a spec file."""
         if name not in self._originals:
-            files = {str(file.relative_to(SPECS)): file for file in SPECS.rglob("*.py")}
-            if name not in files:
-                raise CallError("explore/no-source", f"the library has no file `{name}`")
-            self._originals[name] = files[name].read_text(encoding="utf-8")
+            if _name_editable(name) != name or not Path(ROOT, name).is_file():
+                raise CallError("explore/no-source", f"the site has no spec file `{name}`")
+            self._originals[name] = decode_source(Path(ROOT, name).read_bytes())
         return self._originals[name]
 
     # -- checks --
@@ -122,7 +126,7 @@ class Worker:
     def check(self, spec: str, request: Mapping[str, Any]) -> dict[str, Any]:
         """Check a spec, using the constants from the page's link. The result has a link to each trace."""
         constants = decode_link(str(request.get("run") or "")).constants
-        cls = _find_library_spec(spec)
+        cls = self._explorer_of(spec).cls
         assignments = [f"{name}={value}" for name, value in constants.items()]
         model = instantiate(cls, assignments)
         result = check(model, timeout_s=TIMEOUT_S, progress=self._progress)
@@ -188,9 +192,16 @@ def _encode_property(prop: PropertyResult, explorer: Explorer, run: LinkedTrace)
     }
 
 
-def _find_library_spec(spec: str) -> type[Model[Any]]:
-    """Return the library model with this id. Paths are rejected, because a URL is untrusted input."""
-    if is_path(spec):
+def _name_editable(file: str | None) -> str | None:
+    """Return a file's path in the archive if the editor may change it, and otherwise None."""
+    name = os.path.relpath(os.path.join(ROOT, file or ""), ROOT)
+    return name if name.startswith(("specs/", f"{OWN_SPECS}/")) else None
+
+
+def _find_site_spec(spec: str) -> type[Model[Any]]:
+    """Return a model of the library or of the lecturer. Other paths are rejected: a URL is untrusted input."""
+    file = os.path.normpath(file_and_name(spec)[0])
+    if is_path(spec) and not file.startswith((f"{OWN_SPECS}/", f"{OWN_EXERCISES}/")):
         raise CallError(
             "call/unknown-spec",
             f"`{spec}` is not a spec of this site",
@@ -200,10 +211,10 @@ def _find_library_spec(spec: str) -> type[Model[Any]]:
 
 
 def _encode_problem(problem: Problem) -> dict[str, Any]:
-    """Convert an error to JSON for the page, with its location if that is in a library file."""
+    """Convert an error to JSON for the page, with its location if that is in an editable file."""
     at = None
-    if problem.at is not None and Path(problem.at.file).is_relative_to(SPECS):
-        at = {"file": str(Path(problem.at.file).relative_to(SPECS)), "line": problem.at.line}
+    if problem.at is not None and (name := _name_editable(problem.at.file)):
+        at = {"file": name, "line": problem.at.line}
     details: Sequence[str] = (problem.why, *problem.notes)
     return {
         "what": problem.what,

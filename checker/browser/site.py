@@ -1,9 +1,11 @@
 """Writes the explorer as a static site that any web server can host. Python runs in the visitor's browser.
 
-    index.html      a searchable list of the library's protocols
-    explore.html    the explorer and the editor for one protocol, `?spec=ID`
-    quorate.zip     the Python sources; sorted and without timestamps, so the site is reproducible
+    index.html      a searchable list of the protocols
+    explore.html    the explorer for `?spec=ID`, with `&trace=NAME` for a featured trace, or for `?exercise=ID`
+    recordings/     precomputed traces, which play before Python has started, and from `file://`
+    quorate.zip     the Python sources
     pyodide/        Python for browsers
+    codemirror/     the editor
 
 The page is the same as the server's, except for `source.js`. It loads nothing from other hosts.
 """
@@ -11,49 +13,30 @@ The page is the same as the server's, except for `source.js`. It loads nothing f
 from __future__ import annotations
 
 import json
-import re
-import shutil
-from collections.abc import Callable, Iterator, Mapping
-from html import escape
-from importlib import import_module
+from collections.abc import Iterator, Mapping, Sequence
+from hashlib import sha256
 from importlib.util import find_spec
+from io import BytesIO
 from pathlib import Path
+from typing import Any
 from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
-
-from attrs import frozen
 
 from checker.browser import stand_ins
 from checker.browser.explorer import Explorer
-from checker.browser.trace_conversion import SUFFIX
+from checker.browser.recording import Recording, record_trace
+from checker.browser.site_index import POLICY, start_page
+from checker.browser.site_packages import Unavailable, load_codemirror, load_pyodide
+from checker.browser.site_scripts import PAGE, bundle
+from checker.browser.trace_conversion import SUFFIX, load_featured
 from checker.lang.errors import CallError
-from checker.library.discovery import SPECS, Entry, find, library
+from checker.lang.model import Model
+from checker.library.discovery import Entry, library
 from checker.library.imports import ROOT
-from checker.traces.recorded import parse, read_trace
 
-PAGE = Path(__file__).with_name("page")
+MANIFEST = "files.txt"
+"""Lists the files of a site, so that the next build can remove those of a withdrawn exercise."""
 
-SHARED = (
-    *("app.js", "chart.js", "dom.js", "lights.js", "state.js", "tools.js", "values.js"),
-    *("page.css", "parts.css", "icon.svg"),
-)
-"""The files that the site shares, unchanged, with the served explorer."""
-
-SITE_ONLY = ("worker.js", "editor.js", "exercise.js", "library.js", "site.css")
-
-PYODIDE = (
-    "pyodide.mjs",
-    "pyodide.asm.mjs",
-    "pyodide.asm.wasm",
-    "python_stdlib.zip",
-    "pyodide-lock.json",
-    "package.json",
-)
-"""The Pyodide files that a browser loads, and the file that states the version."""
-
-PYODIDE_VERSION = "314.0.7"
-"""The version of Pyodide with which the site is tested."""
-
-OMITTED_PACKAGES = ("changes", "cli", "history", "native", "proofs", "report", "testing")
+OMITTED_PACKAGES = ("changes", "cli", "history", "implementations", "native", "proofs", "report", "testing")
 """The packages of `checker` that the site does not use. Most need a C compiler, a solver or a terminal."""
 
 BUILD_MODULES = ("server.py", "saved.py", "site.py", "site_page.py")
@@ -62,67 +45,94 @@ BUILD_MODULES = ("server.py", "saved.py", "site.py", "site_page.py")
 PACKAGES = ("attr", "attrs", "typing_extensions")
 """Installed packages that are copied into the site. Other dependencies are replaced by `stand_ins`."""
 
-POLICY = (
-    "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'; style-src 'self'; "
-    "img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'"
-)
-
 README = """This folder is a web site. Copy it to any web server, or look at it on this machine:
 
     python3 -m http.server --bind 127.0.0.1 --directory .
 
-and open http://127.0.0.1:8000/. A browser does not run it if index.html is opened as a file.
+and open http://127.0.0.1:8000/. If index.html is opened as a file, only the recorded traces play.
 """
 
 
-def write_site(folder: Path, pyodide: Path | None, more: Callable[[], Mapping[str, str]] = dict) -> None:
-    """Write the site into a folder, replacing an existing site. `more` returns additional files, such as the
-    exercises.
+class Site:
+    """A site under construction. `files` are served as they are, and `archive` adds files to `quorate.zip`."""
 
-    Raises CallError if Pyodide is missing, or if the folder contains something other than a site.
-    """
-    python = _check_pyodide(pyodide)
-    _check_target(folder)
-    (folder / "pyodide").mkdir(parents=True, exist_ok=True)
-    for name in PYODIDE:
-        shutil.copyfile(python / name, folder / "pyodide" / name)
-    for name in (*SHARED, *SITE_ONLY):
-        shutil.copyfile(PAGE / name, folder / name)
-    shutil.copyfile(PAGE / "source-in-browser.js", folder / "source.js")
-    _write_archive(folder / "quorate.zip")
-    others = more()
-    pages = {"index.html": start_page(exercises="exercises.html" in others), "explore.html": explorer_page()}
-    for name, text in {**pages, "README.txt": README, **others}.items():
-        (folder / name).write_text(text, encoding="utf-8", newline="\n")
+    def __init__(self, folder: Path, pyodide: Path | None) -> None:
+        """Raises CallError if Pyodide is missing, or if the folder contains something other than a site."""
+        _check_target(folder)
+        self.files = {f"pyodide/{name}": content for name, content in load_pyodide(pyodide).items()}
+        self.archive: dict[str, bytes] = {}
+        self.exercises: dict[str, dict[str, Any]] = {}
+        self.own_specs: list[Entry] = []
+        self.warnings: list[str] = []
+        self._folder = folder
+        self._specs: dict[str, dict[str, str]] = {}
+        try:
+            self.files |= {f"codemirror/{name}": content for name, content in load_codemirror().items()}
+        except Unavailable as error:
+            self.warnings.append(f"the editor has no highlighting: it needs CodeMirror, but {error}")
+
+    def add_spec(self, name: str, cls: type[Model[Any]]) -> None:
+        """Give a spec a page, with recordings of its initial state and of its featured traces."""
+        explorer = Explorer(name, cls)
+        start = record_trace(explorer, "")
+        featured = [
+            {"name": story["name"], **record_trace(explorer, story["run"])}
+            for story in start["common"]["stories"]
+        ]
+        self._specs[name] = {"recordings": self.add_recordings([start, *featured])}
+
+    def add_recordings(self, recordings: Sequence[Recording]) -> str:
+        """Add the script with the recordings of one page, and return its address."""
+        script = f"window.quorateRecordings = {json.dumps(recordings, separators=(',', ':'))};\n".encode()
+        name = f"recordings/{sha256(script).hexdigest()[:16]}.js"
+        self.files[name] = script
+        return name
+
+    def write(self) -> None:
+        """Add the library and the pages, and write everything, replacing an earlier site."""
+        featured = {name: trace.spec for name, trace in load_featured().items()}
+        for entry in library()[0]:
+            if entry.variant_of is None or entry.id in featured.values():
+                self.add_spec(entry.id, entry.cls)
+            else:  # recording hundreds of variants would multiply the time of a build
+                self._specs[entry.id] = {}
+        texts = {
+            "index.html": start_page(featured, self.own_specs),
+            "explore.html": explorer_page(),
+            "explore.js": self._bundle_scripts(),
+            "README.txt": README,
+        }
+        static = [*PAGE.glob("*.css"), *(PAGE / name for name in ("icon.svg", "worker.js", "library.js"))]
+        files = {"quorate.zip": pack_files(dict(sources()) | self.archive), **self.files}
+        files |= {file.name: file.read_bytes() for file in static}
+        _replace_files(self._folder, files | {name: text.encode() for name, text in texts.items()})
+
+    def _bundle_scripts(self) -> str:
+        catalog = {
+            "specs": self._specs,
+            "exercises": self.exercises,
+            "hasCodeMirror": any(name.startswith("codemirror/") for name in self.files),
+        }
+        modules = {
+            "catalog.js": "".join(f"export const {k} = {json.dumps(v)};\n" for k, v in catalog.items()),
+            "source.js": (PAGE / "source-in-browser.js").read_text(encoding="utf-8"),
+        }
+        return bundle(["app.js", "editor.js", "exercise.js"], modules)
 
 
-def _check_pyodide(folder: Path | None) -> Path:
-    advice = (
-        f"Get a copy from npm, `npm pack pyodide@{PYODIDE_VERSION}`, unpack it, `tar xzf pyodide-{PYODIDE_VERSION}.tgz`, "
-        "and add `--pyodide package`."
-    )
-    if folder is None:
-        raise CallError(
-            "explore/no-pyodide",
-            "the site needs a copy of Pyodide, which is Python for browsers",
-            why="The site is self-contained and loads nothing from other hosts.",
-            instead=advice,
-        )
-    missing = [name for name in PYODIDE if not (folder / name).is_file()]
-    if missing:
-        raise CallError(
-            "explore/no-pyodide",
-            f"`{folder}` holds no copy of Pyodide: `{missing[0]}` is missing",
-            instead=advice,
-        )
-    version = json.loads((folder / "package.json").read_text(encoding="utf-8")).get("version", "")
-    if version.partition(".")[0] != PYODIDE_VERSION.partition(".")[0]:
-        raise CallError(
-            "explore/no-pyodide",
-            f"`{folder}` holds Pyodide {version}, and the site needs {PYODIDE_VERSION.partition('.')[0]}",
-            instead=advice,
-        )
-    return folder
+def _replace_files(folder: Path, files: Mapping[str, bytes]) -> None:
+    try:
+        if (folder / MANIFEST).is_file():
+            stale = set((folder / MANIFEST).read_text("utf-8", "replace").splitlines()) - set(files)
+            for file in list(folder.rglob("*")):
+                if file.relative_to(folder).as_posix() in stale:
+                    file.unlink()
+        for name, content in {**files, MANIFEST: "\n".join(sorted(files)).encode()}.items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_bytes(content)
+    except OSError as error:
+        problem = f"the file `{error.filename}` cannot be written: {error.strerror}"
+        raise CallError("call/cannot-write", problem, instead="Name another folder.") from error
 
 
 def _check_target(folder: Path) -> None:
@@ -143,11 +153,13 @@ def _check_target(folder: Path) -> None:
 # -- the archive --
 
 
-def _write_archive(path: Path) -> None:
-    """Write the sources sorted and with a fixed timestamp, so that the archive is reproducible."""
-    with ZipFile(path, "w") as archive:
-        for name, data in sorted(sources()):
+def pack_files(files: Mapping[str, bytes]) -> bytes:
+    """Return a ZIP archive that is sorted and has a fixed timestamp, so that it is reproducible."""
+    content = BytesIO()
+    with ZipFile(content, "w") as archive:
+        for name, data in sorted(files.items()):
             archive.writestr(ZipInfo(name), data, ZIP_DEFLATED)
+    return content.getvalue()
 
 
 def sources() -> Iterator[tuple[str, bytes]]:
@@ -158,7 +170,6 @@ def sources() -> Iterator[tuple[str, bytes]]:
         file for file in checker.rglob("*.py") if file.relative_to(checker).parts[0] not in OMITTED_PACKAGES
     ]
     files += [*(root / "specs").rglob("*.py"), *(root / "specs" / "runs").glob("*" + SUFFIX)]
-    files += (root / "specs" / "exercises").glob("*.toml")
     stand_in_folder = Path(stand_ins.__file__).parent
     for file in files:
         if file.parent != stand_in_folder and file.name not in BUILD_MODULES:
@@ -189,138 +200,12 @@ def explorer_page() -> str:
     """Return the explorer's page, extended with the editor and a link to the start page."""
     page = (PAGE / "index.html").read_text(encoding="utf-8")
     head = f'<meta http-equiv="Content-Security-Policy" content="{POLICY}">\n'
-    waiting = '<p class="welcome">Starting Python in this page. This takes a few seconds.</p>'
     for before, after in (
         ("<title>", head + "<title>"),
         ("</head>", '<link rel="stylesheet" href="site.css">\n</head>'),
-        (
-            '<header id="head">',
-            '<p class="home"><a href="index.html">All protocols</a></p>\n<header id="head">',
-        ),
-        (
-            "<main>",
-            '<section id="exercise" aria-label="Exercise" hidden></section>\n'
-            '<section id="editor" aria-label="Editor"></section>\n<main>',
-        ),
-        ('tabindex="-1"></section>', f'tabindex="-1">{waiting}</section>'),
-        (" All scripts are served from this machine.", ""),
-        (
-            "</body>",
-            '<script type="module" src="editor.js"></script>\n'
-            '<script type="module" src="exercise.js"></script>\n</body>',
-        ),
+        ('<span id="home">', '<span id="home"><a href="index.html">All protocols</a>'),
+        ('<script type="module" src="app.js">', '<script src="explore.js">'),
     ):
         assert page.count(before) == 1, before
         page = page.replace(before, after)
     return page
-
-
-@frozen
-class Family:
-    """A family of protocols on the start page, with its package's description and its models."""
-
-    name: str
-    doc: str
-    entries: tuple[Entry, ...]
-
-
-def list_families() -> Iterator[Family]:
-    """Yield the library's protocols, grouped by family."""
-    entries, _ = library()
-    for family in sorted({entry.family for entry in entries if entry.family}):
-        doc = _first_paragraph(import_module(f"specs.{family}").__doc__)
-        yield Family(family, doc, tuple(entry for entry in entries if entry.family == family))
-
-
-def start_page(*, exercises: bool) -> str:
-    """Return the start page, which lists the protocols by family, each with its variants."""
-    course = '<p><a href="exercises.html">Exercises of the course</a></p>\n' if exercises else ""
-    body = f"""<header>
-<h1>Protocols to try</h1>
-<p>Choose a protocol, take its steps yourself, and see what can go wrong. Then change it, and check it again.</p>
-{course}</header>
-<p><label>Search <input id="search" type="search" autocomplete="off"></label></p>
-<main>
-{_render_examples()}{"".join(map(_render_family, list_families()))}</main>
-<p id="none" role="status" hidden>No protocol matches all these words.</p>
-<script type="module" src="library.js"></script>
-"""
-    return html_page("Quorate: protocols to try", body)
-
-
-def html_page(title: str, body: str) -> str:
-    """Wrap `body` in a static page that does not load Python."""
-    return f"""<!doctype html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<meta name="color-scheme" content="light dark">
-<meta http-equiv="Content-Security-Policy" content="{POLICY}">
-<title>{escape(title)}</title>
-<link rel="icon" href="icon.svg" type="image/svg+xml">
-<link rel="stylesheet" href="page.css">
-<link rel="stylesheet" href="parts.css">
-<link rel="stylesheet" href="site.css">
-</head>
-<body class="start">
-{body}</body>
-</html>
-"""
-
-
-def _render_examples() -> str:
-    """Return the section that links to the library's example traces."""
-    files = sorted((SPECS / "runs").glob("*" + SUFFIX))
-    items = []
-    for file in files:
-        recorded = read_trace(parse(file.read_text(encoding="utf-8")))
-        link = Explorer(recorded.spec, find(recorded.spec)).link_of_file(recorded)
-        name = file.name.removesuffix(SUFFIX).replace("-", " ")
-        items.append(
-            f'<li class="spec"><a href="explore.html?spec={escape(recorded.spec)}#at=0&amp;run={link}">{escape(name)}</a></li>\n'
-        )
-    return f'<section class="family" id="runs">\n<h2>Example traces</h2>\n<ul>\n{"".join(items)}</ul>\n</section>\n'
-
-
-def _render_family(shelf: Family) -> str:
-    by_class = {entry.cls: entry for entry in shelf.entries}
-    main = [entry for entry in shelf.entries if entry.variant_of not in by_class]
-    items = "".join(
-        _render_spec(entry, [variant for variant in shelf.entries if _root(variant, by_class) is entry])
-        for entry in main
-    )
-    title = shelf.name.replace("_", " ").capitalize()
-    return (
-        f'<section class="family" id="{escape(shelf.name)}">\n<h2>{escape(title)}</h2>\n'
-        f'<p class="faint">{escape(shelf.doc)}</p>\n<ul>\n{items}</ul>\n</section>\n'
-    )
-
-
-def _root(entry: Entry, by_class: dict[type, Entry]) -> Entry | None:
-    """Return the original model at the top of an entry's chain of variants; None if it is not a variant."""
-    parent = by_class.get(entry.variant_of) if entry.variant_of else None
-    return None if parent is None else _root(parent, by_class) or parent
-
-
-def _render_spec(entry: Entry, variants: list[Entry]) -> str:
-    others = "".join(
-        f"<li>{_render_link(variant)} <span>{_render_summary(variant)}</span></li>\n" for variant in variants
-    )
-    count = f"{len(variants)} variant{'' if len(variants) == 1 else 's'}"
-    more = f"<details><summary>{count}</summary>\n<ul>\n{others}</ul></details>" if variants else ""
-    return f'<li class="spec"><h3>{_render_link(entry)}</h3>\n<p>{_render_summary(entry)}</p>{more}</li>\n'
-
-
-def _render_link(entry: Entry) -> str:
-    mark = ' <span class="mark bad">broken on purpose</span>' if entry.broken else ""
-    return f'<a href="explore.html?spec={escape(entry.id)}">{escape(entry.id)}</a>{mark}'
-
-
-def _render_summary(entry: Entry) -> str:
-    return escape(re.sub(r"^Broken:\s*", "", _first_paragraph(entry.cls.__doc__)))
-
-
-def _first_paragraph(doc: str | None) -> str:
-    """Return the first paragraph of a docstring on one line."""
-    return " ".join((doc or "").strip().partition("\n\n")[0].split())

@@ -2,7 +2,7 @@
 
 `npm pack` downloads the tarballs, using the user's registry and proxy settings; no code from a package runs here.
 They are cached in QUORATE_NPM_CACHE, or else in the user's cache folder, and are compared with their pinned
-hashes on every use. `python -m checker.browser.site_packages` fills the cache.
+hashes on every use.
 """
 
 from __future__ import annotations
@@ -176,7 +176,3 @@ def _run_npm_pack(packages: list[str], folder: str) -> None:
     if process.returncode:
         cause = process.stderr.strip().partition("\n")[0]
         raise Unavailable(f"npm could not download it ({cause or f'exit code {process.returncode}'})")
-
-
-if __name__ == "__main__":
-    fetch_tarballs(PINS["pyodide"] | PINS["codemirror"])

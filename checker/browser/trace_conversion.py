@@ -40,11 +40,15 @@ def steps_of_file(game: Simulator, recorded: RecordedTrace) -> tuple[NamedStep, 
     return tuple(taken)
 
 
-def load_examples(spec: str) -> dict[str, RecordedTrace]:
-    """Return the library's example traces for a spec, by name."""
+def load_featured() -> dict[str, RecordedTrace]:
+    """Return the library's featured traces, by name."""
     files = {file.name.removesuffix(SUFFIX): file for file in sorted((SPECS / "runs").glob(f"*{SUFFIX}"))}
-    runs = {name: read_trace(parse(file.read_text(encoding="utf-8"))) for name, file in files.items()}
-    return {name: run for name, run in runs.items() if run.spec == spec}
+    return {name: read_trace(parse(file.read_text(encoding="utf-8"))) for name, file in files.items()}
+
+
+def load_examples(spec: str) -> dict[str, RecordedTrace]:
+    """Return the featured traces of one spec, by name."""
+    return {name: run for name, run in load_featured().items() if run.spec == spec}
 
 
 def steps_of_property(game: Simulator, model: Model[Any], name: str) -> tuple[NamedStep, ...]:

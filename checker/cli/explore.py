@@ -50,7 +50,15 @@ PORT = 8410
     "--pyodide",
     type=click.Path(file_okay=False, path_type=Path),
     metavar="DIR",
-    help="With --site: a copy of Pyodide, which runs Python in the browser.",
+    help="With --site: an unpacked copy of Pyodide, which runs Python in the browser. [default: from npm]",
+)
+@click.option(
+    "--include",
+    "includes",
+    type=click.Path(exists=True, path_type=Path),
+    multiple=True,
+    metavar="PATH",
+    help="With --site: add your own spec, exercise, or folder of exercises. May be repeated.",
 )
 @click.option(
     "--port", type=click.IntRange(0, 65535), metavar="N", help=f"Listen on port N. [default: {PORT}]"
@@ -76,14 +84,17 @@ def run(
     pyodide: Path | None,
     port: int | None,
     no_open: bool,
+    includes: tuple[Path, ...] = (),
 ) -> None:
     """Serve the explorer until interrupted, or export it as a page or a site."""
     from checker.browser.explorer import Explorer
     from checker.library.discovery import find
 
     if site is not None:
-        _write_site(spec, site, pyodide)
+        _write_site(spec, site, pyodide, includes)
         return
+    if includes:
+        raise click.UsageError("--include needs --site DIR.")
     if spec is None:
         raise click.UsageError("Missing argument 'SPEC'.")
     explorer = Explorer(spec, find(spec), constants)
@@ -95,13 +106,16 @@ def run(
         serve(explorer, f"#at=0&run={link}" if link else "", port, no_open)
 
 
-def _write_site(spec: str | None, folder: Path, pyodide: Path | None) -> None:
-    from checker.browser.site import write_site
-    from checker.exercises.site_page import build_course_files
+def _write_site(spec: str | None, folder: Path, pyodide: Path | None, includes: tuple[Path, ...]) -> None:
+    from checker.exercises.site_page import build_site
 
     if spec is not None:
-        raise click.UsageError("--site writes all protocols of the library: leave out SPEC.")
-    write_site(folder, pyodide, build_course_files)
+        raise click.UsageError(
+            "--site takes no SPEC: it writes the whole library. Add yours with --include FILE."
+        )
+    click.echo("Building the site...", err=True)
+    for warning in build_site(folder, pyodide, includes):
+        click.echo(f"warning: {warning}", err=True)
     click.echo(
         f"The site is in {folder}. Copy it to any web server, or preview it with:\n"
         f"  python3 -m http.server --bind 127.0.0.1 --directory {folder}"

@@ -24,11 +24,6 @@ from checker.library.discovery import file_and_name, find, is_path
 ANSWER_KEYS = ("solution", "right", "wrong")
 
 
-def strip_exercise(exercise: Exercise, **replace: Any) -> str:
-    """Return the TOML of an exercise without answers or hidden checks. `replace` sets keys."""
-    return _format_toml(_strip_table(exercise, hidden=False) | replace)
-
-
 def _strip_table(exercise: Exercise, *, hidden: bool) -> dict[str, Any]:
     table = {
         key: value for key, value in read_exercise_table(exercise.file).items() if key not in ANSWER_KEYS
@@ -61,12 +56,10 @@ def build_handout(exercise: Exercise, *, hidden: bool = False) -> dict[str, byte
 
     if is_path(exercise.spec):
         file, cls = file_and_name(exercise.spec)
-        main, name = Path(file).resolve(), relative_name(Path(file))
+        name = relative_name(Path(file))
         table["spec"] = f"{name}:{cls}" if cls else name
-        for module in _list_spec_files(exercise):
-            is_beside = module.is_relative_to(main.parent)
-            place = Path(name).parent / module.relative_to(main.parent) if is_beside else Path(module.name)
-            add(place.as_posix(), module.read_bytes())
+        for module, content in read_spec_files(exercise.spec).items():
+            add((Path(name).parent / module).as_posix(), content)
     if "trace" in table:
         table["trace"] = relative_name(home / exercise.trace)
         text = read_text(
@@ -92,13 +85,19 @@ def build_handout(exercise: Exercise, *, hidden: bool = False) -> dict[str, byte
     return files
 
 
-def _list_spec_files(exercise: Exercise) -> list[Path]:
-    """Return the file of a lecturer's spec, and the lecturer's other modules that it imports."""
-    main = Path(file_and_name(exercise.spec)[0]).resolve()
-    own = [module for module in find_modules(find(exercise.spec)) if owner_of_module(module) is Owner.USER]
+def read_spec_files(spec: str) -> dict[str, bytes]:
+    """Return a lecturer's spec and the modules of theirs that it imports, by path relative to its folder."""
+    main = Path(file_and_name(spec)[0]).resolve()
+    own = [module for module in find_modules(find(spec)) if owner_of_module(module) is Owner.USER]
     packages = [sys.modules.get(module.__name__.rpartition(".")[0]) for module in own]
     loaded = {Path(file).resolve() for each in (*own, *packages) if (file := getattr(each, "__file__", None))}
-    return sorted({main, *loaded, *(main.with_name(f"{name}.py") for name in read_program(main).sources)})
+    paths = {main, *loaded, *(main.with_name(f"{name}.py") for name in read_program(main).sources)}
+    return {
+        path.relative_to(
+            main.parent if main.parent in path.parents else path.parent
+        ).as_posix(): path.read_bytes()
+        for path in sorted(paths)
+    }
 
 
 def _drop_explanations(data: Any) -> Any:

@@ -1,43 +1,51 @@
 """Grades exercises on the static site, where Python runs in the browser.
 
-Source code in an answer comes only from the page's text field, never from a URL.
+Source code in an answer comes only from the page's editor, never from a URL.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from typing import Any
 
+from checker.browser.explorer import Explorer
 from checker.browser.in_browser import as_json
 from checker.browser.links import LinkedTrace, encode_link
 from checker.browser.trace_conversion import steps_of_trace
-from checker.exercises.exercise import Exercise, find_exercise
-from checker.exercises.grading import Grade, grade_answer
-from checker.exercises.traces import build_simulator
+from checker.display.show import show
+from checker.exercises.exercise import Exercise, read_exercise
+from checker.exercises.grading import grade_answer, grade_source
+from checker.lang.errors import QuorateError
+from checker.library.discovery import find
+from checker.result.trace import Trace
 
 
-def answer(name: str, text: str) -> str:
-    """Grade an answer, and return the grade or an error as JSON text. For a "fix" exercise, `text` is the
-    source code.
-    """
-    return as_json(lambda: _grade(find_exercise(name), text))
+def answer(file: str, text: str) -> str:
+    """Grade an answer to the exercise in a file of the site's archive; return the grade or an error as JSON text."""
+    return as_json(lambda: _grade(read_exercise(Path(file)), text))
 
 
 def _grade(exercise: Exercise, text: str) -> dict[str, Any]:
-    if exercise.kind != "fix":
-        return _encode_grade(exercise, grade_answer(exercise, text))
-    with TemporaryDirectory() as folder:
-        file = Path(folder) / "answer.py"
-        file.write_text(text, encoding="utf-8")
-        return _encode_grade(exercise, grade_answer(exercise, str(file)))
-
-
-def _encode_grade(exercise: Exercise, grade: Grade) -> dict[str, Any]:
-    """Convert a grade to JSON for the page. A counterexample to a student's fix becomes a link."""
-    run = ""
+    grade = (grade_source if exercise.kind == "fix" else grade_answer)(exercise, text)
+    response = {"right": grade.right, "said": grade.feedback, "steps": [], "run": ""}
     if exercise.kind == "fix" and grade.run is not None:
-        run = encode_link(
-            LinkedTrace(steps_of_trace(build_simulator(exercise), grade.run), exercise.constants)
-        )
-    return {"right": grade.right, "said": grade.feedback, "run": run}
+        response["run"] = _link_counterexample(exercise, grade.run, grade.constants)
+        response["steps"] = [
+            f"{step.action}({', '.join(show(value) for _, value in step.arguments)})"
+            for step in grade.run.steps
+            if step.action is not None
+        ]
+    return response
+
+
+def _link_counterexample(exercise: Exercise, trace: Trace, constants: Mapping[str, str]) -> str:
+    """Return a link, or "" if the page would show other states: it runs the spec without the student's methods."""
+    with suppress(QuorateError):
+        explorer = Explorer(exercise.spec, find(exercise.spec))
+        simulator = explorer.get_simulator(LinkedTrace(constants=constants))
+        steps = steps_of_trace(simulator, trace)
+        if [each.state for each in simulator.follow(steps).states] == [step.state for step in trace.steps]:
+            return encode_link(LinkedTrace(steps, constants))
+    return ""

@@ -1,71 +1,176 @@
-"""Writes the static site's exercise list, and the data for showing each exercise next to the explorer.
+"""Builds the static site with the course's exercises, and with a lecturer's own exercises and specs.
 
-Neither contains the solutions.
+The site gets the handout of each exercise, so no file of it has a listed answer or a lecturer's hidden check.
 """
 
 from __future__ import annotations
 
-import json
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import chdir, contextmanager
 from html import escape
-from itertools import groupby
-from typing import Any
+from pathlib import Path
+from shlex import join
+from tempfile import TemporaryDirectory
+from urllib.parse import quote
 
+from checker.browser.explorer import Explorer
+from checker.browser.in_browser import OWN_EXERCISES, OWN_SPECS
 from checker.browser.links import LinkedTrace, encode_link
-from checker.browser.site import html_page
-from checker.exercises.exercise import Exercise, course
+from checker.browser.recording import Recording, record_trace
+from checker.browser.site import Site, pack_files
+from checker.browser.site_index import html_page, render_prose
+from checker.display.show import show
+from checker.exercises.exercise import COURSE, LECTURE_TITLES, Exercise, course, read_exercise
+from checker.exercises.grading import validate_exercise
+from checker.exercises.handout import build_handout, find_leaks, read_spec_files, write_files
 from checker.exercises.traces import build_given_trace, build_simulator
-
-TITLES = {"consensus": "Consensus", "commitment": "Commitment"}
-
-
-def build_course_files() -> dict[str, str]:
-    """Return the site's files for the exercises, by name."""
-    exercises = list(course())
-    data = {exercise.id: encode_exercise(exercise) for exercise in exercises}
-    return {
-        "exercises.html": _render_list(exercises, data),
-        "exercises.json": json.dumps(data, ensure_ascii=False, indent=1, sort_keys=True) + "\n",
-    }
+from checker.frontend.owners import Owner, owner_of_module
+from checker.lang.errors import CallError
+from checker.lang.guesses import restart_if_outgrown
+from checker.lang.model import constants_of
+from checker.library.constants import instantiate
+from checker.library.discovery import Entry, concrete_models, find, is_path, load_file, variant_of
 
 
-def encode_exercise(exercise: Exercise) -> dict[str, Any]:
-    """Convert an exercise to JSON for the page, without its solution."""
-    run = "" if exercise.kind in ("reach", "fix", "assumptions") else _link(exercise)
-    return {
-        "kind": exercise.kind,
-        "title": exercise.title,
-        "question": " ".join(exercise.question.split()),
-        "next": exercise.next,
-        "asks": exercise.asks,
-        "hints": list(exercise.hints),
-        "start": exercise.start,
-        "spec": exercise.spec,
-        "run": run,
-    }
+def build_site(folder: Path, pyodide: Path | None = None, includes: Sequence[Path] = ()) -> list[str]:
+    """Write the site, and return warnings. `includes` are spec files, exercise files, and folders of exercises.
+
+    Raises CallError or SpecError before anything is written.
+    """
+    specs, own = _read_includes(includes)
+    site = Site(folder, pyodide)
+    for file in specs:
+        _add_spec(site, file)
+    replaced = {exercise.id for exercise in own}
+    exercises = [*own, *(exercise for exercise in course() if exercise.id not in replaced)]
+    for exercise in exercises:
+        _add_exercise(site, exercise)
+    site.files["exercises.html"] = _render_list(exercises).encode()
+    site.write()
+    return site.warnings
 
 
-def _link(exercise: Exercise) -> str:
-    """Encode the exercise's trace as a link."""
-    moments = build_given_trace(exercise, build_simulator(exercise))
-    return encode_link(LinkedTrace(tuple(moment.taken for moment in moments), exercise.constants))
-
-
-def _render_list(exercises: list[Exercise], data: dict[str, Any]) -> str:
-    parts = []
-    for lecture, group in groupby(exercises, key=lambda exercise: exercise.lecture):
-        items = "".join(
-            f'<li class="spec"><h3><a href="{escape(_build_url(exercise_item, data[exercise_item.id]))}">{escape(exercise_item.title)}</a></h3>\n'
-            f"<p>{escape(data[exercise_item.id]['question'])}</p></li>\n"
-            for exercise_item in group
+def _read_includes(includes: Sequence[Path]) -> tuple[list[Path], list[Exercise]]:
+    files: dict[str, Path] = {}
+    for path in includes:
+        candidates, suffixes = (path.iterdir(), [".toml"]) if path.is_dir() else ([path], [".toml", ".py"])
+        matches = sorted(
+            file.resolve()
+            for file in candidates
+            if file.suffix.lower() in suffixes and not file.name.startswith((".", "pyproject."))
         )
-        title = escape(TITLES.get(lecture, lecture))
-        parts.append(f'<section class="family">\n<h2>{title}</h2>\n<ul>\n{items}</ul>\n</section>\n')
+        if not matches:
+            instead = "Give a spec (.py), an exercise (.toml), or a folder of exercises."
+            raise CallError("explore/include", f"`{path}` has nothing to put on the site", instead=instead)
+        for file in matches:
+            if (other := files.setdefault(file.name.lower(), file)) != file:
+                what = f"`{other}` and `{file}` would have the same address on the site"
+                raise CallError("explore/include", what, instead="Rename one.")
+    exercises = [read_exercise(file) for name, file in files.items() if name.endswith(".toml")]
+    specs = [file for name, file in files.items() if name.endswith(".py")]
+    return specs, sorted(exercises, key=lambda exercise: exercise.place)
+
+
+@contextmanager
+def _unloading() -> Iterator[None]:
+    """Forget the user's modules afterwards, since two specs may have different helpers of the same name."""
+    before = set(sys.modules)
+    try:
+        yield
+    finally:
+        for name in set(sys.modules) - before:
+            if owner_of_module(sys.modules[name]) is Owner.USER:
+                del sys.modules[name]
+
+
+@contextmanager
+def _shipping(site: Site, folder: str, files: Mapping[str, bytes]) -> Iterator[None]:
+    """Add files to the archive, and work on a copy at the same relative path, so that no local path is recorded."""
+    site.archive |= {f"{folder}/{name}": content for name, content in files.items()}
+    with TemporaryDirectory() as scratch, chdir(scratch), _unloading():
+        write_files(files, Path(folder))
+        yield
+
+
+def _add_spec(site: Site, file: Path) -> None:
+    with _unloading():
+        models = concrete_models(load_file(file)) or [find(str(file))]  # `find` says what is missing
+        files = read_spec_files(f"{file}:{models[0].__name__}")
+    folder = f"{OWN_SPECS}/{file.stem}"
+    with _shipping(site, folder, files):
+        for model in models:
+            name = f"{folder}/{file.name}:{model.__name__}"
+            site.add_spec(name, find(name))
+            site.own_specs.append(Entry(name, model, "", variant_of(model)))
+
+
+def _add_exercise(site: Site, exercise: Exercise) -> None:
+    is_public = exercise.file.parent == COURSE
+    with _unloading():
+        files = build_handout(exercise, hidden=is_public)
+        if not is_public:
+            validate_exercise(exercise)
+            site.warnings += [f"{exercise.id}: {leak}" for leak in find_leaks(exercise, files)]
+    if exercise.kind == "lab":
+        site.files[f"labs/{exercise.id}.zip"] = pack_files(files)
+        return
+    folder = f"{OWN_EXERCISES}/{exercise.id}"
+    with _shipping(site, folder, files):
+        handout = read_exercise(Path(folder, f"{exercise.id}.toml"))
+        recording = _record_exercise(handout)
+    site.exercises[exercise.id] = {
+        "file": handout.file.as_posix(),
+        "spec": Path(handout.spec).as_posix() if is_path(handout.spec) else handout.spec,
+        "kind": handout.kind,
+        "title": handout.title,
+        "question": " ".join(handout.question.split()),
+        "next": handout.next,
+        "hints": handout.hints,
+        "start": handout.start,
+        "hasHiddenChecks": handout.hidden_sizes != exercise.hidden_sizes,
+        "run": recording["link"],
+        "recordings": site.add_recordings([recording]),
+    }
+
+
+@restart_if_outgrown
+def _record_exercise(exercise: Exercise) -> Recording:
+    """Record what the page opens with, leaving out everything that explains the bug."""
+    simulator = build_simulator(exercise)
+    spec = type(simulator.model)
+    given = constants_of(instantiate(spec, exercise.assignments))
+    # A saved trace brings its own constants.
+    constants = {
+        name: show(value) for name, value in constants_of(simulator.model).items() if value != given[name]
+    }
+    states = build_given_trace(exercise, simulator) if exercise.kind in ("predict", "too late") else ()
+    trace = LinkedTrace(tuple(state.taken for state in states), {**exercise.constants, **constants})
+    recording = record_trace(Explorer(exercise.spec, spec), encode_link(trace), compare=False)
+    common = recording["common"]
+    common["stories"], common["about"]["doc"] = [], ""
+    for row in common["chart"]["rows"]:
+        row["late"] = ""
+    for view in recording["views"]:
+        view["scene"]["narration"] = None
+    return recording
+
+
+def _render_list(exercises: Sequence[Exercise]) -> str:
+    sections = []
+    for lecture in dict.fromkeys(exercise.lecture for exercise in exercises):
+        items = "".join(_render_item(exercise) for exercise in exercises if exercise.lecture == lecture)
+        title = escape(LECTURE_TITLES.get(lecture, lecture))
+        sections.append(f'<section class="family">\n<h2>{title}</h2>\n<ul>\n{items}</ul>\n</section>\n')
     about = "Each exercise opens next to the explorer. The model checker grades your answer, so any correct solution counts."
-    body = f'<p class="home"><a href="index.html">All protocols</a></p>\n<header>\n<h1>Exercises</h1>\n<p>{about}</p>\n</header>\n'
-    return html_page("Quorate: exercises", f"{body}<main>\n{''.join(parts)}</main>\n")
+    body = f'<p><a href="index.html">All protocols</a></p>\n<header>\n<h1>Exercises</h1>\n<p>{about}</p>\n</header>\n'
+    return html_page("Quorate: exercises", f"{body}<main>\n{''.join(sections)}</main>\n")
 
 
-def _build_url(exercise: Exercise, data: dict[str, Any]) -> str:
-    at = "at=0&" if exercise.kind == "too late" else ""
-    run = f"#{at}run={data['run']}" if data["run"] else ""
-    return f"explore.html?spec={exercise.spec}&exercise={exercise.id}{run}"
+def _render_item(exercise: Exercise) -> str:
+    url, text = f"explore.html?exercise={quote(exercise.id)}", exercise.question
+    if exercise.kind == "lab":
+        url = f"labs/{quote(exercise.id)}.zip"
+        command = join(["quorate", "exercise", f"{exercise.id}.toml"])
+        text += f" A lab runs on your own machine: unpack the download, and run `{command}`."
+    return f'<li class="spec"><h3><a href="{url}">{escape(exercise.title)}</a></h3>\n<p>{render_prose(text)}</p></li>\n'

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import shutil
+import subprocess
+import sys
 import threading
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -12,6 +14,22 @@ import pytest
 from checker.browser.explorer import Explorer
 from checker.browser.server import open_listener, server
 from tests.browser.walks import explorer_of
+from tests.exercises.manual import write_example
+
+
+def build_example_site(folder):
+    """Build a site with a lecturer's spec and exercise in a new process, and return its folder."""
+    if shutil.which("npm") is None:
+        pytest.skip("npm is not installed")
+    spec = write_example(folder / "course").with_name("replica.py")
+    options = ["--site", folder / "site", "--include", spec.parent, "--include", spec]
+    subprocess.run([sys.executable, "-m", "checker", "explore", *options], check=True)
+    return folder / "site"
+
+
+@pytest.fixture(scope="session")
+def site(tmp_path_factory):
+    return build_example_site(tmp_path_factory.mktemp("lecturer"))
 
 
 @pytest.fixture

@@ -4,24 +4,28 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 import subprocess
 import sys
+import tomllib
 from collections.abc import Callable
 from pathlib import Path
+from tempfile import gettempdir
 from typing import Any
 from zipfile import ZipFile
 
 import pytest
-from click.testing import CliRunner, Result
 
 from checker.browser.links import LinkedTrace, encode_link
-from checker.browser.site import PAGE, PYODIDE, PYODIDE_VERSION, write_site
-from checker.cli.app import group
-from checker.exercises.exercise import Exercise, course
-from checker.exercises.site_page import build_course_files
+from checker.browser.site import Site
+from checker.browser.site_packages import PYODIDE, PYODIDE_VERSION
+from checker.exercises.answers import build_source
+from checker.exercises.exercise import Exercise, course, find_exercise
 from checker.exercises.traces import build_simulator, parse_steps
 from checker.library.discovery import library
 from checker.library.imports import ROOT
+from tests.browser.conftest import build_example_site
+from tests.exercises.manual import SOLUTION, quorate, write_example
 
 pytestmark = pytest.mark.slow
 
@@ -38,7 +42,7 @@ worker = Worker(lambda states, depth: None)
 for line in sys.stdin:
     question, spec, data = line.rstrip().split(" ", 2)
     given = json.loads(data)
-    print(answer(**given) if question == "judge" else worker.answer(question, spec, data), flush=True)
+    print(answer(**given) if question == "grade" else worker.answer(question, spec, data), flush=True)
 """
 
 Ask = Callable[..., Any]
@@ -59,13 +63,6 @@ def copy_of_pyodide(folder: Path, version: str = PYODIDE_VERSION) -> Path:
 
 
 @pytest.fixture(scope="module")
-def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    folder = tmp_path_factory.mktemp("sites")
-    write_site(folder / "site", copy_of_pyodide(folder / "pyodide"), build_course_files)
-    return folder / "site"
-
-
-@pytest.fixture(scope="module")
 def ask(site: Path, tmp_path_factory: pytest.TempPathFactory) -> Any:
     """Asks Python as the page does: with the files of the archive alone, and without threads."""
     folder = tmp_path_factory.mktemp("unpacked")
@@ -73,7 +70,9 @@ def ask(site: Path, tmp_path_factory: pytest.TempPathFactory) -> Any:
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_bytes(data)
     command = [sys.executable, "-I", "-S", "-c", IN_BROWSER, str(folder)]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+    with subprocess.Popen(
+        command, cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+    ) as process:
         assert process.stdin is not None
         assert process.stdout is not None
 
@@ -91,20 +90,17 @@ def ask(site: Path, tmp_path_factory: pytest.TempPathFactory) -> Any:
 # -- what it holds --
 
 
+@pytest.mark.full
 def test_a_site_is_the_same_every_time(site: Path, tmp_path: Path) -> None:
-    """Also where it replaces another one."""
-    other = tmp_path / "other"
-    python = copy_of_pyodide(tmp_path / "pyodide")
-    write_site(other, python)
-    write_site(other, python, build_course_files)
+    other = build_example_site(tmp_path)
     files = sorted(file.relative_to(site) for file in site.rglob("*") if file.is_file())
     assert files == sorted(file.relative_to(other) for file in other.rglob("*") if file.is_file())
     assert [file for file in files if (site / file).read_bytes() != (other / file).read_bytes()] == []
 
 
 def test_it_holds_no_path_of_this_machine_and_names_no_other_host(site: Path) -> None:
-    own = {str(Path.home()), ROOT, sys.prefix} - {"/"}
-    for file in site.iterdir():
+    own = {str(Path.home()), ROOT, sys.prefix, gettempdir() + "/"} - {"/"}
+    for file in [*site.iterdir(), *site.glob("recordings/*")]:
         if file.suffix in (".html", ".js", ".css", ".txt"):
             text = file.read_text()
             assert not any(path in text for path in own)
@@ -129,26 +125,24 @@ def test_every_file_that_a_page_names_is_there(site: Path) -> None:
         if file.suffix == ".html":
             named |= set(re.findall(r'(?:src|href)="([^"#?]+)', file.read_text()))
         if file.suffix == ".js":
-            named |= set(re.findall(r'(?:from |new URL\(|new Worker\()"([^"]+)"', file.read_text()))
-    assert {"app.js", "./source.js", "worker.js", "quorate.zip", "./pyodide/pyodide.mjs"} <= named
+            named |= set(
+                re.findall(r'(?:\} from |"recordings": |new URL\(|new Worker\()"([^"]+)"', file.read_text())
+            )
+    assert {
+        "explore.js",
+        "labs/exactly-once.zip",
+        "worker.js",
+        "quorate.zip",
+        "./pyodide/pyodide.mjs",
+    } <= named
     assert [name for name in named if not (site / name).exists()] == []
 
 
 def test_the_start_page_has_every_protocol(site: Path) -> None:
     page = (site / "index.html").read_text()
-    ids = re.findall(r'explore\.html\?spec=([^"#]+)"', page)
+    ids = re.findall(r'explore\.html\?spec=([\w-]+)"', page)
     assert len(ids) > 100
     assert sorted(ids) == sorted(entry.id for entry in library()[0])
-
-
-def test_the_page_imports_what_its_source_gives() -> None:
-    """The site has another `source.js`, and the page of the server has to find there what it imports."""
-    exported = set(
-        re.findall(r"export (?:async )?(?:function|const) (\w+)", (PAGE / "source-in-browser.js").read_text())
-    )
-    for file in PAGE.glob("*.js"):
-        for names in re.findall(r'import \{([^}]+)\} from "\./source\.js"', file.read_text()):
-            assert {name.strip() for name in names.split(",")} <= exported, file.name
 
 
 # -- what its Python answers --
@@ -211,6 +205,8 @@ def test_a_mistake_in_a_source_is_located(ask: Ask) -> None:
     [
         ("look", "no-such-protocol", {}),
         ("look", "specs/transactions/two_phase_commit.py", {}),
+        ("look", "own/specs/../../specs/transactions/two_phase_commit.py", {}),
+        ("change", "two-phase-commit", {"texts": {"specs/../checker/api.py": ""}}),
         ("end", "two-phase-commit", {}),
         ("__init__", "two-phase-commit", {}),
         ("look", "two-phase-commit", {"run": "no link"}),
@@ -224,45 +220,99 @@ def test_what_an_address_may_hold_runs_nothing(ask: Ask, question: str, spec: st
 # -- exercises --
 
 
-LONG = {"reported-votes", "what-it-rests-on", "who-must-be-asked"}
-"""Exercises whose judge searches for some seconds without a compiler."""
+def grade(ask: Ask, name: str, text: str) -> Any:
+    return ask("grade", file=f"own/exercises/{name}/{name}.toml", text=text)
 
 
 @pytest.mark.parametrize(
     "exercise",
-    [pytest.param(one, id=one.id, marks=[pytest.mark.slow] if one.id in LONG else []) for one in course()],
+    [
+        pytest.param(each, id=each.id, marks=[pytest.mark.full] if each.kind == "fix" else [])
+        for each in course()
+        if each.kind != "lab"
+    ],
 )
-def test_exercises_are_judged(ask: Ask, exercise: Exercise) -> None:
-    """With what a reader types, or has on the screen: the solution is right, and what is wrong is not."""
+def test_exercises_are_graded(ask: Ask, exercise: Exercise) -> None:
     for text, right in ((exercise.solution, True), (exercise.wrong[0][0], False)):
         answer = text
         if exercise.kind == "reach":
             steps = parse_steps(build_simulator(exercise), exercise.solution.strip().splitlines())
             answer = "#at=0&run=" + encode_link(LinkedTrace(steps if right else steps[:2]))
         if exercise.kind == "fix":
-            answer = re.sub("return .*", text, exercise.start)
-        told = ask("judge", name=exercise.id, text=answer)
-        assert told.get("right") is right, told
+            answer = build_source(exercise, text)
+        response = grade(ask, exercise.id, answer)
+        assert response.get("right") is right, response
 
 
-def test_the_page_of_the_exercises_tells_no_solution(site: Path) -> None:
-    asked = json.loads((site / "exercises.json").read_text())
-    assert set(asked) == {exercise.id for exercise in course()}
-    assert not any("solution" in one for one in asked.values())
-    assert (site / "exercises.html").read_text().count("explore.html?spec=") == len(asked)
+def test_a_counterexample_is_linked_only_if_the_page_can_replay_it(ask: Ask) -> None:
+    exercise = find_exercise("who-must-be-asked")
+    response = grade(ask, exercise.id, build_source(exercise, "return len(s.heard) == 3"))
+    view = ask("look", exercise.spec, run=response["run"])
+    assert (view["verdict"]["status"], "rm4" in view["chart"]["lanes"]) == ("violated", True)
+    response = grade(ask, exercise.id, build_source(exercise, "return True"))
+    assert (response["run"], response["steps"][0]) == ("", "tm_commits()")
+
+
+def test_no_file_has_an_answer_or_a_lecturers_hidden_check(site: Path) -> None:
+    archive = files_in(site)
+    handouts = {
+        Path(n).stem: tomllib.loads(data.decode()) for n, data in archive.items() if n.endswith(".toml")
+    }
+    assert set(handouts) == {"late-update", *(each.id for each in course() if each.kind != "lab")}
+    assert all({"solution", "right", "wrong"}.isdisjoint(table) for table in handouts.values())
+    assert "hidden_sizes" not in handouts["late-update"]
+    contents = [*archive.values(), *(file.read_bytes() for file in site.rglob("*.*"))]
+    assert not any(SOLUTION.encode() in content for content in contents)
+    catalog = json.loads(re.search("const exercises = (.*);", (site / "explore.js").read_text())[1])
+    for name in handouts:
+        (recording,) = json.loads((site / catalog[name]["recordings"]).read_text().partition("=")[2][:-2])
+        assert (recording["common"]["parted"], recording["comparison"]) == (None, None), name
+        assert not any(row["late"] for row in recording["common"]["chart"]["rows"]), name
+
+
+def test_a_lecturers_spec_is_edited_and_checked(ask: Ask) -> None:
+    spec = "own/specs/replica/replica.py:Replica"
+    (source,) = ask("sources", spec)["files"]
+    assert ask("check", spec)["bad"]
+    ask("change", texts={source["name"]: source["text"].replace("return True", SOLUTION)})
+    assert ask("check", spec)["good"]
+    assert ask("change", texts={}) == {}
+
+
+def test_a_rebuild_without_npm_warns_and_removes_only_its_own_files(
+    site: Path, tmp_path: Path, monkeypatch
+) -> None:
+    shutil.copytree(site, tmp_path / "site")
+    (tmp_path / "site" / "slides.pdf").touch()
+    monkeypatch.setenv("PATH", "")
+    monkeypatch.setenv("QUORATE_NPM_CACHE", str(tmp_path / "cache"))
+    monkeypatch.setattr("checker.browser.site.library", lambda: ([], []))
+    bare = Site(tmp_path / "site", site / "pyodide")
+    bare.write()
+    assert "no highlighting" in bare.warnings[0]
+    assert list((tmp_path / "site" / "labs").iterdir()) == []
+    assert (tmp_path / "site" / "slides.pdf").exists()
 
 
 # -- what cannot be written --
 
 
-def quorate(*arguments: object) -> Result:
-    return CliRunner().invoke(group, [str(a) for a in arguments], prog_name="quorate")
+@pytest.mark.parametrize(("names", "message"), [(["a", "b"], "same address"), (["."], "nothing to put")])
+def test_an_include_that_would_be_lost_is_refused(tmp_path: Path, names: list[str], message: str) -> None:
+    write_example(tmp_path / "a")
+    write_example(tmp_path / "b")
+    done = quorate(
+        "explore", "--site", tmp_path / "site", *(f"--include={tmp_path / name}" for name in names)
+    )
+    assert (done.exit_code, message in " ".join(done.output.split())) == (2, True)
 
 
-def test_without_pyodide_a_message_says_how_to_get_it(tmp_path: Path) -> None:
+def test_without_pyodide_a_message_says_how_to_get_it(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("PATH", "")
+    monkeypatch.setenv("QUORATE_NPM_CACHE", str(tmp_path / "cache"))
     done = quorate("explore", "--site", tmp_path / "site")
     assert done.exit_code == 2
-    assert f"npm pack pyodide@{PYODIDE_VERSION}" in done.output
+    assert f"npm pack pyodide@{PYODIDE_VERSION}" in " ".join(done.output.split())
     assert not (tmp_path / "site").exists()
 
 

@@ -144,7 +144,13 @@ def check_reading(book: Path, browser: Any) -> None:
 @pytest.mark.slow
 def test_the_book_is_read_and_searched_without_a_network(tmp_path: Path, chromium: Any) -> None:  # noqa: F811
     """One test, since each shard that had a part of it would build the book again."""
-    check_reading(build_book(tmp_path, "--text-only"), chromium)
+    check_reading(build_book(tmp_path), chromium)
+    with open_offline(chromium) as page:
+        page.goto((tmp_path / "docs/course/locks.html").as_uri())
+        page.locator("iframe").scroll_into_view_if_needed()
+        explorer = page.frame_locator("iframe")
+        explorer.get_by_role("button", name="one step forward").press("End")
+        explorer.locator("#verdict.violated").wait_for()
 
 
 PAGE = """\

@@ -1,6 +1,6 @@
 // The page's controller: holds the current view, mirrors it in the URL, and handles buttons and keys.
 import { fill, h, prose, words } from "./dom.js";
-import { ask, saved } from "./source.js";
+import { ask, opening, saved } from "./source.js";
 import { stateParts } from "./state.js";
 import { chartParts } from "./chart.js";
 import { lightParts } from "./lights.js";
@@ -259,12 +259,12 @@ function showError(error) {
   alert.hidden = !error;
   if (error) player.pause();
   if (error) alert.scrollIntoView({ block: "nearest" });
-  alert.replaceChildren(...(error ? [h("strong", {}, error.what || String(error)), " ", error.why || "", " ", error.instead || ""] : []));
+  alert.replaceChildren(...(error ? [h("strong", {}, prose(error.what || String(error))), ...prose(` ${error.why || ""} ${error.instead || ""}`)] : []));
 }
 
 // -- the drawer, and steps taken on the stage --
 
-function setDrawer(isOpen) {
+export function setDrawer(isOpen) {
   const drawer = byId("drawer");
   if (!isOpen && drawer.contains(document.activeElement)) byId("drawer-button").focus();
   drawer.hidden = !isOpen || isEmbedded;
@@ -348,11 +348,11 @@ async function open() {
   const isFirst = !view;
   player.pause();
   try {
-    const next = await ask("look", saved ? { at: 0 } : featured ? { trace: featured, at: 0 } : linked);
+    const next = await ask("look", saved ? { at: opening.at } : featured ? { trace: featured, at: 0 } : linked);
     if (request !== turn) return;
     forget();
     aim = comparison = null; // the editor may have changed the protocol
-    if (isFirst) setDrawer(next.chart.rows.length === 1 && !saved);
+    if (isFirst) setDrawer(next.chart.rows.length === 1 && opening.drawer);
     if (isFirst && query.get("compare") === "1" && !isExercise) other = next.about.correct || "";
     show(next, false);
   } catch (error) {
@@ -363,7 +363,6 @@ async function open() {
 
 document.body.classList.toggle("saved", Boolean(saved));
 document.body.classList.toggle("embedded", isEmbedded);
-document.body.classList.toggle("in-exercise", isExercise);
 byId("full-screen").hidden = !document.fullscreenEnabled;
 window.addEventListener("popstate", open);
 open();

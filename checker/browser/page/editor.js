@@ -1,51 +1,54 @@
 // The static site's editor: the user edits a protocol, checks it, and sees the counterexample.
 // Only the text in the editor is executed, and only when the user presses Check. A URL never carries source code.
-import { h, words } from "./dom.js";
-import { check, prepareSearch, progress, sources, spec, stopSearch } from "./source.js";
+import { setDrawer } from "./app.js";
+import { createCodeField } from "./code.js";
+import { h, prose, words } from "./dom.js";
+import { check, entry, exercise, prepareSearch, progress, sources, spec, stopSearch } from "./source.js";
 
-const place = document.getElementById("editor");
+const section = document.getElementById("editor");
+const toggle = document.getElementById("edit");
 const store = "quorate " + spec;
 let files = [];
-let texts = {}; // files that differ from the library's, by name
+let texts = {}; // files that differ from the original, by name
 let shown = null;
-
-const area = h("textarea", { spellcheck: "false", autocomplete: "off", autocapitalize: "off", wrap: "off", "aria-label": "source", oninput: typed, onkeydown: indent });
-const fileChoice = h("select", { "aria-label": "file", onchange: () => open(fileChoice.value) });
-const partChoice = h("select", { "aria-label": "go to a definition", onchange: () => mark(Number(partChoice.value)) });
-const run = h("button", { type: "button", class: "main", onclick: start }, "Check");
-const reset = h("button", { type: "button", onclick: original }, "Back to the original");
-const state = h("span", { class: "faint", role: "status" });
-const answer = h("div", { class: "checked" });
+let code = null;
+let loading = null;
 let busy = false;
 
-place.append(
-  h(
-    "details",
-    { class: "panel tool", ontoggle: begin },
-    h("summary", {}, "Change this protocol, and check it again"),
-    h("p", { class: "faint small" }, "Change a condition, and press Check. Python runs in this page, and your text stays in this browser."),
-    h("p", { class: "choices" }, fileChoice, partChoice),
-    area,
-    h("p", { class: "choices" }, run, reset, state),
-    answer,
-  ),
-);
+const field = h("div", { class: "code" });
+const fileChoice = h("select", { "aria-label": "file", onchange: () => open(fileChoice.value) });
+const partChoice = h("select", { "aria-label": "go to a definition", onchange: () => code.select(Number(partChoice.value)) });
+const run = h("button", { type: "button", class: "main", title: "Ctrl+Enter", disabled: true, onclick: start }, "Check");
+const reset = h("button", { type: "button", disabled: true, onclick: original }, "Back to the original");
+const state = h("span", { class: "faint", role: "status" });
+const answer = h("div", { class: "checked" });
 
-async function begin(event) {
-  if (!event.target.open || files.length) return;
+section.append(h("div", { class: "panel workbench" }, h("p", { class: "choices" }, fileChoice, partChoice), field, h("p", { class: "choices" }, run, reset, state), answer));
+toggle.hidden = !entry || Boolean(exercise); // the source may contain the answer
+toggle.addEventListener("click", () => {
+  section.hidden = !section.hidden;
+  toggle.setAttribute("aria-expanded", String(!section.hidden));
+  if (!section.hidden) setDrawer(false);
+  loading ??= load();
+});
+
+async function load() {
   state.textContent = "Loading the source …";
   try {
-    const found = await sources();
-    files = found.files;
+    const source = await sources();
+    code = await createCodeField(field, { label: "source", onChange: typed, onSubmit: start });
+    files = source.files;
     texts = loadEdits();
-    fileChoice.replaceChildren(...files.map((file) => h("option", { value: file.name }, file.name)));
+    fileChoice.replaceChildren(...files.map((file) => h("option", { value: file.name }, file.name.split("/").pop())));
     fileChoice.hidden = files.length < 2;
     open(files[0].name);
-    const line = area.value.split("\n").findIndex((text) => text.startsWith(`class ${found.class}`));
-    if (line >= 0) mark(line + 1, false);
+    const line = code.text().split("\n").findIndex((text) => text.startsWith(`class ${source.class}(`));
+    if (line >= 0) code.select(line + 1);
+    run.disabled = false;
     prepareSearch();
     showStatus();
   } catch (error) {
+    state.textContent = "";
     showError(error);
   }
 }
@@ -63,20 +66,21 @@ const libraryText = (name) => files.find((file) => file.name === name).text;
 
 function open(name) {
   shown = fileChoice.value = name;
-  area.value = texts[name] ?? libraryText(name);
+  code.load(texts[name] ?? libraryText(name));
   parts();
 }
 
 function typed() {
-  if (area.value === libraryText(shown)) delete texts[shown];
-  else texts[shown] = area.value;
+  if (code.text() === libraryText(shown)) delete texts[shown];
+  else texts[shown] = code.text();
   sessionStorage.setItem(store, JSON.stringify(texts));
+  parts();
   showStatus();
 }
 
 function showStatus() {
   const names = Object.keys(texts);
-  state.textContent = names.length ? "changed: " + names.map((name) => name.split("/").pop()).join(", ") : "as in the library";
+  state.textContent = names.length ? "changed: " + names.map((name) => name.split("/").pop()).join(", ") : "unchanged";
   reset.disabled = !names.length;
 }
 
@@ -89,26 +93,11 @@ function original() {
 
 // Fill the "go to" list with the file's classes and methods.
 function parts() {
-  const found = [...area.value.matchAll(/^( *)(?:class|def) (\w+)/gm)].map((match) => ({ line: area.value.slice(0, match.index).split("\n").length, name: (match[1] ? "\u00a0\u00a0" : "") + match[2] }));
+  const found = code.text().split("\n").flatMap((text, index) => {
+    const match = text.match(/^( *)(?:class|(?:async )?def) (\w+)/);
+    return match ? [{ line: index + 1, name: (match[1] ? "\u00a0\u00a0" : "") + match[2] }] : [];
+  });
   partChoice.replaceChildren(h("option", { value: "1" }, "go to …"), ...found.map((one) => h("option", { value: one.line }, one.name)));
-}
-
-function mark(line, focus = true) {
-  const lines = area.value.split("\n");
-  const start = lines.slice(0, line - 1).join("\n").length + (line > 1 ? 1 : 0);
-  area.setSelectionRange(start, start + (lines[line - 1] || "").length);
-  area.scrollTop = Math.max(0, line - 4) * parseFloat(getComputedStyle(area).lineHeight);
-  if (focus) area.focus({ preventScroll: true });
-}
-
-// Enter keeps the indentation of the previous line; Ctrl+Enter starts the check.
-function indent(event) {
-  if (event.key !== "Enter" || event.isComposing) return;
-  event.preventDefault();
-  if (event.ctrlKey || event.metaKey) return void start();
-  const line = area.value.slice(0, area.selectionStart).split("\n").pop();
-  area.setRangeText("\n" + line.match(/^ */)[0] + (line.trimEnd().endsWith(":") ? "    " : ""), area.selectionStart, area.selectionEnd, "end");
-  typed();
 }
 
 async function start() {
@@ -123,7 +112,7 @@ async function start() {
   }, 250);
   try {
     const here = new URLSearchParams(location.hash.slice(1)).get("run") || "";
-    const result = await check(texts, here);
+    const result = await check({ ...texts }, here);
     if (result.stopped) answer.replaceChildren(h("p", {}, "The check was stopped."));
     else {
       const seconds = ((performance.now() - began) / 1000).toFixed(1);
@@ -137,6 +126,7 @@ async function start() {
     clearInterval(clock);
     busy = false;
     run.textContent = "Check";
+    answer.firstChild?.scrollIntoView({ block: "nearest" });
     showStatus();
   }
 }
@@ -144,8 +134,8 @@ async function start() {
 function renderResult(result) {
   return [
     h("p", { class: "verdict " + (result.bad ? "bad" : result.good ? "good" : "") }, words(result.said.replaceAll("`", ""))),
-    result.notes.length > 0 && h("ul", { class: "small" }, result.notes.map((note) => h("li", {}, note))),
-    h("ul", { class: "properties" }, result.properties.map(property)),
+    result.notes.length > 0 && h("ul", { class: "small" }, result.notes.map((note) => h("li", {}, prose(note)))),
+    h("ul", { class: "properties" }, result.properties.toSorted((a, b) => (b.state === "violated") - (a.state === "violated")).map(property)),
   ].filter(Boolean);
 }
 
@@ -170,7 +160,7 @@ function showError(error) {
   const at = error.at && files.find((file) => file.name === error.at.file) ? error.at : null;
   if (at) {
     if (at.file !== shown) open(at.file);
-    mark(at.line);
+    code.select(at.line);
   }
-  answer.replaceChildren(h("p", { class: "verdict bad", role: "alert" }, at ? `Line ${at.line}: ` : "", error.what || String(error)), h("p", {}, error.why || "", " ", error.instead || ""));
+  answer.replaceChildren(h("p", { class: "verdict bad", role: "alert" }, at ? `Line ${at.line}: ` : "", prose(error.what || String(error))), h("p", {}, prose(`${error.why || ""} ${error.instead || ""}`)));
 }

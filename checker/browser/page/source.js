@@ -1,10 +1,16 @@
 // Sends requests to the local server, or answers them from the data embedded in a saved page.
+import { replay } from "./recording.js";
 
 const kept = document.getElementById("saved");
-export const saved = kept ? JSON.parse(kept.textContent) : null;
+const recording = kept && JSON.parse(kept.textContent);
+
+// True if the trace can be played, but not changed.
+export const saved = Boolean(recording);
+// The step at which such a trace opens, and whether an empty trace opens with the drawer.
+export const opening = { at: 0, drawer: !saved };
 
 export async function ask(question, data) {
-  if (saved) return fromSaved(question, data);
+  if (saved) return replay(recording, question, data);
   const answer = await fetch("ask/" + question, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
@@ -14,12 +20,4 @@ export async function ask(question, data) {
   if (answer.ok) return answer.json();
   if (answer.status === 422) throw (await answer.json()).error;
   throw { what: await answer.text(), why: "", instead: "" };
-}
-
-function fromSaved(question, data) {
-  if (question === "beside") return saved.comparison;
-  const last = saved.views.length - 1;
-  const at = data.at === null || data.at === undefined ? last : Math.min(data.at, last);
-  if (question === "why") return saved.views[at].reasons[data.property];
-  return { ...saved.common, ...saved.views[at] };
 }

@@ -12,11 +12,11 @@ async function start() {
   library.catch(() => {}); // the await below reports a failure
   const python = await loadPyodide({ indexURL: new URL("pyodide/", import.meta.url).href });
   python.unpackArchive(await library, "zip", { extractDir: "/quorate" });
-  python.runPython('import sys; sys.path[:0] = ["/quorate", "/quorate/site-packages"]; sys.dont_write_bytecode = True');
+  python.runPython('import os, sys; os.chdir("/quorate"); sys.path[:0] = ["/quorate", "/quorate/site-packages"]; sys.dont_write_bytecode = True');
   python.pyimport("psutil").heap = () => python._module.HEAPU8.length;
   const worker = python.pyimport("checker.browser.in_browser").Worker((states, depth) => postMessage({ states, depth }));
   return (question, spec, data) =>
-    question === "judge" ? python.pyimport("checker.exercises.on_site").answer(data.exercise, data.answer) : worker.answer(question, spec, JSON.stringify(data));
+    question === "grade" ? python.pyimport("checker.exercises.on_site").answer(data.file, data.answer) : worker.answer(question, spec, JSON.stringify(data));
 }
 
 onmessage = async ({ data: { id, question, spec, data } }) => {
