@@ -8,8 +8,8 @@ from typing import Any
 
 import click
 from attrs import asdict
-from click.core import ParameterSource
 
+from checker.cli.options import find_other_option
 from checker.cli.output import Destination
 from checker.cli.report_files import check_writable, write_file
 from checker.cli.streams import loaded, reports, wants_colour, width_of
@@ -48,13 +48,10 @@ _PARAMETERS = {
 
 def validate_options(ctx: click.Context) -> None:
     """Reject the options of `quorate test` that only apply to a search."""
-    for parameter in ctx.command.params:
-        name = parameter.name or ""
-        if name not in _PARAMETERS and ctx.get_parameter_source(name) is ParameterSource.COMMANDLINE:
-            option = "/".join([parameter.opts[-1], *parameter.secondary_opts])
-            raise click.UsageError(
-                f"{option} cannot be combined with --conforms, where the spec and its constants (-c) decide what is tested"
-            )
+    if option := find_other_option(ctx, _PARAMETERS):
+        raise click.UsageError(
+            f"{option} cannot be combined with --conforms, where the spec and its constants (-c) decide what is tested"
+        )
     if ctx.params["form"] not in ("text", "json"):
         raise click.UsageError("with --conforms, --format is text or json")
 

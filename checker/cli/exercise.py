@@ -88,6 +88,30 @@ def run(
     return code
 
 
+def grade_command(name: str, program: str) -> int:
+    """Grade a command line as the solution of a lab, for `quorate test --lab`, and return the exit code."""
+    from shutil import which
+    from tempfile import TemporaryDirectory
+
+    from checker.exercises.exercise import find_exercise
+
+    if find_exercise(name).kind != "lab":
+        raise click.UsageError(f"`{name}` is not a lab; `quorate exercise` lists the labs")
+    try:
+        words = shlex.split(program)
+    except ValueError as error:
+        raise click.UsageError(f"--command cannot be split into words: {error}") from None
+    if not words or which(words[0]) is None:
+        raise click.UsageError(f"cannot start `{program}`: name a program on the PATH, or give its path")
+    with TemporaryDirectory() as folder:
+        script = Path(folder, "solution")
+        script.write_text(
+            f"#!/bin/sh\ncd {shlex.quote(str(Path.cwd()))} && exec {shlex.join(words)}\n", "utf-8"
+        )
+        script.chmod(0o700)
+        return run(name=name, answer=str(script), hint=False, solution=False, start=None)
+
+
 def _write_starter_file(exercise: Exercise, file: Path) -> None:
     """Write the starter file that a student completes."""
     from checker.exercises.answers import find_starter_file

@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection
 from typing import Any, TypeVar
 
 import click
+from click.core import ParameterSource
 
 from checker.cli.streams import Command
 from checker.report.formats import FORMATS, RUN_FORMATS
@@ -259,3 +260,12 @@ table_form: Callable[[F], F] = click.option(
     show_default=True,
     help="The format of the table.",
 )
+
+
+def find_other_option(ctx: click.Context, allowed: set[str]) -> str | None:
+    """Return an option on the command line whose parameter is not `allowed`, if there is one."""
+    for parameter in ctx.command.params:
+        name = parameter.name or ""
+        if name not in allowed and ctx.get_parameter_source(name) is ParameterSource.COMMANDLINE:
+            return "/".join([parameter.opts[-1], *parameter.secondary_opts])
+    return None

@@ -88,6 +88,9 @@ def _parse_options(ctx: click.Context, parameter: click.Parameter, texts: tuple[
     metavar="SPEC",
     help="Instead of searching, compare a port with every reachable node transition of this cluster model.",
 )
+@click.option(
+    "--lab", metavar="EXERCISE", help="Instead, run the checks of a lab on the program of --command."
+)
 @options.constants
 @click.option(
     "--max-states",
@@ -124,6 +127,7 @@ def command(
     reports: tuple[tuple[str, str], ...],
     verbose: bool,
     conforms: str | None,
+    lab: str | None,
     constants: tuple[str, ...],
     max_states: int | None,
     **given: Any,
@@ -138,6 +142,14 @@ def command(
 
     With --conforms, it is 0 if the port matches the spec, 1 if it differs, and 3 if the comparison was incomplete.
     """
+    if lab is not None:
+        from checker.cli.exercise import grade_command
+
+        if program is None or options.find_other_option(ctx, {"lab", "program"}):
+            raise click.UsageError(
+                "--lab takes --command and nothing else; for a file, use `quorate exercise LAB FILE`"
+            )
+        ctx.exit(grade_command(lab, program))
     if conforms is not None:
         from checker.cli import conformance
 

@@ -19,7 +19,7 @@ SETUP = """\
 set -euo pipefail
 cd "$(dirname "$0")"
 apt-get update
-DEBIAN_FRONTEND=noninteractive apt-get install --yes build-essential python3-pip
+DEBIAN_FRONTEND=noninteractive apt-get install --yes build-essential nodejs python3-pip
 python3 -m pip install --target tools uv
 tools/bin/uv venv --python '>=3.11' venv
 tools/bin/uv pip install --python venv/bin/python --compile-bytecode --requirement requirements.txt

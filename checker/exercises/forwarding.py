@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import wraps
 from types import FunctionType, UnionType
 from typing import Annotated, Any, Union, get_args, get_origin
@@ -154,7 +154,7 @@ def _is_mutable_record(cls: type[Any]) -> bool:
 
 def _conforms(value: Any, hint: Any) -> bool:
     """True unless the outermost type of a result contradicts its annotation. The engine checks states in full."""
-    origin: Callable[..., Any] | None = get_origin(hint)
+    origin: Any = get_origin(hint)
     if origin is Annotated:
         return _conforms(value, get_args(hint)[0])
     if origin in (Union, UnionType):

@@ -10,7 +10,6 @@ import re
 import sys
 from collections.abc import Callable, Mapping
 from functools import lru_cache
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -53,7 +52,9 @@ def grade_answer(
     """
     answer = answer.strip()
     if exercise.kind == "lab":
-        return import_module("checker.exercises.labs").grade_lab(exercise, Path(answer), limits)  # type: ignore[no-any-return]
+        from checker.exercises.labs import grade_lab  # the static site lacks what labs import
+
+        return grade_lab(exercise, Path(answer), limits)
     if exercise.kind == "fix":
         file, name = file_and_name(answer)
         return grade_fix(exercise, read_program(Path(file), name), limits, isolated=isolated)
@@ -79,7 +80,11 @@ def validate_exercise(exercise: Exercise) -> None:
         simulator = build_simulator(exercise)
         _is_goal_wanted(exercise, simulator)
         _count_known_steps(exercise, simulator)
-    elif exercise.kind != "lab":
+    elif exercise.kind == "lab":
+        from checker.exercises.labs.scenarios import read_environments
+
+        read_environments(exercise)
+    else:
         GRADERS[exercise.kind](exercise, "none" if exercise.kind == "assumptions" else "1")
 
 

@@ -24,7 +24,7 @@ from typing import Any, NoReturn
 
 from checker.exercises.guard import Forbidden, install_guard
 from checker.exercises.wire import Wire, WireError, find_classes, find_modules
-from checker.frontend.owners import Owner, owner_of_module
+from checker.frontend.owners import Owner, owner_of, owner_of_module
 from checker.lang.model import Model, constants_of
 from checker.library.constants import instantiate
 from checker.library.discovery import find
@@ -181,7 +181,7 @@ def main() -> None:
         resource.setrlimit(resource.RLIMIT_AS, (2 * setup["memory_bytes"],) * 2)
     linecache.clearcache()
     random.seed(0)  # even a random answer gets the same grade every time
-    install_guard()
+    install_guard(lambda path: owner_of(path) in (Owner.PYTHON, Owner.QUORATE, Owner.INSTALLED))
     reply: dict[str, Any] = {"value": None}
     while True:
         replies.write(json.dumps(reply).encode() + b"\n")

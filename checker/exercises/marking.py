@@ -41,7 +41,7 @@ class Mark:
 def grade_path(exercise: Exercise, path: Path, limits: Limits) -> Grade:
     """Grade one student's file, folder or archive. An answer of the wrong form earns nothing.
 
-    Raises CallError only for a mistake in the exercise.
+    Raises CallError only for what is not the student's fault: a mistake in the exercise, or a missing interpreter.
     """
     with TemporaryDirectory(ignore_cleanup_errors=True) as scratch:
         try:
@@ -51,7 +51,7 @@ def grade_path(exercise: Exercise, path: Path, limits: Limits) -> Grade:
                     return _refuse(exercise, problem)
             return _grade_unpacked(exercise, path, limits)
         except CallError as error:
-            if error.problem.code == "exercise/malformed":
+            if error.problem.code in ("exercise/malformed", "exercise/no-interpreter"):
                 raise
             what = error.problem.what.replace(f"{path if path.is_dir() else path.absolute().parent}/", "")
             return _refuse(exercise, f"{what}. {error.problem.instead}".rstrip(". "))
@@ -113,7 +113,8 @@ def _mark_entry(
         )
         counterexample = "" if grade.run is None or grade.right else format_trace(grade.run)
     except CallError as error:
-        return error.problem
+        problem = error.problem
+        return problem if problem.code == "exercise/malformed" else Mark(entry, None, failure=problem.what)
     except Exception as error:  # reported as not graded, and never as a zero
         return Mark(entry, None, failure=f"{type(error).__name__}: {error}")
     checks = tuple(evolve(check, trace=None) for check in grade.checks)

@@ -162,7 +162,7 @@ def _raw_field(record: Any, name: str) -> Any:
     return object.__getattribute__(record, name)
 
 
-def _choose_class(cls: type[Any], parts: dict[Any, Any]) -> type[Any]:
+def _choose_class(cls: type, parts: dict[Any, Any]) -> type[Any]:
     return mask_class(cls) if any(type(part) is Hidden for part in parts.values()) else cls
 
 

@@ -1,6 +1,6 @@
 """`python host.py FILE NAME SECONDS` runs one node of a Python solution behind the adapter protocol.
 
-This is the untrusted side: the grader checks only what it prints. It imports nothing of the checker, so that it starts fast.
+This is the untrusted side: the grader checks only what it prints. It imports only the guard, so that it starts fast.
 Each step begins from the stored copy of a state, so a node is a function of its fingerprint even if it iterates over a set.
 """
 
@@ -15,6 +15,7 @@ import traceback
 from collections import Counter, defaultdict, deque
 from collections.abc import Mapping
 from enum import Enum
+from importlib import import_module
 from types import FunctionType, MethodType, ModuleType
 from typing import Any, NoReturn
 
@@ -157,10 +158,21 @@ def fail(reason: str) -> NoReturn:
     os._exit(1)
 
 
+def confine() -> None:
+    """Load the base class of nodes, and from then on allow only the standard library."""
+    exercises = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+    sys.path += [os.path.dirname(os.path.dirname(exercises)), exercises]
+    import_module("specs.labs.node")
+    guard = import_module("guard")  # by its full name, it would import the whole checker
+    del sys.path[-2:]
+    folders = tuple(os.path.realpath(folder) + os.sep for folder in sys.path)
+    guard.install_guard(lambda path: path.startswith(folders) and "site-packages" not in path)
+
+
 def main() -> None:
     """Answer requests until stdin closes."""
     file, name, seconds = sys.argv[1], sys.argv[2], float(sys.argv[3])
-    sys.path.append(os.path.abspath(os.path.join(__file__, *[os.pardir] * 4)))  # for `specs.labs.node`
+    confine()
     requests, answers = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "w")
     null = os.open(os.devnull, os.O_RDWR)
     os.dup2(null, 0)

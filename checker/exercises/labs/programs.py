@@ -15,6 +15,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.exercises.limits import Limits, limit_command
+from checker.exercises.roster import list_children
 from checker.files.text import read_text
 from checker.implementations.child import Child
 from checker.implementations.interface import Event, Manifest, Network, Transition
@@ -54,10 +55,17 @@ class Program:
     def __init__(self, submission: Path, limits: Limits) -> None:
         """Raises CallError if the file or folder holds no program."""
         self.nodes = self.steps = 0
+        while submission.is_dir() and len(children := list_children(submission)) == 1:
+            if children[0].is_symlink() or not children[0].is_dir():
+                break
+            submission = children[0]  # an archive of a folder has that folder at its top
         self._submission, self._file, self._limits = submission, _find_main_file(submission), limits
         self._source: str | None = None
         if self._file.suffix.lower() == ".py":
             self._source = read_text(self._file, "exercise/no-file", _FORMS, limit=MAX_SOURCE_BYTES)
+        elif self._file.suffix.lower() in JAVASCRIPT and shutil.which("node") is None:
+            what = "a solution in JavaScript needs `node`, which is not on the PATH"
+            raise CallError("exercise/no-interpreter", what, instead="Install Node.js.")
         self._processes: list[_NodeProcess] = []
         self._cleanup = ExitStack()
         self._deadline = time.monotonic() + REPLIES_PER_SOLUTION * limits.reply_s

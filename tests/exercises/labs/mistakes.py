@@ -109,7 +109,7 @@ MISTAKES = [
         ("a candidate forgets its own vote", 0, "one_vote_per_term", '"candidate", self.me,', '"candidate", None,'),
         ("a heartbeat clears the vote", 0, "one_vote_per_term", '                self.role = "follower"', '                self.role, self.voted_for = "follower", None'),
         ("the vote is volatile", 1, "one_vote_per_term", 'self.disk.get("voted_for")', "None"),
-        ("a candidacy is not saved", 1, "terms_never_decrease", '"heartbeat")\n        self.persist()', '"heartbeat")'),
+        ("a candidacy is not saved", 1, "one_vote_per_term", '"heartbeat")\n        self.persist()', '"heartbeat")'),
         ("the term is volatile", 1, "terms_never_decrease", 'self.disk.get("term", 0)', "0"),
         ("stale requests get a vote", 0, "votes_answer_requests", "granted = term == self.term and", "granted ="),
         ("votes of an old term count", 0, "leader_has_majority", ' and term == self.term and message["granted"]', ' and message["granted"]'),
