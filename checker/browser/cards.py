@@ -70,7 +70,15 @@ class Cards:
                 )
             now, old = (self._describe_process(instance, one) for one in (state, before or state))
             card["fields"] += [self._field(name, now[name], old.get(name), known=True) for name in now]
+            card["progress"] = self._describe_progress(next(iter(self.processes.frames(instance, state)))[1])
         return cards
+
+    def _describe_progress(self, frame: Any) -> str:
+        """Say in a word or two where a process is."""
+        point = self.processes.awaits.get(type(frame))
+        if point is None:
+            return "failed" if self.processes.failure(frame) else "ended"
+        return {"start": "not started", "reply": "awaits a reply"}.get(point.kind, "running")
 
     def _describe_process(self, instance: Instance, state: Any) -> dict[str, Any]:
         (_, main), *tasks = self.processes.frames(instance, state)

@@ -22,7 +22,19 @@ from checker.frontend.owners import is_quorate_module
 from checker.lang.introspection import is_named_tuple, signature
 from checker.lang.model import Model, constants_of
 from checker.lang.values import Sort, number_of
-from checker.lang.views import Banner, Cell, Grid, Hub, Meters, Role, Timeline, Tone, TracePrefix, View
+from checker.lang.views import (
+    Banner,
+    Cell,
+    Grid,
+    Hub,
+    Message,
+    Meters,
+    Role,
+    Timeline,
+    Tone,
+    TracePrefix,
+    View,
+)
 from checker.library.discovery import SPECS
 
 __all__ = ["build_caption", "build_picture", "label_message", "narrate"]
@@ -118,6 +130,9 @@ def _convert_view(model: Model[Any], view: View) -> JSON:
         case Role():
             texts = {"role": format_text(model, view.role), "status": format_text(model, view.status)}
             return {"view": "role", "node": show(view.node), **texts, "tone": _check_tone(view.tone)}
+        case Message():
+            ends = {"from": show(view.sender), "to": show(view.receiver)}
+            return {"view": "message", **ends, "text": format_text(model, view.text)}
         case _:
             raise TypeError(
                 f"{show(view)[:60]} is not a view; return a list of Grid, Banner or others of quorate.views"

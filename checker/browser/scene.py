@@ -51,7 +51,8 @@ def describe_step(simulator: Simulator, before: TraceState, after: TraceState) -
     if action.name in simulator.system.processes.steps:
         label = re.sub(r"` \(\S+:\d+\)", "`", event.label)
         verb = "runs " if label.startswith("`") else "gets " if label.startswith("the reply") else ""
-        return f"{event.at}{' ' if verb or label.startswith('starts') else ': '}{verb}{label}."
+        actor = re.sub(r"\('([^']*)'\)", r" \1", str(event.at))
+        return f"{actor}{' ' if verb or label.startswith('starts') else ': '}{verb}{label}."
     caption = build_caption(model, action.name, arguments, before.state, after.state)
     if caption is not None:
         # A cluster's caption names the losses of `begun` steps. Real nodes lose messages in any step.

@@ -91,7 +91,9 @@ class Choice:
     event: Event
     fault: bool
     changes: bool
-    bound: str = ""
+    bound: str
+    arguments: Arguments
+    after: State
 
 
 @define(eq=False)
@@ -261,6 +263,8 @@ class Simulator:
                     action.fault,
                     state != before,
                     self._forbidding_bound(before, index, arguments, state),
+                    arguments,
+                    state,
                 )
 
     def _event(self, index: int, arguments: Arguments, state: State) -> Event:

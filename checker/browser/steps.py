@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from itertools import islice
 from typing import Any
 
+from checker.browser.captions import build_caption
 from checker.browser.drawing import format_label
 from checker.browser.network import LOSSY_ACTIONS, list_messages
 from checker.browser.simulator import Choice, Simulator, TraceState
@@ -42,6 +43,10 @@ def group_enabled_steps(game: Simulator, moments: Sequence[TraceState]) -> dict[
     for choice in game.choices(state, excluded):
         moves = moves or (choice.changes and not choice.bound and not (choice.fault and is_optional))
         step = _encode_choice(choice)
+        name, parameters = choice.taken
+        if not cluster and choice.event.label.startswith(name):  # a bare name such as `phase1b 0` says little
+            arguments = dict(zip(parameters, choice.arguments, strict=True))
+            step["caption"] = build_caption(game.drawing, name, arguments, state, choice.after)
         if cluster and choice.taken[0] in (DELIVER, DELIVER_COPY):
             key = json.dumps(choice.taken[1]["packet"])
             arrivals.setdefault(key, {})["again" if choice.taken[0] == DELIVER_COPY else "deliver"] = step

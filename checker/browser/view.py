@@ -48,13 +48,16 @@ def build_frame(simulator: Simulator, states: Sequence[TraceState], spec: str = 
     )
     deliveries = [message["deliver"] for message in steps["messages"] if message["deliver"]]
     before = states[-2].state if len(states) > 1 else None
+    scene, picture = build_scene(simulator, states, spec), build_picture(simulator.drawing, states)
+    if declared := [{**view, "fate": "received"} for view in picture if view["view"] == "message"]:
+        scene["messages"] = declared + [each for each in scene["messages"] if each["fate"] != "received"]
     return {
         "at": len(states) - 1,
         "state": Cards(simulator.drawing, simulator.system.processes).build(state, before),
         "steps": steps,
         "lights": indicators,
-        "scene": build_scene(simulator, states, spec),
-        "picture": build_picture(simulator.drawing, states),
+        "scene": scene,
+        "picture": [view for view in picture if view["view"] != "message"],
         "verdict": build_verdict(simulator, state, indicators, [*buttons, *deliveries]),
     }
 

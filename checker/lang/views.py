@@ -23,7 +23,7 @@ from checker.lang.plain import ABSENT, field_names
 from checker.lang.values import Bag, Map, Sort, order
 
 __all__ = [
-    "Arrow", "Banner", "Cell", "Grid", "Hub", "Meters", "Picture", "Role", "Timeline", "Tone", "TracePrefix",
+    "Arrow", "Banner", "Cell", "Grid", "Hub", "Message", "Meters", "Picture", "Role", "Timeline", "Tone", "TracePrefix",
     "TraceStep", "View", "format_value",
 ]  # fmt: skip
 
@@ -111,7 +111,7 @@ class Banner:
 
 @frozen
 class Role:
-    """The role and status to show on a node of the stage, such as "leader" and "term 3"."""
+    """The role and status to show on a node of the stage, such as "leader" and "term 3". A new name adds a node."""
 
     node: Any
     role: Any = ""
@@ -119,7 +119,16 @@ class Role:
     tone: Tone = "plain"
 
 
-View = Grid | Timeline | Hub | Meters | Banner | Role
+@frozen
+class Message:
+    """A message that travels between two nodes of the stage in the last step. A cluster's messages need none."""
+
+    sender: Any
+    receiver: Any
+    text: Any
+
+
+View = Grid | Timeline | Hub | Meters | Banner | Role | Message
 
 Picture = Sequence[View | None]
 """The result of a `picture` hook, from top to bottom. None is skipped."""

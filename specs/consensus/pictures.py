@@ -9,7 +9,18 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from checker.lang import evolve
-from checker.lang.views import Banner, Cell, Grid, Picture, Role, Tone, TracePrefix, TraceStep, format_value
+from checker.lang.views import (
+    Banner,
+    Cell,
+    Grid,
+    Message,
+    Picture,
+    Role,
+    Tone,
+    TracePrefix,
+    TraceStep,
+    format_value,
+)
 
 # -- replicated logs ------------------------------------------------------------------------------
 
@@ -290,7 +301,7 @@ def draw_voting(model: Any, s: Any) -> Picture:
     return [*roles, *draw_ballots(model, s.votes, {}, set(s.max_bal.items()), votes)]
 
 
-def draw_paxos(model: Any, s: Any) -> Picture:
+def draw_paxos(model: Any, s: Any, trace: TracePrefix) -> Picture:
     """The ballots, from the messages that were sent."""
 
     def sent(name: str) -> list[Any]:
@@ -300,7 +311,19 @@ def draw_paxos(model: Any, s: Any) -> Picture:
     proposals |= {m.bal: Cell(f"propose {m.val}", tone="active", color=m.val) for m in sent("TwoA")}
     promises, votes = {(m.acc, m.bal) for m in sent("OneB")}, {(m.acc, m.bal, m.val) for m in sent("TwoB")}
     roles = [draw_acceptor(*item) for item in s.max_bal.items()]
-    return [*roles, *draw_ballots(model, s.max_bal, proposals, promises, votes)]
+    proposer = Role("proposer", status=f"ballot {max(proposals)}" if proposals else "idle", tone="active")
+    messages = _draw_paxos_messages(trace.steps[-1]) if trace.steps else []
+    return [proposer, *roles, *messages, *draw_ballots(model, s.max_bal, proposals, promises, votes)]
+
+
+def _draw_paxos_messages(step: TraceStep) -> list[Message]:
+    """The request that an acceptor takes, and its answer. One node stands for the proposers of all ballots."""
+    a, b, v = (step.arguments.get(name) for name in "abv")
+    texts = {"phase1b": (f"prepare {b}", f"promise {b}"), "phase2b": (f"accept {v} in {b}", "accepted")}
+    if step.action not in texts:
+        return []
+    request, answer = texts[step.action]
+    return [Message("proposer", a, request), Message(a, "proposer", answer)]
 
 
 def describe_paxos_step(model: Any, step: TraceStep) -> str | None:

@@ -256,6 +256,7 @@ class FifoBroadcast(Model[State]):
             for p, log in s.delivered.items()
         }
         return [
+            *(views.Role(p, status=format_vector(s.vector[p])) for p in s.vector),
             views.Grid(clocks, columns=["Lamport clock", "vector clock"]),
             views.Grid(messages, title="Messages, in order of delivery") if s.sent else None,
             views.Grid({"sequencer": [f"m{i}" for i in s.sequenced]}) if s.sequenced else None,

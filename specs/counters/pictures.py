@@ -12,9 +12,11 @@ from checker.lang.views import (
     Cell,
     Grid,
     Hub,
+    Message,
     Picture,
     Role,
     Tone,
+    TracePrefix,
     TraceStep,
     format_value,
 )
@@ -45,7 +47,7 @@ def _draw_payloads(model: Any, payloads: dict[Any, Any], down: Any = ()) -> Pict
     ]
 
 
-def draw_state_based(model: Any, s: Any) -> Picture:
+def draw_state_based(model: Any, s: Any, trace: TracePrefix) -> Picture:
     """Each replica's entries and value, beside the true total."""
     updates = {update for r in s.copies for update in model.made_by(s, r)}
     total = sum(-1 if type(update).__name__ == "Decrement" else 1 for update in updates)
@@ -57,7 +59,14 @@ def draw_state_based(model: Any, s: Any) -> Picture:
             f"Every replica has heard of every update. The true total is {total}.",
             "good" if is_right else "bad",
         )
-    return [*_draw_payloads(model, payloads), banner]
+    return [*_draw_payloads(model, payloads), *map(_draw_delivery, trace.steps[-1:]), banner]
+
+
+def _draw_delivery(step: TraceStep) -> Message | None:
+    if step.action != "replica_receives":
+        return None
+    entries = ", ".join(str(cell.value) for cell in _draw_entries(step.arguments["message"].payload))
+    return Message(step.arguments["sender"], step.arguments["r"], f"state [{entries}]")
 
 
 def draw_counter_replicas(model: Any, w: Any) -> Picture:

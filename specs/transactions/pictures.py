@@ -13,6 +13,7 @@ from checker.lang.views import (
     Cell,
     Grid,
     Hub,
+    Message,
     Picture,
     Role,
     Tone,
@@ -101,17 +102,28 @@ def draw_transaction_commit(model: Any, s: Any) -> Picture:
     return [Grid(rows, title="Resource managers"), draw_verdict([phase.value for phase in s.phase.values()])]
 
 
-def draw_two_phase_commit(model: Any, s: Any) -> Picture:
+def draw_two_phase_commit(model: Any, s: Any, trace: TracePrefix) -> Picture:
     """The transaction manager, and the votes that it has."""
     voters = {m.rm for m in s.sent if hasattr(m, "rm")}
     links = [
         Cell("yes received", tone="good") if rm in s.heard else "yes sent" if rm in voters else None
         for rm in s.phase
     ]
-    center = draw_site("coordinator", "collecting votes" if s.decision is None else status_of(s.decision))
+    status = "collecting votes" if s.decision is None else status_of(s.decision)
+    center = draw_site("coordinator", status)
     statuses = {rm: status_of(phase) for rm, phase in s.phase.items()}
     hub = Hub(center, [draw_site(*item) for item in statuses.items()], links)
-    return [*draw_resource_managers(s.phase), hub, draw_verdict(statuses.values())]
+    roles = [Role("tm", "coordinator", status, center.tone), *draw_resource_managers(s.phase)]
+    return [*roles, *map(_draw_delivery, trace.steps[-1:]), hub, draw_verdict(statuses.values())]
+
+
+def _draw_delivery(step: TraceStep) -> Message | None:
+    rm = step.arguments.get("rm")
+    return {
+        "tm_receives_prepared": Message(rm, "tm", "vote yes"),
+        "rm_learns_commit": Message("tm", rm, "COMMIT"),
+        "rm_learns_abort": Message("tm", rm, "ABORT"),
+    }.get(step.action)
 
 
 CAPTIONS = {

@@ -42,13 +42,19 @@ def opened(chromium: Any) -> Iterator[Callable[..., Page]]:
         page.on("pageerror", lambda error: wrong.append(str(error)))
         page.on("console", lambda message: wrong.append(message.text) if message.type == "error" else None)
         page.goto(address)
-        page.locator("#bar button").first.wait_for()
+        open_drawer(page)
         return page
 
     yield opening
     for context in contexts:
         context.close()
     assert wrong == []
+
+
+def open_drawer(page: Page) -> None:
+    page.locator("#play").wait_for()
+    if page.locator("#drawer").is_hidden():
+        page.keyboard.press("d")
 
 
 def is_elsewhere(url: str) -> bool:
@@ -113,7 +119,7 @@ def test_twenty_clicks_in_every_protocol_and_the_link_of_the_run(
         at_step(page, number, number)
     shown = page.locator("#state").inner_text(), page.locator("#lights").inner_text()
     page.reload()
-    page.locator("#bar button").first.wait_for()
+    open_drawer(page)
     assert (page.locator("#state").inner_text(), page.locator("#lights").inner_text()) == shown
 
 
@@ -195,7 +201,7 @@ def test_on_a_phone_nothing_is_cut_off(serve: Serve, opened: Callable[..., Page]
 def test_texts_of_a_spec_stay_texts(serve: Serve, opened: Callable[..., Page]) -> None:
     """A docstring that looks like markup is shown, and does nothing."""
     page = opened(serve(LETTERS))
-    assert "<img src=x" in page.locator("header p").inner_text()
+    assert "<img src=x" in page.locator("#caption").inner_text()
     assert page.locator("img").count() == 0
     assert "broken" not in page.title()
 
@@ -217,7 +223,7 @@ def test_a_search_adds_its_run_and_the_correct_protocol_parts_from_it(
     page.locator(".answer", has_text="Yes: after").wait_for()
     assert page.locator(".rows .broken").count() == 1
     page.get_by_text("The same steps in another protocol").click()
-    page.get_by_label("protocol").select_option("two-phase-commit")
+    page.get_by_label("protocol", exact=True).select_option("two-phase-commit")
     page.locator(".answer", has_text="They diverge at step").wait_for()
 
 

@@ -23,6 +23,7 @@ from checker.library.discovery import SPECS, find, library
 from checker.traces.recorded import parse, read_trace
 from specs.transactions.two_phase_commit import State as CommitState
 from specs.transactions.two_phase_commit import TwoPhaseCommit
+from tests.browser.walks import explorer_of
 
 RUNS = sorted(file.name.removesuffix(".run.json") for file in (SPECS / "runs").glob("*.run.json"))
 
@@ -156,6 +157,16 @@ def test_sites_are_blocked_only_once_the_coordinator_is_down():
     assert caption_of(simulator, states[:6]) == (
         "rm1 receives “vote yes” from rm3, and commits. It crashes before sending its “COMMIT” to rm2 and rm3."
     )
+
+
+def test_a_picture_adds_a_node_and_its_messages_to_the_stage():
+    explorer = explorer_of("two-phase-commit")
+    view = explorer.look({"take": ["rm_prepares", {"rm": "rm2"}]})
+    assert view["scene"]["messages"] == []
+    view = explorer.look({"run": view["run"], "take": ["tm_receives_prepared", {"rm": "rm2"}]})
+    (message,) = view["scene"]["messages"]
+    roles = {role["node"]: role["role"] for role in find_views(view["picture"], "role")}
+    assert (message["from"], roles[message["to"]], message["text"]) == ("rm2", "coordinator", "vote yes")
 
 
 def test_a_lost_vote_is_not_described_as_a_lost_request():

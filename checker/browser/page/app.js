@@ -278,7 +278,7 @@ function toggleDrawer() {
 
 function select(group) {
   setDrawer(true);
-  const card = document.querySelector(`#state [data-group="${CSS.escape(group)}"]`);
+  const card = document.querySelector(`#state [data-group="${CSS.escape(group)}"]`) ?? byId("state").lastElementChild;
   card?.scrollIntoView({ block: "nearest" });
   card?.querySelector("button")?.focus({ preventScroll: true });
 }

@@ -8,8 +8,11 @@ const MAX_AGE = 3; // in steps; a message in flight for longer is only counted
 const TRAVEL_MS = 650;
 
 export function drawCluster(frame, motion, controls) {
-  const { cards } = frame.state;
   const roles = new Map(frame.picture.filter((view) => view.view === "role").map((view) => [view.node, view]));
+  const added = [...roles.keys()].filter((name) => !frame.state.cards.some((card) => card.name === name));
+  const cards = [...added.map((name) => ({ name, marks: [], hint: [] })), ...frame.state.cards];
+  // Beside a picture, a process shows only how far it is. Its line and its locals are in the drawer.
+  if (frame.picture.length) for (const card of cards) if (card.progress && !roles.has(card.name)) roles.set(card.name, { status: card.progress });
   const nodes = new Map(cards.map((card) => [card.name, drawNode(card, roles.get(card.name), card.name === frame.scene.actor, controls)]));
   const all = frame.scene.messages;
   const recent = all.filter((message) => message.fate === "waiting" && message.age <= MAX_AGE).slice(0, MAX_WAITING);
@@ -18,7 +21,7 @@ export function drawCluster(frame, motion, controls) {
   const network = h("div", { class: "traffic" });
   const wires = svg("svg", { class: "wires", "aria-hidden": "true" });
   const elements = [...nodes.values()];
-  const half = Math.max(1, Math.floor(elements.length / 2));
+  const half = (frame.state.cards.length && added.length) || Math.max(1, Math.floor(elements.length / 2));
   const cluster = h("div", { class: "cluster" }, wires, h("div", { class: "nodes" }, elements.slice(0, half)), network, h("div", { class: "nodes" }, elements.slice(half)), count);
 
   let speed = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : motion;
@@ -61,7 +64,7 @@ function drawNode(card, role, isActor, controls) {
     : h("span", { class: "fields" }, marks.length > 0 && h("span", { class: "field role" }, marks.join(", ")), hint.length ? hint.map((part) => h("span", { class: "field" }, value(typeof part === "string" ? words(part) : part))) : card.fields.map(drawField), h("span", { class: "more" }));
   const options = { class: `node tone-${card.down ? "muted" : (role?.tone ?? "plain")}` + (card.down ? " crashed" : "") + (isActor ? " actor" : ""), "data-node": card.name };
   const button = controls.select && { type: "button", "data-key": "node " + card.name, title: "Show its steps and fields", onclick: () => controls.select(card.name) };
-  const name = /^[A-Z_]{2,}$/.test(card.name) ? card.name.toLowerCase().replaceAll("_", " ") : card.name;
+  const name = /^[A-Z_]{2,}$/.test(card.name) ? card.name.toLowerCase().replaceAll("_", " ") : card.name.replace(/^(\w*)\(?'([^']*)'\)?$/, "$1 $2").trim();
   return h(button ? "button" : "div", { ...options, ...button }, h("b", { class: "name" }, card.down && h("span", { class: "cross" }, "✖ "), name), card.down && !isDownShown && h("span", { class: "role cross" }, "crashed"), details);
 }
 
@@ -86,11 +89,12 @@ function whenLaidOut(element, layOut) {
 // Use the largest text that fits, down to the stage's base size. Then leave things out, with each reducer in turn.
 function fit(element, reducers) {
   const overflows = () => element.scrollHeight > element.clientHeight + 1 || element.scrollWidth > element.clientWidth + 1;
+  const wraps = () => [...element.querySelectorAll(".nodes")].some((row) => row.firstChild?.offsetTop !== row.lastChild?.offsetTop);
   for (const field of element.querySelectorAll(".field")) field.hidden = false;
   for (const note of element.querySelectorAll(".more")) note.textContent = "";
   for (const scale of [1.25, 1.12, 1]) {
     element.style.fontSize = `${scale}em`;
-    if (!overflows()) return;
+    if (!overflows() && !wraps()) return;
   }
   for (const reduce of reducers) while (overflows() && reduce());
 }
@@ -133,17 +137,18 @@ function drawWire(message, nodes, cluster) {
   return svg("g", { class: "wire " + message.fate }, parts);
 }
 
-// The received message travels to its node first. Then what the node sends leaves it.
+// The received messages travel first, one after another. Then what the node sends leaves it.
 function animate(messages, nodes, wires, duration) {
   const offset = (element, name) => {
     const [from, to] = [center(element), center(nodes.get(name) ?? element)];
     return `translate(${to.x - from.x}px, ${to.y - from.y}px) scale(0.5)`;
   };
-  const delay = messages.some((message) => message.fate === "received") ? duration : 0;
+  let delay = 0;
   for (const { element, fate, from, to } of messages) {
     if (fate === "received") {
       const [start, end] = [offset(element, from), offset(element, to)];
-      element.animate([{ transform: start, opacity: 0.3 }, { transform: "none", opacity: 1, offset: 0.3 }, { transform: end, opacity: 1, offset: 0.65 }, { transform: end, opacity: 0, offset: 0.7 }, { transform: "none", opacity: 0, offset: 0.71 }, { transform: "none", opacity: 1 }], duration * 1.6);
+      element.animate([{ transform: start, opacity: 0 }, { transform: "none", opacity: 1, offset: 0.3 }, { transform: end, opacity: 1, offset: 0.65 }, { transform: end, opacity: 0, offset: 0.7 }, { transform: "none", opacity: 0, offset: 0.71 }, { transform: "none", opacity: 1 }], { duration: duration * 1.6, delay, fill: "backwards" });
+      delay += duration;
     } else if (fate !== "waiting") {
       element.animate([{ transform: offset(element, from), opacity: 0 }, { opacity: 1, offset: 0.2 }, { transform: "none" }], { duration, delay, easing: "ease-out", fill: "backwards" });
     }

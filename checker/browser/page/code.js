@@ -27,7 +27,6 @@ async function createCodeMirror(parent, { label, onChange, onSubmit }) {
     language.indentOnInput(),
     language.bracketMatching(),
     language.syntaxHighlighting(colours),
-    EditorView.lineWrapping,
     EditorView.contentAttributes.of({ "aria-label": label, "aria-description": "Press Escape and then Tab to leave." }),
     EditorView.updateListener.of((update) => update.docChanged && onChange()),
     EditorView.theme({

@@ -11,7 +11,7 @@ const hasPicture = (frame) => frame.picture.some((view) => view.view !== "role")
 export function drawScene(frame, motion, controls, pictureOnly = false) {
   const { cards, shared } = frame.state;
   const isDrawn = frame.picture.some((view) => !["role", "banner"].includes(view.view));
-  const nodes = cards.length > 0 && !(pictureOnly && isDrawn) && drawCluster(frame, motion, controls);
+  const nodes = (cards.length > 0 || frame.picture.some((view) => view.view === "role")) && !(pictureOnly && isDrawn) && drawCluster(frame, motion, controls);
   const panels = [
     !isDrawn && shared.length > 0 && drawFields(shared),
     hasPicture(frame) && h("div", { class: "picture" }, drawPicture(frame.picture)),

@@ -54,6 +54,7 @@ export function stepButton(step, group, act) {
     },
     step.from ? [h("b", {}, step.from), " → "] : null,
     label,
+    !why && step.caption ? h("small", {}, step.caption) : null,
     why && h("small", {}, step.bound ? "bound: " + step.bound : "changes nothing"),
   );
 }
