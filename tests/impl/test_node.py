@@ -76,4 +76,7 @@ def test_the_loop_is_short_and_knows_nothing_but_the_language() -> None:
     imported = {node.module for node in ast.walk(tree) if isinstance(node, ast.ImportFrom)}
     assert imported == {"__future__", "attrs", "checker.lang", "collections", "collections.abc", "typing"}
     code = [node for node in ast.walk(tree) if isinstance(node, ast.stmt)]
-    assert len(code) < 150
+    docstrings = [
+        node for node in code if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
+    ]
+    assert len(code) - len(docstrings) <= 122
