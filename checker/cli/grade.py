@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import sys
 from collections.abc import Sequence
@@ -108,10 +109,12 @@ def run(
     targets = [*reports, (form, output or "-")]
     with TemporaryDirectory(prefix="quorate-grade-", ignore_cleanup_errors=True) as scratch:
         # A second run must not grade the reports of the first.
-        written = {Path(file).resolve() for _, file in targets}
+        written = {os.path.realpath(file) for _, file in targets}  # `Path.resolve` raises on a link loop
         entries = collect_entries(submissions, Path(scratch), single=single)
         entries = [
-            entry for entry in entries if entry.path.resolve() not in written or entry.source in submissions
+            entry
+            for entry in entries
+            if os.path.realpath(entry.path) not in written or entry.source in submissions
         ]
         _check_targets(targets, entries)
         marks = _mark_with_progress(exercise, entries, _build_limits(time_limit, memory_limit), jobs)
@@ -173,7 +176,7 @@ def _check_targets(targets: Sequence[tuple[str, str]], entries: Sequence[Entry])
     from checker.cli.report_files import check_writable
 
     for form, file in targets:
-        if any(entry.path.resolve() == Path(file).resolve() for entry in entries):
+        if any(os.path.realpath(entry.path) == os.path.realpath(file) for entry in entries):
             raise click.UsageError(f"`{file}` is a submission, and the report would overwrite it")
         if _is_folder(form, file):
             if not Path(file).is_dir():

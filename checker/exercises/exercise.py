@@ -51,7 +51,7 @@ REQUIRED_KEYS: Mapping[str, tuple[str, ...]] = {
 }
 """The additional keys that each type of exercise requires."""
 
-FIX_KEYS = ("sizes", "hidden_sizes", "sees", "properties", "max_states")
+FIX_KEYS = ("sizes", "hidden_sizes", "sees", "properties", "bounds", "max_states")
 """The keys that only "fix" exercises use. Ignoring one elsewhere would check less than its author expects."""
 
 LECTURE_TITLES: Mapping[str, str] = {
@@ -101,6 +101,7 @@ class Exercise:
     hidden_sizes: tuple[Mapping[str, str], ...] = ()
     sees: tuple[str, ...] | None = None
     properties: tuple[str, ...] = ()
+    bounds: tuple[str, ...] = ()
     max_states: int = 100_000
     right: tuple[str, ...] = ()
     files: tuple[str, ...] = ()
@@ -123,7 +124,7 @@ def format_assignments(constants: Mapping[str, str]) -> list[str]:
 
 
 KEYS = frozenset(attribute.name for attribute in fields(Exercise)) - {"id", "file"}
-TEXT_LISTS = ("steps", "hints", "methods", "allows", "sees", "properties", "right", "files")
+TEXT_LISTS = ("steps", "hints", "methods", "allows", "sees", "properties", "bounds", "right", "files")
 SIZE_LISTS = ("sizes", "hidden_sizes")
 TYPES: Mapping[str, tuple[type[Any], ...]] = {
     **dict.fromkeys((*TEXT_LISTS, *SIZE_LISTS, "wrong"), (list,)),

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from enum import IntEnum
 from functools import lru_cache, partial
+from math import inf
 from pathlib import Path
 from typing import Any
 
@@ -25,6 +26,7 @@ from checker.exercises.programs import Program
 from checker.exercises.submission import Submission, SubmissionFailure, connect_in_process, connect_to_child
 from checker.exercises.traces import parse_steps
 from checker.explore.budget import Budget
+from checker.explore.exploration import BoundReached
 from checker.explore.options import CheckOptions
 from checker.frontend.declarations import declare
 from checker.lang.errors import CallError, SpecError, counted
@@ -80,6 +82,8 @@ class Plan:
     interface: Interface
     sizes: tuple[Size, ...]
     searches: list[tuple[str, dict[str, str], Outcome]] = field(factory=list)
+    own_bounds: dict[str, set[str]] = field(factory=dict)
+    """The bounds that the unchanged spec reaches, by the name of a size."""
 
 
 def list_sizes(exercise: Exercise) -> tuple[Size, ...]:
@@ -206,17 +210,41 @@ def _search(exercise: Exercise, plan: Plan, size: Size, submission: Submission) 
         return Outcome(
             Status.ERROR, f"the search cannot decide {open_names}: {why}", "the search does not finish"
         )
+    if not submission.answers:
+        raise ExerciseFailure(f"the check “{size.name}” calls none of the `methods`, so any answer passes it")
+    if bound := _find_new_bound(exercise, plan, size, result):
+        summary = "the answer leaves the bounds of the model"
+        return Outcome(Status.ERROR, f"{summary}: {bound.first} exceeds `{bound.bound}`", summary)
     states = result.states.distinct
     return Outcome(
         Status.PASSED, f"every property holds in all {states:,} states", "every property holds", None, states
     )
 
 
-def _check(exercise: Exercise, model: Model[Any], properties: Sequence[str] | None) -> Result:
+def _find_new_bound(exercise: Exercise, plan: Plan, size: Size, result: Result) -> BoundReached | None:
+    """Return a bound that prunes the answer's search but not the spec's own, unless the exercise permits it.
+
+    The search drops a step that exceeds a bound, so such an answer could hide the very traces that it gets wrong.
+    """
+    reached = [bound for bound in result.bounds_reached if (bound.path or bound.kind) not in exercise.bounds]
+    if reached and size.name not in plan.own_bounds:
+        model = instantiate(plan.interface.spec, size.assignments)
+        try:
+            own = _check(exercise, model, exercise.properties or None, keep_going=True).bounds_reached
+        except SpecError:  # the spec's version of a method may be a stub
+            own = ()
+        plan.own_bounds[size.name] = {bound.bound for bound in own}
+    return next((bound for bound in reached if bound.bound not in plan.own_bounds[size.name]), None)
+
+
+def _check(
+    exercise: Exercise, model: Model[Any], properties: Sequence[str] | None, *, keep_going: bool = False
+) -> Result:
     budget = Budget(exercise.max_states)
-    return run_check(
-        model, CheckOptions(properties=properties, budget=budget, engine="python", symmetry=False)
+    options = CheckOptions(
+        properties=properties, budget=budget, engine="python", symmetry=False, keep_going=keep_going
     )
+    return run_check(model, options)
 
 
 def _describe_spec_error(error: SpecError) -> Outcome:
@@ -229,9 +257,9 @@ def _is_safety(prop: PropertyResult) -> bool:
     return prop.kind in ("always", "step", "lemma") or (prop.kind in ("refinement", "temporal") and is_finite)
 
 
-def _rank_violation(prop: PropertyResult) -> tuple[bool, bool, int]:
-    """Sort key for violations: safety before progress, invariants first, then shorter traces."""
-    return not _is_safety(prop), prop.kind != "always", 0 if prop.trace is None else len(prop.trace.steps)
+def _rank_violation(prop: PropertyResult) -> tuple[bool, bool, float]:
+    """Sort key for violations: safety before progress, invariants first, then shorter traces, then no trace."""
+    return not _is_safety(prop), prop.kind != "always", inf if prop.trace is None else len(prop.trace.steps)
 
 
 def _describe_violation(prop: PropertyResult) -> Outcome:

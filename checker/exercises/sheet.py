@@ -60,7 +60,7 @@ def format_exercise(
 def format_grade(grade: Grade, width: int = WIDTH, colour: bool = False) -> str:
     """Format a grade with its feedback and trace."""
     style = "green" if grade.right else "red"
-    lines = wrapped(f"{grade.feedback}.", width, 0, style)
+    lines = wrapped(f"{grade.feedback.removesuffix('.')}.", width, 0, style)
     text = render_lines(lines, width=width, colour=colour)
     if grade.run is not None:
         text += "\n" + format_trace(grade.run, width, colour)

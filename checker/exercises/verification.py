@@ -171,6 +171,9 @@ def _invert(method: ast.FunctionDef) -> Iterator[Change]:
                 yield from (replace(ast.Constant(value + step)) for step in (-1, 1))
             case ast.Return(ast.expr() as value) if ast.unparse(method.returns or ast.Pass()) == "bool":
                 yield _replace(value, ast.Constant(False))
+            case ast.Return(ast.expr() as value) if ast.unparse(method.returns or ast.Pass()) == "int":
+                for operator in (ast.Sub(), ast.Add()):
+                    yield _replace(value, ast.BinOp(value, operator, ast.Constant(1)))
 
 
 def _replace(node: ast.AST, new: ast.expr) -> Change:

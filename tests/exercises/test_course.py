@@ -45,6 +45,13 @@ def test_listed_answers_and_mutants_are_graded_as_they_should_be(exercise: Exerc
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("name", [name for name, exercise in COURSE.items() if exercise.kind == "fix"])
+def test_the_solution_of_a_fix_passes_at_every_size(name: str) -> None:
+    finding = next(verify_exercise(COURSE[name]))
+    assert finding.ok, finding.text
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "answer", "feedback"),
     [

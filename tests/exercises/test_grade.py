@@ -10,6 +10,7 @@ from random import Random
 from zipfile import ZipFile
 
 import pytest
+from attrs import evolve
 
 from checker.exercises.answers import build_source
 from checker.exercises.exercise import read_exercise
@@ -147,6 +148,38 @@ def test_a_mistake_in_the_exercise_gives_no_grades(exercise, tmp_path):
     exercise.file.write_text(exercise.file.read_text().replace('["applied"]', '["aplied"]'))
     run = quorate("grade", exercise.file, exercise.spec, "-o", tmp_path / "grades.txt")
     assert (run.exit_code, "aplied" in run.output, (tmp_path / "grades.txt").exists()) == (2, True, False)
+
+
+def test_a_size_that_never_calls_the_answer_is_a_mistake_in_the_exercise(exercise):
+    exercise = evolve(exercise, sizes=({"writes": "0"},), properties=("never_goes_back",))
+    with pytest.raises(CallError, match="any answer passes"):
+        grade_source(exercise, exercise.start, isolated=False)
+
+
+@pytest.mark.parametrize(
+    ("is_guarded", "bounds", "right"), [(True, (), False), (True, ("written",), True), (False, (), True)]
+)
+def test_an_answer_may_reach_only_the_specs_own_bounds_and_listed_ones(exercise, is_guarded, bounds, right):
+    spec = exercise.file.with_name("replica.py")
+    if not is_guarded:
+        spec.write_text(spec.read_text().replace(" if s.written < self.writes else None", ""))
+    exercise = evolve(exercise, methods=("primary_writes",), sees=None, bounds=bounds)
+    exercise = evolve(exercise, sizes=({"writes": "1"},), hidden_sizes=())
+    source = """from replica import Replica, State
+class Mine(Replica):
+    def primary_writes(self, s):
+        return State(s.written + 1, s.applied)
+"""
+    grade = grade_source(exercise, source, isolated=False)
+    assert (grade.right, "leaves the bounds" in grade.feedback) == (right, not right), grade.feedback
+
+
+@pytest.mark.slow
+def test_a_loop_of_links_does_not_stop_the_class(exercise, tmp_path):
+    (tmp_path / "class").mkdir()
+    (tmp_path / "class" / "loop.py").symlink_to("loop.py")
+    run = quorate("grade", exercise.file, tmp_path / "class")
+    assert (run.exit_code, "symbolic link" in run.stdout) == (0, True)
 
 
 def test_a_handout_has_no_answers_and_warns_of_one_in_the_spec(exercise, tmp_path):
