@@ -123,6 +123,11 @@ def find_leaks(exercise: Exercise, files: Mapping[str, bytes]) -> list[str]:
         needle = "".join(solution.split())
         leaking = [name for name, text in texts.items() if needle in "".join(text.split())]
         warnings += [f"`{name}` contains the solution" for name in leaking]
+    answer_key = re.compile(rf"^\s*(?:{'|'.join(ANSWER_KEYS)})\s*=", re.MULTILINE)
+    tables = [
+        name for name, text in texts.items() if name.lower().endswith(".toml") and answer_key.search(text)
+    ]
+    warnings += [f"`{name}` contains the answers to another exercise" for name in tables]
     for method in exercise.methods:
         pattern = re.compile(rf"^[ \t]+def {re.escape(method)}\(", re.MULTILINE)
         names = [name for name, text in sources.items() for _ in pattern.finditer(text)]

@@ -22,8 +22,11 @@ def picture_hooks(cls: type[Any]) -> frozenset[str]:
     """Return the names in `NAMES` that are undecorated methods, and that no other method of the model mentions."""
     methods = {name: getattr(cls, name, None) for name in NAMES}
     hooks = {name for name, f in methods.items() if isinstance(f, FunctionType) and not hasattr(f, ROLE)}
-    for owner in user_classes(cls) if hooks else ():
-        for name, function in methods_in(owner).items():
-            if name not in NAMES or hasattr(vars(owner)[name], ROLE):
-                hooks -= {*names_in(function.__code__), *(domain.__name__ for domain in domains_of(function))}
+    previous: set[str] = set()
+    while hooks and hooks != previous:  # a name that turns out to be a helper may mention another
+        previous = set(hooks)
+        for owner in user_classes(cls):
+            for name, function in methods_in(owner).items():
+                if name not in hooks or hasattr(vars(owner)[name], ROLE):
+                    hooks -= {*names_in(function.__code__), *(each.__name__ for each in domains_of(function))}
     return frozenset(hooks)

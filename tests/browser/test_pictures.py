@@ -315,6 +315,21 @@ def test_a_subclass_may_use_the_names_for_something_else():
     assert (build_picture(simulator.drawing, states), caption_of(simulator, states)) == ([], None)
 
 
+def test_a_name_that_the_protocol_reaches_through_another_is_no_hook():
+    @frozen
+    class Indirect(TwoPhaseCommit):
+        def caption(self, s):
+            return True
+
+        def picture(self, s):
+            return self.caption(s)
+
+        def may_commit(self, s):
+            return self.picture(s)
+
+    assert picture_hooks(Indirect) == frozenset()
+
+
 # -- in a browser --
 
 PAGE = Path(__file__).resolve().parents[2] / "checker" / "browser" / "page"

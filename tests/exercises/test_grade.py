@@ -191,6 +191,12 @@ def test_a_handout_has_no_answers_and_warns_of_one_in_the_spec(exercise, tmp_pat
     assert "contains the solution" in quorate("exercise", exercise.file, "--handout", tmp_path / "b").output
 
 
+def test_a_handout_warns_of_another_exercise_among_its_files(exercise, tmp_path):
+    exercise.file.with_name("exam.toml").write_text('solution = "3"')
+    exercise.file.write_text(exercise.file.read_text() + 'files = ["."]\n')
+    assert "`exam.toml` contains" in quorate("exercise", exercise.file, "--handout", tmp_path / "a").output
+
+
 @pytest.mark.slow
 def test_verify_fails_if_the_exercise_leaves_out_a_property(exercise):
     exercise.file.write_text(exercise.file.read_text() + 'properties = ["catches_up"]\n')

@@ -4,7 +4,7 @@ import { h, prose, words } from "./dom.js";
 import { exercise, grade, stopSearch } from "./source.js";
 
 const INSTRUCTIONS = {
-  predict: "Type the value, such as 2, n1 or {rm1, rm3}.",
+  predict: "Type a number, a name, or a set such as {a, b}.",
   reach: "Take steps with the controls, then submit the trace.",
   "too late": "Step through the trace, and type the number of the step.",
   fix: "Ctrl+Enter submits. Escape and then Tab leaves the editor.",
