@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import ast
 from pathlib import Path
 from typing import Any
 
 import pytest
+from attrs import evolve
 
 from checker import check
 from checker.changes.mutant_schema import build_schema, select_joinable
@@ -64,10 +66,13 @@ def test_methods_of_a_generic_base_can_be_joined(cls: type) -> None:
 
 @pytest.mark.full
 def test_one_mutant_that_does_not_compile_costs_no_other() -> None:
-    """One `or` gives an acceptor's last vote, and `False` in the place of a part of it is no vote."""
+    """Only that mutant is left out, along with those of conditions that narrow a type."""
     (later,) = [one for one in steps_of(PaxosNodes) if one.name == "later"]
     mutants = dict(enumerate(mutants_of(PaxosNodes, [later]), 1))
-    left_out = {
-        one.text for number, one in mutants.items() if number not in select_joinable(PaxosNodes, mutants, {})
-    }
-    assert left_out == {"one", "other", "one is None", "other is None"}
+    unsupported = ast.parse("id(one) > 0", mode="eval").body
+    mutants[len(mutants) + 1] = evolve(
+        mutants[len(mutants)], text="unsupported", rewrite=lambda _: unsupported
+    )
+    joined = select_joinable(PaxosNodes, mutants, {})
+    left_out = {one.text for number, one in mutants.items() if number not in joined}
+    assert left_out == {"unsupported", "one is None", "other is None"}
