@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
+from attrs import evolve
 
 from checker import check
 from checker.compiler.compile_model import compile_model
@@ -22,7 +23,10 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks, Search
 from checker.frontend.declarations import Declaration, declare
 from checker.lang.guesses import restart_if_outgrown
+from checker.lang.values import order
 from checker.library.discovery import find, library
+from specs.consensus.zab_store import ZabStore
+from specs.fault_tolerance.quorum_replicas import QuorumReplicas
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.conftest import Golden
@@ -80,9 +84,18 @@ def stages(program: Program) -> Iterator[tuple[str, Program]]:
         yield one.__name__, program
 
 
+def keep_one_copy_per_key(node: Any) -> Any:
+    """With several matches in a set, `next` depends on CPython's order, so the IR gives it no value."""
+    copies = {copy.key: copy for copy in sorted(node.copies, key=order)}
+    return evolve(node, copies=frozenset(copies.values()))
+
+
 def states_of(declaration: Declaration, number: int) -> list[tuple[Any, Any]]:
     """Pairs of states to ask about: reached ones and random ones."""
-    found = [*reachable(declaration, number), *sampled(declaration, number)]
+    samples = sampled(declaration, number)
+    if isinstance(declaration.model, QuorumReplicas | ZabStore):
+        samples = [evolve(state, nodes=state.nodes.map(keep_one_copy_per_key)) for state in samples]
+    found = [*reachable(declaration, number), *samples]
     return list(zip(found, found[1:] + found[:1], strict=True))
 
 
