@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from random import Random
 from typing import Any
 
 import pytest
@@ -18,11 +19,13 @@ from impl.services.store.histories import completion_event, find_token_violation
 from impl.services.store.simulated import SimulatedStore
 from impl.services.store.simulated_changes import Change
 from impl.simulation.faults import NONE, Faults
-from impl.simulation.protocols import ProtocolSubject, with_constants_of, with_large_bounds
+from impl.simulation.protocols import ClientRequest, ProtocolSubject, with_constants_of, with_large_bounds
 from impl.simulation.schedules import play, schedule, shrink
 from impl.simulation.subjects import SUBJECTS
+from specs.consensus import raft_server
 from specs.consensus.paxos_nodes import PaxosNodes
 from specs.consensus.raft_deployed import RaftDeployed
+from specs.consensus.raft_membership import Configuration, RaftLearnerRefusesVotes, RaftLearnerVotesAtOnce
 from specs.consensus.raft_reads import RaftReadsLed
 from specs.consensus.raft_snapshots import SnapshotServer
 from specs.store import operations as op
@@ -74,10 +77,35 @@ def owning(cls: type[Any]) -> type[Any]:
     return Owning
 
 
-def first_caught(cls: type[Any], right: type[Model[Any]], seeds: int) -> int | None:
+class Rejoining(ProtocolSubject):
+    """A Raft cluster whose clients write, remove one server, add it as a learner, and promote it.
+
+    Requests drawn from all configurations are mostly invalid, and almost never take these steps in order.
+    """
+
+    def work(self, rng: Random, seconds: float) -> tuple[ClientRequest, ...]:
+        stay, moves = frozenset(self.nodes[1:]), frozenset(self.nodes[:1])
+        commands = [
+            min(self.protocol.every(raft_server.Command), key=number_of),
+            Configuration(stay, frozenset()),
+            Configuration(stay, moves),
+            Configuration(stay | moves, frozenset()),
+        ]
+        return tuple(
+            ClientRequest(seconds * rng.random(), rng.randrange(len(self.nodes)), command)
+            for command in rng.choices(commands, weights=(1, 5, 5, 5), k=600)
+        )
+
+
+NEED_A_LEARNER = (RaftLearnerVotesAtOnce, RaftLearnerRefusesVotes)
+
+
+def first_caught(
+    cls: type[Any], right: type[Model[Any]], seeds: int, workload: type[ProtocolSubject] = ProtocolSubject
+) -> int | None:
     """The first seed of which the right protocol does not explain the logs."""
     protocol = with_large_bounds(owning(cls))
-    subject, judge_ = ProtocolSubject(protocol), with_constants_of(owning(right), protocol)
+    subject, judge_ = workload(protocol), with_constants_of(owning(right), protocol)
     for seed in range(seeds):
         run = play(subject, schedule(subject, seed, ROUGH, 4))
         if run.failed or isinstance(validate(judge_, run.notes.logs), Unexplained):
@@ -96,7 +124,8 @@ def test_what_a_right_protocol_does_is_explained_by_it(cls: type[Any], right: ty
 @pytest.mark.parametrize(("cls", "right"), nodes(broken=True)[::2])
 def test_a_broken_protocol_is_caught(cls: type[Any], right: type[Any]) -> None:
     """By what its nodes write down, within a thousand schedules."""
-    assert first_caught(cls, right, 1000) is not None
+    workload = Rejoining if cls in NEED_A_LEARNER else ProtocolSubject
+    assert first_caught(cls, right, 1000, workload) is not None
 
 
 CRASHES = Faults(lossy=0, pauses=0, partitions=0)
