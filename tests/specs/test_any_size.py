@@ -96,6 +96,9 @@ def test_other_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
 IMPLIED = {"optimistic-lock": {"who_installs_is_up_to_date"}}
 """Lemmas that the proof can do without.  They stay because subclasses of the released spec may use them."""
 
+RESTATED = {"voting": {"no_quorum_chooses_another"}}
+"""Lemmas that restate another one for the solver.  Without them, the proof succeeds only with some seeds."""
+
 
 @pytest.mark.full
 @pytest.mark.parametrize("entry", [one for one in specs(quick=False) if one.id != "paxos-commit"])
@@ -105,7 +108,7 @@ def test_without_any_one_lemma_a_promise_is_not_proved(entry: dict[str, Any]) ->
     goals = goals_of(claims, names)
     found = InductionProver(claims, Session(), guesses=guesses).find_inductive_subset(names, goals)
     superfluous = set()
-    for lemma in set(found.invariant) - set(goals):
+    for lemma in set(found.invariant) - set(goals) - RESTATED.get(entry["spec"], set()):
         rest = [one for one in names if one != lemma]
         left = InductionProver(claims, Session(), (QUICK,), guesses).find_inductive_subset(rest, goals)
         if set(goals) <= set(left.invariant):
