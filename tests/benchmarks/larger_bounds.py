@@ -50,7 +50,8 @@ CASES = [
 
 
 def breadth_first(case: Case, seeds: int) -> str:
-    result = check(case.model(1), properties=case.properties, max_states=BUDGET, temporal=False)
+    """Use one worker: with more, thread timing decides which states of the last level fit in the budget."""
+    result = check(case.model(1), properties=case.properties, max_states=BUDGET, temporal=False, workers=1)
     return "found" if refuted(result) else "-"
 
 
