@@ -165,7 +165,7 @@ def _mark_unread(lines: list[str]) -> list[str]:
 def _only_assigns(line: str, name: str) -> bool:
     """True if a line assigns to a variable, or to a part of it, without reading it."""
     match = _ASSIGNMENT.match(line)
-    return match is not None and match["name"] == name and name not in re.findall(r"\w+", match["value"])
+    return match is not None and match["name"] == name and name not in _find_variables(match["value"])
 
 
 def _merge_initialisers(lines: list[str]) -> list[str]:
