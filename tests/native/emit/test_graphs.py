@@ -11,12 +11,15 @@ import subprocess
 from collections import Counter
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
 from checker.frontend.declarations import Declaration
+from checker.lang.guesses import restart_if_outgrown
+from checker.lang.resolve import Resolver
 from checker.native.generate import Generated, generate_code
 from checker.native.host import bound_text
 from checker.native.library import Kind, Library
@@ -112,12 +115,16 @@ def differences(
     another raises depends on the order in which they come.
     """
     made = generate_code(optimise(compile_model(declaration)))
-    library = loaded(made, folder, *flags)
     reached = reachable(declaration, number)
     states = [*reached, *sampled(declaration, number if anywhere else 0)]
+    pairs = list(zip(states, states[1:] + states[:1], strict=True))
+    references = [by_reference(declaration, made, pair) for pair in pairs[: len(reached)]]
+    with patch.object(Resolver, "widen"):  # random states of each wider type would outgrow it again
+        references += [by_reference(declaration, made, pair) for pair in pairs[len(reached) :]]
+    library = loaded(made, folder, *flags)  # only now, when no guessed type can be outgrown any more
     wrong, left = [], 0
-    for place, pair in enumerate(zip(states, states[1:] + states[:1], strict=True)):
-        expected, found = by_reference(declaration, made, pair), by_library(library, made, pair)
+    for place, (pair, expected) in enumerate(zip(pairs, references, strict=True)):
+        found = by_library(library, made, pair)
         for name, outcome in expected.items():
             if found[name] == LEFT_TO_THE_HOST:
                 left += outcome != RAISES and place < len(reached)
@@ -127,6 +134,7 @@ def differences(
 
 
 @pytest.mark.parametrize("instance", [marked(instance) for instance in INSTANCES])
+@restart_if_outgrown  # a state here may need a wider type than the declaration has guessed
 def test_specs_mean_the_same_in_c_and_to_cpython(
     instance: tuple[str, dict[str, Any]], tmp_path: Path
 ) -> None:
