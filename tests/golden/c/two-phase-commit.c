@@ -1,4 +1,4 @@
-/* initial start() (two_phase_commit.py:85) */
+/* initial start() (two_phase_commit.py:86) */
 static void start_2(Worker *worker)
 {
     State next;
@@ -11,7 +11,7 @@ static void start_2(Worker *worker)
     found_initial(worker, &next);
 }
 
-/* action tm_receives_prepared(s: State, rm: RM) (two_phase_commit.py:94) */
+/* action tm_receives_prepared(s: State, rm: RM) (two_phase_commit.py:95) */
 static void tm_receives_prepared(Worker *worker, const State *s)
 {
     if (s->decision != 0 /* None */) return;
@@ -26,7 +26,7 @@ static void tm_receives_prepared(Worker *worker, const State *s)
     }
 }
 
-/* TwoPhaseCommit.may_commit (two_phase_commit.py:105):
+/* TwoPhaseCommit.may_commit (two_phase_commit.py:106):
  * True if the transaction manager has heard from every resource manager. */
 static bool may_commit(const State *s)
 {
@@ -36,7 +36,7 @@ static bool may_commit(const State *s)
     return true;
 }
 
-/* action tm_commits(s: State) (two_phase_commit.py:100) */
+/* action tm_commits(s: State) (two_phase_commit.py:101) */
 static void tm_commits(Worker *worker, const State *s)
 {
     if (s->decision != 0 /* None */ || !may_commit(s)) return;
@@ -48,7 +48,7 @@ static void tm_commits(Worker *worker, const State *s)
     found(worker, &next);
 }
 
-/* action tm_aborts(s: State) (two_phase_commit.py:110) */
+/* action tm_aborts(s: State) (two_phase_commit.py:111) */
 static void tm_aborts(Worker *worker, const State *s)
 {
     if (s->decision != 0 /* None */) return;
@@ -60,7 +60,7 @@ static void tm_aborts(Worker *worker, const State *s)
     found(worker, &next);
 }
 
-/* action rm_prepares(s: State, rm: RM) (two_phase_commit.py:116) */
+/* action rm_prepares(s: State, rm: RM) (two_phase_commit.py:117) */
 static void rm_prepares(Worker *worker, const State *s)
 {
     for (int rm = 0; rm < 3; rm++) {
@@ -73,7 +73,7 @@ static void rm_prepares(Worker *worker, const State *s)
     }
 }
 
-/* action rm_chooses_to_abort(s: State, rm: RM) (two_phase_commit.py:122) */
+/* action rm_chooses_to_abort(s: State, rm: RM) (two_phase_commit.py:123) */
 static void rm_chooses_to_abort(Worker *worker, const State *s)
 {
     for (int rm = 0; rm < 3; rm++) {
@@ -84,7 +84,7 @@ static void rm_chooses_to_abort(Worker *worker, const State *s)
     }
 }
 
-/* action rm_learns_commit(s: State, rm: RM) (two_phase_commit.py:128) */
+/* action rm_learns_commit(s: State, rm: RM) (two_phase_commit.py:129) */
 static void rm_learns_commit(Worker *worker, const State *s)
 {
     if (!has_Set_Decided_or_Prepared(s->sent,
@@ -97,7 +97,7 @@ static void rm_learns_commit(Worker *worker, const State *s)
     }
 }
 
-/* action rm_learns_abort(s: State, rm: RM) (two_phase_commit.py:134) */
+/* action rm_learns_abort(s: State, rm: RM) (two_phase_commit.py:135) */
 static void rm_learns_abort(Worker *worker, const State *s)
 {
     if (!has_Set_Decided_or_Prepared(s->sent,
@@ -121,7 +121,7 @@ static uint64_t model_affected(const State *before, const State *after)
     return affected;
 }
 
-/* always no_disagreement (two_phase_commit.py:140):
+/* always no_disagreement (two_phase_commit.py:141):
  * No resource manager has committed while another has aborted. */
 static bool no_disagreement(const State *s)
 {
@@ -135,7 +135,7 @@ static bool no_disagreement(const State *s)
     return true;
 }
 
-/* always commits_only_what_all_prepared (two_phase_commit.py:147):
+/* always commits_only_what_all_prepared (two_phase_commit.py:148):
  * The transaction manager commits only once every resource manager was prepared. */
 static bool commits_only_what_all_prepared(const State *s)
 {
@@ -149,7 +149,7 @@ static bool commits_only_what_all_prepared(const State *s)
     return true;
 }
 
-/* lemma what_is_sent_is_the_decision (two_phase_commit.py:174):
+/* lemma what_is_sent_is_the_decision (two_phase_commit.py:175):
  * An outcome has been sent if and only if the transaction manager has decided it. */
 static bool what_is_sent_is_the_decision(const State *s)
 {
@@ -165,7 +165,7 @@ static bool what_is_sent_is_the_decision(const State *s)
     return true;
 }
 
-/* lemma only_the_decision_commits (two_phase_commit.py:180):
+/* lemma only_the_decision_commits (two_phase_commit.py:181):
  * No resource manager has committed unless the transaction manager has decided to commit. */
 static bool only_the_decision_commits(const State *s)
 {
@@ -176,7 +176,7 @@ static bool only_the_decision_commits(const State *s)
     return true;
 }
 
-/* lemma only_the_prepared_are_heard (two_phase_commit.py:186):
+/* lemma only_the_prepared_are_heard (two_phase_commit.py:187):
  * Every resource manager that the transaction manager has heard from has sent Prepared. */
 static bool only_the_prepared_are_heard(const State *s)
 {
@@ -190,7 +190,7 @@ static bool only_the_prepared_are_heard(const State *s)
     return true;
 }
 
-/* lemma the_prepared_work_no_more (two_phase_commit.py:192):
+/* lemma the_prepared_work_no_more (two_phase_commit.py:193):
  * A resource manager that has said that it is prepared is no longer working. */
 static bool the_prepared_work_no_more(const State *s)
 {
@@ -204,7 +204,7 @@ static bool the_prepared_work_no_more(const State *s)
     return true;
 }
 
-/* lemma the_prepared_abort_only_if_told (two_phase_commit.py:198):
+/* lemma the_prepared_abort_only_if_told (two_phase_commit.py:199):
  * A resource manager that has said that it is prepared has not aborted, unless that is the
  * decision. */
 static bool the_prepared_abort_only_if_told(const State *s)
@@ -220,7 +220,7 @@ static bool the_prepared_abort_only_if_told(const State *s)
     return true;
 }
 
-/* sometimes all_commit (two_phase_commit.py:206) */
+/* sometimes all_commit (two_phase_commit.py:207) */
 static bool all_commit(const State *s)
 {
     for (int rm = 0; rm < 3; rm++) {
@@ -229,7 +229,7 @@ static bool all_commit(const State *s)
     return true;
 }
 
-/* sometimes all_abort (two_phase_commit.py:210) */
+/* sometimes all_abort (two_phase_commit.py:211) */
 static bool all_abort(const State *s)
 {
     for (int rm = 0; rm < 3; rm++) {
@@ -238,7 +238,7 @@ static bool all_abort(const State *s)
     return true;
 }
 
-/* final all_have_decided (two_phase_commit.py:166) */
+/* final all_have_decided (two_phase_commit.py:167) */
 static bool all_have_decided(const State *s)
 {
     for (int rm = 0; rm < 3; rm++) {
