@@ -84,6 +84,8 @@ def mask_class(cls: type[Any]) -> type[Any]:
             "values": lambda self: [self[key] for key in self],
             "items": lambda self: [(key, self[key]) for key in self],
         }
+    # A leftover `print(s)` reads nothing, and must not cost the student's points.
+    members["__repr__"] = members["__str__"] = lambda self: f"{cls.__name__}(...)"
     return type(cls.__name__, (cls,), {**members, "__module__": cls.__module__, MASKS: cls})
 
 

@@ -30,7 +30,7 @@ return True"""
 
 ANSWERS = {
     "right": (SOLUTION, 6, "every property holds"),
-    "prints": (f"print('x' * 100_000)\n{SOLUTION}", 6, "every property holds"),
+    "prints": (f"print(s, 'x' * 100_000)\n{SOLUTION}", 6, "every property holds"),
     "unsafe": ("return True", 0, "`never_goes_back` fails"),
     "idle": ("return False", 0, "no progress"),
     "small": (f"{SOLUTION} or s.applied > 3", 4, "at a hidden size"),
