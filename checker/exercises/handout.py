@@ -135,6 +135,8 @@ def find_leaks(exercise: Exercise, files: Mapping[str, bytes]) -> list[str]:
             warnings.append(
                 f"`{names[0]}` has one of {len(names)} versions of `{method}`; one may be the answer"
             )
+    if exercise.kind == "too late" and is_path(exercise.spec):
+        warnings.append("the spec includes the correct protocol, which answers any fix of the same bug")
     if exercise.kind == "fix" and not is_path(exercise.spec):
         warnings.append(f"`{exercise.spec}` is in the library, whose source includes the correct protocol")
     return warnings

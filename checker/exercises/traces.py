@@ -100,16 +100,19 @@ def parse_steps(
 def _label_steps(game: Simulator, state: State) -> dict[str, NamedStep]:
     """Map the names that a student may type to the enabled steps of a state.
 
-    Each step is listed under its text in a counterexample, and under its label in the explorer.
+    Each step is listed under its text in a counterexample, its label in the explorer, and as a call without keywords.
     """
     steps: dict[str, NamedStep] = {}
+    positional: dict[str, NamedStep] = {}
     actions = game.system.declaration.actions
     for index, arguments, _ in game.system.successors(state):
-        steps.setdefault(game.system.describe(index, arguments), encode_step(actions[index], arguments))
+        step = encode_step(actions[index], arguments)
+        steps.setdefault(game.system.describe(index, arguments), step)
+        positional.setdefault(f"{actions[index].name}({', '.join(map(show, arguments))})", step)
     for choice in game.choices(state):
         if choice.event.at is not None:
             steps.setdefault(f"{show(choice.event.at)}: {choice.event.label}", choice.taken)
-    return steps
+    return steps | positional
 
 
 def _strip_spaces(text: str) -> str:

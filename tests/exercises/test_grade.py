@@ -15,8 +15,10 @@ from attrs import evolve
 from checker.exercises.answers import build_source
 from checker.exercises.exercise import read_exercise
 from checker.exercises.grading import grade_source
+from checker.exercises.handout import find_leaks
 from checker.exercises.limits import Limits
 from checker.exercises.roster import collect_entries
+from checker.exercises.traces import build_simulator, parse_steps
 from checker.exercises.wire import Wire, WireError
 from checker.lang.errors import CallError
 from specs.transactions.two_phase_commit import TwoPhaseCommit
@@ -195,6 +197,16 @@ def test_a_handout_warns_of_another_exercise_among_its_files(exercise, tmp_path)
     exercise.file.with_name("exam.toml").write_text('solution = "3"')
     exercise.file.write_text(exercise.file.read_text() + 'files = ["."]\n')
     assert "`exam.toml` contains" in quorate("exercise", exercise.file, "--handout", tmp_path / "a").output
+
+
+def test_the_handout_of_a_point_of_no_return_warns_of_the_correct_protocol(exercise):
+    (warning,) = find_leaks(evolve(exercise, kind="too late"), {})
+    assert "includes the correct protocol" in warning
+
+
+def test_a_step_may_be_written_without_keywords(exercise):
+    short, long = (["primary_writes()", f"update_arrives({argument})"] for argument in ("1", "version=1"))
+    assert parse_steps(build_simulator(exercise), short) == parse_steps(build_simulator(exercise), long)
 
 
 @pytest.mark.slow
