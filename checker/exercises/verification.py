@@ -53,7 +53,9 @@ def verify_exercise(exercise: Exercise) -> Iterator[Finding]:
     """Yield a finding for each answer. Raises CallError or SpecError if the exercise is malformed."""
     validate_exercise(exercise)
     if not exercise.solution:
-        yield Finding("solution", False, "there is none, so nothing shows that the exercise can be solved")
+        yield Finding(
+            "solution", False, "the file has no `solution`; add a correct answer, to show that there is one"
+        )
         return
     with TemporaryDirectory() as name:
         folder = Path(name)
