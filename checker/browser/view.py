@@ -57,7 +57,7 @@ def build_frame(simulator: Simulator, states: Sequence[TraceState], spec: str = 
         "steps": steps,
         "lights": indicators,
         "scene": scene,
-        "picture": [view for view in picture if view["view"] != "message"],
+        "picture": picture,
         "verdict": build_verdict(simulator, state, indicators, [*buttons, *deliveries]),
     }
 

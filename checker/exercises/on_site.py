@@ -13,7 +13,7 @@ from typing import Any
 from checker.browser.explorer import Explorer
 from checker.browser.in_browser import as_json
 from checker.browser.links import LinkedTrace, encode_link
-from checker.browser.trace_conversion import steps_of_trace
+from checker.browser.trace_conversion import encode_trace_step
 from checker.display.show import show
 from checker.exercises.exercise import Exercise, read_exercise
 from checker.exercises.grading import grade_answer, grade_source
@@ -45,7 +45,10 @@ def _link_counterexample(exercise: Exercise, trace: Trace, constants: Mapping[st
     with suppress(QuorateError):
         explorer = Explorer(exercise.spec, find(exercise.spec))
         simulator = explorer.get_simulator(LinkedTrace(constants=constants))
-        steps = steps_of_trace(simulator, trace)
-        if [each.state for each in simulator.follow(steps).states] == [step.state for step in trace.steps]:
+        # States are compared as text, because each load of a lecturer's file has its own classes.
+        states = [show(step.state) for step in trace.steps]
+        starts = [start.taken for start in simulator.starts() if show(start.state) == states[0]]
+        steps = (*starts[:1], *map(encode_trace_step, trace.steps[1:]))
+        if starts and [show(each.state) for each in simulator.follow(steps).states] == states:
             return encode_link(LinkedTrace(steps, constants))
     return ""

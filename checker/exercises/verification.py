@@ -13,7 +13,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.api import check
 from checker.changes.operators import Change, apply_changes, changes_in
@@ -52,6 +52,8 @@ class Finding:
 def verify_exercise(exercise: Exercise) -> Iterator[Finding]:
     """Yield a finding for each answer. Raises CallError or SpecError if the exercise is malformed."""
     validate_exercise(exercise)
+    if exercise.kind == "reach" and not exercise.solution:
+        exercise = evolve(exercise, solution="\n".join(exercise.steps))
     if not exercise.solution:
         yield Finding(
             "solution", False, "the file has no `solution`; add a correct answer, to show that there is one"

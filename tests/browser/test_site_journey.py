@@ -126,6 +126,7 @@ def test_a_lecturers_exercise_is_graded_even_after_an_endless_loop(page, address
     page.locator(".cm-line").first.wait_for()
     page.get_by_role("button", name="Submit my answer").click()
     expect_verdict(page, "Not yet")
+    assert page.get_by_role("link", name="Show the trace").count() == 1
     replace_line(page, "return True", "while True: pass")
     page.keyboard.press("Control+Enter")
     page.get_by_role("button", name="Stop").click()

@@ -19,6 +19,7 @@ from checker.exercises.handout import find_leaks
 from checker.exercises.limits import Limits
 from checker.exercises.roster import collect_entries
 from checker.exercises.traces import build_simulator, parse_steps
+from checker.exercises.verification import verify_exercise
 from checker.exercises.wire import Wire, WireError
 from checker.lang.errors import CallError
 from specs.transactions.two_phase_commit import TwoPhaseCommit
@@ -207,6 +208,13 @@ def test_the_handout_of_a_point_of_no_return_warns_of_the_correct_protocol(exerc
 def test_a_step_may_be_written_without_keywords(exercise):
     short, long = (["primary_writes()", f"update_arrives({argument})"] for argument in ("1", "version=1"))
     assert parse_steps(build_simulator(exercise), short) == parse_steps(build_simulator(exercise), long)
+
+
+@pytest.mark.parametrize(("versions", "is_solved"), [("21", True), ("12", False)])
+def test_the_steps_of_a_reach_exercise_serve_as_its_solution(exercise, versions, is_solved):
+    steps = ("primary_writes()",) * 2 + tuple(f"update_arrives({version})" for version in versions)
+    reach = evolve(exercise, kind="reach", goal="never_goes_back", steps=steps, solution="")
+    assert next(verify_exercise(reach)).ok is is_solved
 
 
 @pytest.mark.slow

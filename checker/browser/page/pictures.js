@@ -11,7 +11,7 @@ const PIC_MIN_FONT = 11;
 
 export function drawPicture(views) {
   const kinds = { grid: picGrid, timeline: picTimeline, hub: picHub, meters: picMeters };
-  const parts = views.filter((view) => view.view !== "role" && view.rows?.length !== 0).map((view) =>
+  const parts = views.filter((view) => !["role", "message"].includes(view.view) && view.rows?.length !== 0).map((view) =>
     view.view === "banner"
       ? h("p", { class: `pic-banner tone-${view.tone}` }, view.text)
       : h("figure", { class: "pic-view" }, view.title && h("figcaption", {}, view.title), kinds[view.view](view)));

@@ -5,12 +5,12 @@ import { drawPicture } from "./pictures.js";
 
 const SIGNS = { violated: "✖", blocked: "■", bounded: "▲" };
 
-const hasPicture = (frame) => frame.picture.some((view) => view.view !== "role");
+const hasPicture = (frame) => frame.picture.some((view) => !["role", "message"].includes(view.view));
 
 // `motion` is the speed at which messages travel, or 0. With `pictureOnly`, a picture replaces the nodes.
 export function drawScene(frame, motion, controls, pictureOnly = false) {
   const { cards, shared } = frame.state;
-  const isDrawn = frame.picture.some((view) => !["role", "banner"].includes(view.view));
+  const isDrawn = frame.picture.some((view) => !["role", "message", "banner"].includes(view.view));
   const nodes = (cards.length > 0 || frame.picture.some((view) => view.view === "role")) && !(pictureOnly && isDrawn) && drawCluster(frame, motion, controls);
   const panels = [
     !isDrawn && shared.length > 0 && drawFields(shared),
