@@ -134,7 +134,7 @@ class StoreClients(Clients[N, S, M, T, Put[Id] | Get[Id], Answer[Id]], Generic[N
         """
         empty: Prefix[Id] = Prefix(frozenset(), Map.fill(self.every(Key), None))
         reached = frozenset({empty})
-        for _ in range(self.requests):
+        for _ in range(self.requests + 1):  # properties also see the first request beyond the bound
             reached = reached | frozenset(
                 self.take(prefix, call.command)
                 for prefix in reached
