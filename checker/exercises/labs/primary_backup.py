@@ -15,6 +15,7 @@ from checker.exercises.labs.system import (
     Scenario,
     Violation,
     build_event,
+    list_sent,
 )
 from checker.implementations.interface import Event, freeze
 from checker.implementations.labels import format_fields
@@ -131,10 +132,26 @@ class PrimaryBackup(Environment[History]):
         if variant == 1:
             run.move("call", self._clients[0], "append")
             self._settle(run)
+            if self._change_view(run, primary, backup):
+                self._settle(run)
+                self._call_in_isolation(run, primary, "append")
+        deposed = run.history.primary
         if run.history.backup is not None:
             self._change_view(run, run.history.backup, None)
         run.move("call", self._clients[-1], "get")
         self._settle(run)
+        if variant == 1 and deposed != run.history.primary:
+            run.move("call", self._clients[0], "append")
+            self._settle(run)
+            self._call_in_isolation(run, deposed, "get")
+
+    def _call_in_isolation(self, run: Run, server: int, operation: str) -> None:
+        """Call a server that hears only old messages from the others. Random walks rarely arrange that."""
+        run.down = set(self._servers) - {server}
+        run.move("call", self._clients[0], operation)
+        actions = run.system.actions.values
+        run.queue += [number for number in list_sent(run.state) if actions[number][0] in run.down]
+        run.deliver()
 
     def format_move(self, history: History, move: Move) -> str:
         """Describe the steps of the view service and of clients."""
