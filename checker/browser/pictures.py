@@ -14,7 +14,7 @@ from itertools import groupby, pairwise
 from pathlib import Path
 from typing import Any, get_args
 
-from checker.browser.captions import build_caption, build_step, find_hook, format_text, label_message
+from checker.browser.captions import build_step, find_hook, format_text
 from checker.browser.simulator import TraceState
 from checker.display.show import show
 from checker.frontend.adapter import THAW_STEP
@@ -36,8 +36,6 @@ from checker.lang.views import (
     View,
 )
 from checker.library.discovery import SPECS
-
-__all__ = ["build_caption", "build_picture", "label_message", "narrate"]
 
 JSON = dict[str, Any]
 

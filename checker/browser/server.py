@@ -10,7 +10,6 @@ from __future__ import annotations
 import socket
 import threading
 from collections.abc import Callable, Mapping
-from pathlib import Path
 from typing import Any
 
 import uvicorn
@@ -23,10 +22,9 @@ from starlette.routing import Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from checker.browser.explorer import REQUESTS, Explorer
+from checker.browser.site_scripts import PAGE
 from checker.explore.reference.watchdog import Watchdog
 from checker.lang.errors import QuorateError
-
-PAGE = Path(__file__).with_name("page")
 
 MEDIA_TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 

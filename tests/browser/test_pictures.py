@@ -10,7 +10,8 @@ from pathlib import Path
 import pytest
 
 from checker import check
-from checker.browser.pictures import build_caption, build_picture, label_message, narrate
+from checker.browser.captions import build_caption, label_message
+from checker.browser.pictures import build_picture, narrate
 from checker.browser.simulator import Simulator
 from checker.browser.trace_conversion import steps_of_file
 from checker.changes.changed import has_same_source

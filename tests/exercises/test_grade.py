@@ -100,7 +100,7 @@ def test_submissions_are_read_as_platforms_and_editors_write_them(exercise, tmp_
     files = {
         "Zoë.PY": source.replace("\n", "\r\n").encode("utf-8-sig"),
         "utf16.py": source.encode("utf-16"),
-        "folder/work/mine.py": source,
+        "folder/src/mine.py": source,
         "folder/README.txt": "notes",
         "nested.zip": pack({"mine.py": source, "replica.py": "raise SystemExit"}),
         "__MACOSX/._x.py": "",
