@@ -28,7 +28,6 @@ ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md"))]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 FULL = {
-    ROOT / "README.md",  # every job of CI runs it
     ROOT / "docs" / "large-models.md",
     ROOT / "docs" / "performance.md",
     ROOT / "docs" / "running.md",
