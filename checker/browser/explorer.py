@@ -28,8 +28,8 @@ from checker.frontend.constants import describe, names_of_constants
 from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError, suggestion
 from checker.lang.guesses import restart_if_outgrown
-from checker.lang.model import Model, constants_of
-from checker.library.constants import instantiate, instantiate_recorded, name_in
+from checker.lang.model import Model
+from checker.library.constants import format_changed_constants, instantiate, instantiate_recorded, name_in
 from checker.library.discovery import is_broken, is_path
 from checker.result.codec import decode
 from checker.traces.recorded import RecordedTrace
@@ -98,12 +98,8 @@ class Explorer:
     @restart_if_outgrown
     def link_of_file(self, recorded: RecordedTrace) -> str:
         """Convert a saved trace, with its constants, to a link."""
-        defaults = constants_of(instantiate(self.cls, self.assignments))
         model = instantiate_recorded(self.cls, recorded.constants, self.assignments)
-        changed = {
-            name: show(value) for name, value in constants_of(model).items() if value != defaults[name]
-        }
-        run = LinkedTrace(constants=changed)
+        run = LinkedTrace(constants=format_changed_constants(model, self.assignments))
         return encode_link(evolve(run, steps=steps_of_file(self.get_simulator(run), recorded)))
 
     @restart_if_outgrown

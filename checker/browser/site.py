@@ -16,10 +16,8 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from hashlib import sha256
 from importlib.util import find_spec
-from io import BytesIO
 from pathlib import Path
 from typing import Any
-from zipfile import ZIP_DEFLATED, ZipFile, ZipInfo
 
 from checker.browser import stand_ins
 from checker.browser.explorer import Explorer
@@ -28,6 +26,7 @@ from checker.browser.site_index import POLICY, start_page
 from checker.browser.site_packages import Unavailable, load_codemirror, load_pyodide
 from checker.browser.site_scripts import PAGE, bundle
 from checker.browser.trace_conversion import SUFFIX, load_featured
+from checker.files.archives import pack_files
 from checker.lang.errors import CallError
 from checker.lang.model import Model
 from checker.library.discovery import Entry, library
@@ -39,8 +38,14 @@ MANIFEST = "files.txt"
 OMITTED_PACKAGES = ("changes", "cli", "history", "implementations", "native", "proofs", "report", "testing")
 """The packages of `checker` that the site does not use. Most need a C compiler, a solver or a terminal."""
 
-BUILD_MODULES = ("server.py", "saved.py", "site.py", "site_page.py")
-"""Modules that only run on the machine that builds the site."""
+BUILD_MODULES = (
+    "browser/recording.py",
+    "browser/saved.py",
+    "browser/server.py",
+    "browser/site*.py",
+    "exercises/site_page.py",
+)
+"""Patterns for the modules that only run on the machine that builds the site."""
 
 PACKAGES = ("attr", "attrs", "typing_extensions")
 """Installed packages that are copied into the site. Other dependencies are replaced by `stand_ins`."""
@@ -153,15 +158,6 @@ def _check_target(folder: Path) -> None:
 # -- the archive --
 
 
-def pack_files(files: Mapping[str, bytes]) -> bytes:
-    """Return a ZIP archive that is sorted and has a fixed timestamp, so that it is reproducible."""
-    content = BytesIO()
-    with ZipFile(content, "w") as archive:
-        for name, data in sorted(files.items()):
-            archive.writestr(ZipInfo(name), data, ZIP_DEFLATED)
-    return content.getvalue()
-
-
 def sources() -> Iterator[tuple[str, bytes]]:
     """Yield the name and content of each file in the archive."""
     root = Path(ROOT)
@@ -172,7 +168,7 @@ def sources() -> Iterator[tuple[str, bytes]]:
     files += [*(root / "specs").rglob("*.py"), *(root / "specs" / "runs").glob("*" + SUFFIX)]
     stand_in_folder = Path(stand_ins.__file__).parent
     for file in files:
-        if file.parent != stand_in_folder and file.name not in BUILD_MODULES:
+        if file.parent != stand_in_folder and not any(map(file.match, BUILD_MODULES)):
             yield file.relative_to(root).as_posix(), file.read_bytes()
     for file in stand_in_folder.glob("[!_]*.py"):
         yield f"site-packages/{file.name}", file.read_bytes()

@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 import shlex
-import zipfile
 from collections.abc import Sequence
 from importlib.metadata import requires
-from io import BytesIO
 from pathlib import Path
 
 from checker.exercises.exercise import COURSE, Exercise
 from checker.exercises.handout import build_handout
+from checker.files.archives import pack_files
 from checker.library.imports import PACKAGES, ROOT
 
 SETUP = """\
@@ -52,10 +51,6 @@ def build_autograder(exercise: Exercise, options: Sequence[str] = ()) -> bytes:
     files["requirements.txt"] = "".join(f"{line}\n" for line in needed).encode()
     arguments = [name, "submission", "--single", "--report", "gradescope=results/results.json", *options]
     scripts = {"setup.sh": SETUP, "run_autograder": RUN.format(arguments=shlex.join(arguments))}
-    content = BytesIO()
-    with zipfile.ZipFile(content, "w") as archive:
-        for member, data in (scripts | files).items():
-            info = zipfile.ZipInfo(member)
-            info.external_attr = (0o100755 if member in scripts else 0o100644) << 16
-            archive.writestr(info, data, zipfile.ZIP_DEFLATED)
-    return content.getvalue()
+    return pack_files(
+        files | {script: text.encode() for script, text in scripts.items()}, executables=scripts
+    )

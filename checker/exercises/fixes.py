@@ -297,7 +297,7 @@ def _build_grade(
     states = sum(outcome.states for size, outcome in zip(sizes, outcomes, strict=True) if not size.hidden)
     success = f"every property holds in all {states:,} states"
     if len(sizes) > 1:
-        success = f"every property holds at all {len(sizes)} sizes"
+        success = f"every property holds at {'both' if len(sizes) == 2 else f'all {len(sizes)}'} sizes"
     grade = combine_checks(checks, exercise.points, success)
     if grade.right:
         return grade

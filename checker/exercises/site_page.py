@@ -18,18 +18,17 @@ from checker.browser.explorer import Explorer
 from checker.browser.in_browser import OWN_EXERCISES, OWN_SPECS
 from checker.browser.links import LinkedTrace, encode_link
 from checker.browser.recording import Recording, record_trace
-from checker.browser.site import Site, pack_files
+from checker.browser.site import Site
 from checker.browser.site_index import html_page, render_prose
-from checker.display.show import show
 from checker.exercises.exercise import COURSE, LECTURE_TITLES, Exercise, course, read_exercise
 from checker.exercises.grading import validate_exercise
 from checker.exercises.handout import build_handout, find_leaks, read_spec_files, write_files
 from checker.exercises.traces import build_given_trace, build_simulator
+from checker.files.archives import pack_files
 from checker.frontend.owners import Owner, owner_of_module
 from checker.lang.errors import CallError
 from checker.lang.guesses import restart_if_outgrown
-from checker.lang.model import constants_of
-from checker.library.constants import instantiate
+from checker.library.constants import format_changed_constants
 from checker.library.discovery import Entry, concrete_models, find, is_path, load_file, variant_of
 
 
@@ -138,15 +137,12 @@ def _add_exercise(site: Site, exercise: Exercise) -> None:
 def _record_exercise(exercise: Exercise) -> Recording:
     """Record what the page opens with, leaving out everything that explains the bug."""
     simulator = build_simulator(exercise)
-    spec = type(simulator.model)
-    given = constants_of(instantiate(spec, exercise.assignments))
+    explorer = Explorer(exercise.spec, type(simulator.model))
     # A saved trace brings its own constants.
-    constants = {
-        name: show(value) for name, value in constants_of(simulator.model).items() if value != given[name]
-    }
+    constants = {**exercise.constants, **format_changed_constants(simulator.model, exercise.assignments)}
     states = build_given_trace(exercise, simulator) if exercise.kind in ("predict", "too late") else ()
-    trace = LinkedTrace(tuple(state.taken for state in states), {**exercise.constants, **constants})
-    recording = record_trace(Explorer(exercise.spec, spec), encode_link(trace), compare=False)
+    trace = LinkedTrace(tuple(state.taken for state in states), constants)
+    recording = record_trace(explorer, encode_link(trace), compare=False)
     common = recording["common"]
     common["stories"], common["about"]["doc"] = [], ""
     for row in common["chart"]["rows"]:

@@ -1,4 +1,4 @@
-"""Unpacks compressed files and single-file archives, and recognises common binary formats.
+"""Unpacks compressed files and single-file archives, recognises common binary formats, and writes ZIP archives.
 
 Invariant: an archive with several files is rejected, because picking one would be a guess.
 """
@@ -10,7 +10,7 @@ import gzip
 import lzma
 import tarfile
 import zipfile
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Mapping
 from io import BufferedIOBase, BytesIO
 from typing import IO
 
@@ -137,3 +137,14 @@ def _find_only_file(names: list[str]) -> str:
             else "it is an empty archive"
         )
     return files[0]
+
+
+def pack_files(files: Mapping[str, bytes], executables: Collection[str] = ()) -> bytes:
+    """Return a ZIP archive that is sorted and has a fixed timestamp, so that it is reproducible."""
+    content = BytesIO()
+    with zipfile.ZipFile(content, "w") as archive:
+        for name, data in sorted(files.items()):
+            member = zipfile.ZipInfo(name)
+            member.external_attr = (0o100755 if name in executables else 0o100644) << 16
+            archive.writestr(member, data, zipfile.ZIP_DEFLATED)
+    return content.getvalue()

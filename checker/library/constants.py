@@ -23,6 +23,7 @@ from typing import Any, cast
 
 import attrs
 
+from checker.display.show import show
 from checker.frontend.declarations import constant_types, declare, describe
 from checker.lang import source
 from checker.lang.errors import CallError, Errors, Location, SpecError, suggestion
@@ -77,6 +78,12 @@ def unassigned_constants(model: Model[Any], assignments: Sequence[str]) -> list[
     """Return the constants that the user did not set. A check may increase these if they are bounds."""
     assigned = set(map(name_in, assignments))
     return [name for name in constants_of(model) if name not in assigned]
+
+
+def format_changed_constants(model: Model[Any], assignments: Sequence[str]) -> dict[str, str]:
+    """Format the constants in which a model differs from the one that these assignments give."""
+    defaults = constants_of(instantiate(type(model), assignments))
+    return {name: show(value) for name, value in constants_of(model).items() if value != defaults[name]}
 
 
 def instantiate(cls: type[Model[Any]], assignments: Sequence[str] = ()) -> Model[Any]:
