@@ -52,7 +52,7 @@ ALLOWED = {
                         "checker.installation", "checker.temporal", "checker.lang", "attrs", "ray"},
     "checker.changes": {"checker.api", "checker.checking", "checker.compiler", "checker.explore", "checker.files", "checker.library",
                         "checker.native", "checker.result", "checker.surveys", "checker.temporal", "checker.lang", "attrs"},
-    "checker.browser": {"checker.api", "checker.checking", "checker.explore", "checker.library", "checker.result",
+    "checker.browser": {"checker.api", "checker.checking", "checker.explore", "checker.files", "checker.library", "checker.result",
                         "checker.report", "checker.traces", "checker.lang", "attrs", "ipywidgets", "starlette", "uvicorn"},
     "checker.exercises": {"checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files", "checker.library",
                           "checker.changes", "checker.implementations", "checker.installation",
