@@ -5,13 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from checker.browser.divergence import find_divergence
+from attrs import NOTHING
+
+from checker.browser.divergence import find_divergence, list_differing_methods
 from checker.browser.indicators import build_indicators
 from checker.browser.simulator import Execution, RefusedStep, Simulator, TraceState
 from checker.browser.view import build_frame
 from checker.display.changes import ABSENT, changes
 from checker.display.show import show
-from checker.frontend.constants import with_shared_constants
+from checker.frontend.constants import defaults_of, with_shared_constants
 from checker.lang.errors import CallError
 from checker.lang.model import Model, constants_of, identify
 from checker.library.discovery import is_broken, is_path, variant_of, with_variants
@@ -19,10 +21,21 @@ from checker.library.discovery import is_broken, is_path, variant_of, with_varia
 MAX_DIFFERENCES = 12
 
 
-def alike(model: Model[Any], cls: type[Model[Any]]) -> Model[Any]:
-    """Instantiate `cls` for a comparison with `model`, copying the constants that both have."""
+def build_counterpart(simulator: Simulator, cls: type[Model[Any]]) -> Simulator:
+    """Return a simulator of `cls` with the same constants, unless their defaults are all that sets the two apart."""
+    other = Simulator(alike(simulator.model, cls))
+    if list_differing_methods(simulator, other):
+        return other
+    ours, theirs = (defaults_of(each) for each in (type(simulator.model), cls))
+    kept = [name for name, value in theirs.items() if value not in (NOTHING, ours.get(name))]
+    return Simulator(alike(simulator.model, cls, kept))
+
+
+def alike(model: Model[Any], cls: type[Model[Any]], kept: Sequence[str] = ()) -> Model[Any]:
+    """Instantiate `cls` with the constants of `model`. Those in `kept` keep their defaults."""
+    constants = {name: value for name, value in constants_of(model).items() if name not in kept}
     try:
-        return with_shared_constants(cls, constants_of(model))
+        return with_shared_constants(cls, constants)
     except Exception as error:  # the class validates its own constants, and may raise anything
         raise CallError(
             "explore/not-alike",
@@ -43,12 +56,20 @@ def compare_trace(game: Simulator, moments: Sequence[TraceState], other: Simulat
         "parted": None if parted is None else _describe_refusal(moments, parted),
         "lights": build_indicators(other, played.states, stuck=False) if played.states else [],
         "broken": is_broken(type(other.model)),
+        "constants": _format_differing_constants(game.model, other.model),
         "divergence": find_divergence(game, moments, other, played),
         "frames": [
             {key: frame[key] for key in ("state", "scene", "picture", "verdict")}
             for frame in (build_frame(other, played.states[: at + 1]) for at in range(len(played.states)))
         ],
     }
+
+
+def _format_differing_constants(*models: Model[Any]) -> list[list[str]]:
+    """Return the assignments of each of two models to the constants in which they differ."""
+    ours, theirs = map(constants_of, models)
+    names = [name for name in ours if ours[name] != theirs.get(name, ours[name])]
+    return [[f"{name} = {show(values[name])}" for name in names] for values in (ours, theirs)]
 
 
 def _describe_refusal(moments: Sequence[TraceState], parted: RefusedStep) -> dict[str, Any]:

@@ -1,6 +1,6 @@
 """Finds the step at which two related models diverge on a trace, and the source lines that make the difference.
 
-The step is taken again in both models, with a profiler that records what their differing methods return. The
+The step is taken again in both models, with a tracer that records what their differing methods run and return. The
 first method whose results differ is the cause.
 """
 
@@ -9,13 +9,17 @@ from __future__ import annotations
 import ast
 import inspect
 import sys
-from collections.abc import Callable, Sequence
+import tokenize
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from difflib import SequenceMatcher
+from io import StringIO
 from pathlib import Path
 from textwrap import dedent
 from types import FrameType
 from typing import Any
+
+from attrs import field, frozen
 
 from checker.browser.simulator import Execution, Simulator, TraceState
 from checker.display.show import show
@@ -32,6 +36,15 @@ DRAWING_HOOKS = frozenset({"lanes", "lane_event", "lane_state", "label"})
 Function = Callable[..., Any]
 
 
+@frozen
+class _Call:
+    """A call of a method that the models do not share, and the lines that it ran."""
+
+    name: str
+    result: Any = None
+    lines: frozenset[int] = field(default=frozenset(), eq=False)
+
+
 def find_divergence(
     own: Simulator, states: Sequence[TraceState], other: Simulator, replay: Execution
 ) -> dict[str, Any] | None:
@@ -39,8 +52,8 @@ def find_divergence(
     step = _find_step(own, states, other, replay)
     if step is None:
         return None
-    pairs = _list_differing_methods(own, other)
-    calls: list[list[tuple[str, Any]]] = [[], []]
+    pairs = list_differing_methods(own, other)
+    calls: list[list[_Call]] = [[], []]
     if step > 0:
         calls = [
             _record_calls(
@@ -49,16 +62,30 @@ def find_divergence(
             for side, (simulator, trace) in enumerate(((own, states), (other, replay.states)))
         ]
     cause = next((pair for pair in zip(*calls, strict=False) if pair[0] != pair[1]), None)
-    names = [name for name, _ in (*(cause or ()), *calls[0], *calls[1])]
-    if not names and (step == 0 or own.system.processes.instances):
-        names = list(pairs)  # processes run as generated code, so their own methods are never called
-    if not names:
+    names = [call.name for call in (*(cause or ()), *calls[0], *calls[1])]
+    name = names[0] if names else _find_untraced_cause(own, states[step], pairs)
+    if name is None:
         return {"step": step, "method": None, "sources": []}
-    functions = pairs[names[0]]
-    bodies = [_read_body(function) for function in functions]
-    results = [result if name == names[0] else None for name, result in cause] if cause else [None, None]
-    sources = [_quote(functions[side], bodies[side], bodies[1 - side], results[side]) for side in (0, 1)]
-    return {"step": step, "method": names[0], "sources": sources}
+    bodies = [_read_body(function) for function in pairs[name]]
+    quoted = [cause[side] if cause and cause[side].name == name else _Call(name) for side in (0, 1)]
+    sources = [_quote(pairs[name][side], bodies[side], bodies[1 - side], quoted[side]) for side in (0, 1)]
+    return {"step": step, "method": name, "sources": sources}
+
+
+def _find_untraced_cause(simulator: Simulator, state: TraceState, methods: Collection[str]) -> str | None:
+    """Return the only differing method that an initial state or a step of a process can have run, if there is one.
+
+    Processes run as generated code, so the tracer never sees their methods.
+    """
+    declaration, processes = simulator.system.declaration, simulator.system.processes
+    step = processes.steps.get(state.taken[0])
+    if step is None and state.action is not None:
+        return None
+    others = {each.name for each in (*declaration.initial, *declaration.actions)}
+    others |= {instance.process.name for instance in processes.instances}
+    others.discard(state.taken[0] if step is None else step.process.name)
+    candidates = [name for name in methods if name not in others]
+    return candidates[0] if len(candidates) == 1 else None
 
 
 def _find_step(
@@ -79,7 +106,7 @@ def _format_state(simulator: Simulator, state: TraceState) -> str:
     return show(simulator.system.processes.visible(state.state))
 
 
-def _list_differing_methods(own: Simulator, other: Simulator) -> dict[str, list[Function | None]]:
+def list_differing_methods(own: Simulator, other: Simulator) -> dict[str, list[Function | None]]:
     """Return the methods that the models do not share, other than properties and drawing hooks."""
     classes, ignored = [], set(DRAWING_HOOKS)
     for simulator in (own, other):
@@ -106,57 +133,72 @@ def _find_method(cls: type[Any], name: str) -> Function | None:
 
 def _record_calls(
     simulator: Simulator, before: TraceState, after: TraceState, methods: dict[str, Function | None]
-) -> list[tuple[str, Any]]:
-    """Take a step, and return the name and result of each call of these methods, in the order of their returns."""
+) -> list[_Call]:
+    """Take a step, and return the calls of these methods, in the order of their returns."""
     names = {function.__code__: name for name, function in methods.items() if function is not None}
-    calls: list[tuple[str, Any]] = []
+    calls: list[_Call] = []
+    lines: dict[FrameType, set[int]] = {}
 
-    def record(frame: FrameType, event: str, result: Any) -> None:
-        if event == "return" and frame.f_code in names:
-            calls.append((names[frame.f_code], result))
+    def record(frame: FrameType, event: str, result: Any) -> Any:
+        if frame.f_code not in names:
+            return None
+        lines.setdefault(frame, set()).add(frame.f_lineno)
+        if event == "return":
+            calls.append(_Call(names[frame.f_code], result, frozenset(lines.pop(frame))))
+        return record
 
-    previous = sys.getprofile()
+    previous = sys.gettrace()
     with suppress(Exception):  # the model may lack the action, or refuse its arguments
         index = find_action(simulator.system.declaration, after.taken[0])
         arguments = decode_arguments(simulator.system.declaration.actions[index], after.taken[1])
         if arguments in simulator.system.available(index, before.state):
-            sys.setprofile(record)
+            sys.settrace(record)
             try:
                 simulator.system.apply(index, before.state, arguments)
             finally:
-                sys.setprofile(previous)
+                sys.settrace(previous)
     return calls
 
 
 def _read_body(function: Function | None) -> list[tuple[int, str]]:
-    """Return the numbered lines of a function's body, without its docstring and blank lines."""
+    """Return the numbered lines of a function's body, without its docstring, comments and blank lines."""
     definition = None if function is None else source.function_node(function)
     if definition is None:
         return []
     file, node = definition
     statements = node.body[ast.get_docstring(node) is not None :] or node.body
+    text = source.module_text(file)
+    lines = text.split("\n")
+    for token in tokenize.generate_tokens(StringIO(text).readline):
+        if token.type == tokenize.COMMENT:
+            row, column = token.start
+            lines[row - 1] = lines[row - 1][:column].rstrip()
     first = statements[0].lineno
-    text = dedent("\n".join(source.module_text(file).split("\n")[first - 1 : node.end_lineno]))
-    return [(number, line) for number, line in enumerate(text.split("\n"), first) if line.strip()]
+    return [
+        (number, line)
+        for number, line in enumerate(lines[first - 1 : node.end_lineno], first)
+        if line.strip()
+    ]
 
 
 def _quote(
-    function: Function | None, body: list[tuple[int, str]], other: list[tuple[int, str]], result: Any
+    function: Function | None, body: list[tuple[int, str]], other: list[tuple[int, str]], call: _Call
 ) -> dict[str, Any] | None:
-    """Return the lines of a body around its first difference from the other body; None if there is no source."""
+    """Return the lines of a body around the first differing line that ran; None if there is no source."""
     if function is None or not body:
         return None
     ours, theirs = ([line.strip() for _, line in lines] for lines in (body, other))
     matcher = SequenceMatcher(None, ours, theirs, autojunk=False)
     edits = [(start, end) for tag, start, end, _, _ in matcher.get_opcodes() if tag != "equal"]
     differing = {index for start, end in edits for index in range(start, end)}
-    focus = min(differing, default=edits[0][0] if edits else 0)
+    executed = {index for index in differing if body[index][0] in call.lines}
+    focus = min(executed or differing, default=edits[0][0] if edits else 0)
     start = max(0, min(focus - 1, len(body) - MAX_LINES))
     window = list(enumerate(body))[start : start + MAX_LINES]
     texts = dedent("\n".join(line for _, (_, line) in window)).split("\n")
     return {
         "file": Path(function.__code__.co_filename).name,
-        "result": show(result) if isinstance(result, int) else None,
+        "result": show(call.result) if isinstance(call.result, int) else None,
         "lines": [
             {"number": number, "text": text, "differs": index in differing}
             for (index, (number, _)), text in zip(window, texts, strict=True)

@@ -13,7 +13,12 @@ from typing import Any
 from attrs import define, evolve, field
 
 from checker.browser.background_search import BackgroundSearch
-from checker.browser.comparison import alike, compare_trace, find_correct_model, find_related_models
+from checker.browser.comparison import (
+    build_counterpart,
+    compare_trace,
+    find_correct_model,
+    find_related_models,
+)
 from checker.browser.indicators import explain_status
 from checker.browser.links import LinkedTrace, decode_link, encode_link, parse_step
 from checker.browser.network import lose_message
@@ -57,6 +62,7 @@ class Explorer:
     """Handles requests about the traces of one model. `assignments` are the user's constants, as NAME=VALUE.
 
     `on_progress` receives the progress of searches. A model `of_real_nodes` has no variants and no search here.
+    One that `is_edited` gets no narration, which describes the original.
     """
 
     name: str
@@ -64,6 +70,7 @@ class Explorer:
     assignments: Sequence[str] = ()
     on_progress: ProgressSink | None = None
     of_real_nodes: bool = False
+    is_edited: bool = False
     _simulators: dict[tuple[str, ...], Simulator] = field(init=False, factory=dict)
     _relatives: dict[str, type[Model[Any]]] = field(init=False, factory=dict)
     _hunt: BackgroundSearch | None = field(init=False, default=None)
@@ -187,7 +194,7 @@ class Explorer:
                 f"`{name}` is not a variant of this model",
                 instead=suggestion(name, models),
             )
-        return compare_trace(game, played.states, Simulator(alike(game.model, models[name])))
+        return compare_trace(game, played.states, build_counterpart(game, models[name]))
 
     # -- searching --
 
@@ -257,7 +264,7 @@ class Explorer:
             )
         at = min(at, len(played.states) - 1)
         steps = tuple(moment.taken for moment in played.states)
-        view = build_view(game, played.states, at, played.refused, self.name)
+        view = build_view(game, played.states, at, played.refused, "" if self.is_edited else self.name)
         if self.of_real_nodes:
             view["state"]["shared"] = []  # these are only indices into the search's tables
         return {

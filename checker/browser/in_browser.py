@@ -59,6 +59,7 @@ class Worker:
     on_progress: ProgressCallback
     _explorer: Explorer | None = field(init=False, default=None)
     _originals: dict[str, str] = field(init=False, factory=dict)
+    _is_edited: bool = field(init=False, default=False)
 
     def answer(self, question: str, spec: str, data: str) -> str:
         """Handle a request, and return the response or an `error` as JSON text."""
@@ -76,7 +77,9 @@ class Worker:
 
     def _explorer_of(self, spec: str) -> Explorer:
         if self._explorer is None or self._explorer.name != spec:
-            self._explorer = Explorer(spec, _find_site_spec(spec), on_progress=self._progress)
+            self._explorer = Explorer(
+                spec, _find_site_spec(spec), on_progress=self._progress, is_edited=self._is_edited
+            )
         return self._explorer
 
     def _progress(self, progress: Progress) -> None:
@@ -104,7 +107,7 @@ class Worker:
             self._original(name)
         for name, original in self._originals.items():
             Path(ROOT, name).write_text(texts.get(name, original), encoding="utf-8")
-        self._explorer = None
+        self._explorer, self._is_edited = None, bool(texts)
         for module in [name for name, each in sys.modules.items() if _name_editable(location_of(each))]:
             del sys.modules[module]
         linecache.clearcache()

@@ -12,6 +12,7 @@ from checker.browser.network import list_messages
 from checker.browser.packets import extract_packet, iter_in_flight
 from checker.browser.pictures import narrate
 from checker.browser.simulator import Simulator, TraceState
+from checker.display.process_view import strip_locations
 from checker.display.show import show
 from checker.lang.cluster import Cluster
 from checker.lang.model import Model
@@ -48,12 +49,12 @@ def describe_step(simulator: Simulator, before: TraceState, after: TraceState) -
     assert after.action is not None
     model, action = simulator.drawing, simulator.system.declaration.actions[after.action]
     arguments, event = _name_arguments(after), after.event
-    if action.name in simulator.system.processes.steps:
-        label = re.sub(r"` \(\S+:\d+\)", "`", event.label)
+    caption = build_caption(model, action.name, arguments, before.state, after.state)
+    if caption is None and action.name in simulator.system.processes.steps:
+        label = strip_locations(event.label)
         verb = "runs " if label.startswith("`") else "gets " if label.startswith("the reply") else ""
         actor = re.sub(r"\('([^']*)'\)", r" \1", str(event.at))
         return f"{actor}{' ' if verb or label.startswith('starts') else ': '}{verb}{label}."
-    caption = build_caption(model, action.name, arguments, before.state, after.state)
     if caption is not None:
         # A cluster's caption names the losses of `begun` steps. Real nodes lose messages in any step.
         peers = [] if "begun" in arguments else [lost["to"] for lost in _list_lost(model, before, after)]

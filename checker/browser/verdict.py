@@ -39,16 +39,16 @@ def build_verdict(
     if simulator.is_out_of_bounds(state) or not simulator.system.inside(state):
         return _verdict("bounded", "Beyond the model's bounds", safe)
     if simulator.system.final(state):
-        return _verdict(
-            "calm", "", "The protocol may end here. No safety property is violated in this trace."
-        )
+        return _verdict("calm", "", f"The protocol may end here. {safe}")
     if is_blocked(simulator, state):
-        down = " or ".join(map(show, sorted(state.down, key=order)))
-        until = f" while {down} is down" if down else ""
-        return _verdict("blocked", "Blocked", f"No running node can make progress{until}.")
+        # Only the spec's picture can tell whether a node is blocked, or has finished.
+        if state.down:
+            down = " and ".join(map(show, sorted(state.down, key=order)))
+            return _verdict("blocked", "No progress", f"No running node changes its state without {down}.")
+        return _verdict("calm", "", f"Without a fault, no node changes its state again. {safe}")
     regular = [step for step in steps if not step["idle"] and not step["fault"]]
     if not regular:
-        return _verdict("blocked", "Stuck", "Only a fault can change this state, and it is not final.")
+        return _verdict("blocked", "Stuck", "This state is not final, and without a fault it never changes.")
     if all(step["bound"] for step in regular):
         return _verdict("bounded", "At a bound", f"Going on would exceed {regular[0]['bound']}.")
     return _verdict("calm", "", safe)

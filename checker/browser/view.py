@@ -15,6 +15,7 @@ from checker.browser.verdict import build_verdict
 from checker.checking.decisive import decisive_step
 from checker.checking.message_origins import MessageTracker
 from checker.display.show import show
+from checker.explore.deadlocks import is_deadlock
 from checker.result.trace import Decisive
 
 
@@ -41,11 +42,7 @@ def build_frame(simulator: Simulator, states: Sequence[TraceState], spec: str = 
     steps = group_enabled_steps(simulator, states)
     buttons = [*steps["others"], *(step for card in steps["cards"].values() for step in card)]
     inside = not simulator.is_out_of_bounds(state) and simulator.system.inside(state)
-    stuck = not steps["moves"] and inside and not simulator.system.final(state)
-    # A state in which only a bound prevents a step is not a deadlock.
-    indicators = build_indicators(
-        simulator, states, stuck=stuck and not any(step["bound"] for step in buttons)
-    )
+    indicators = build_indicators(simulator, states, stuck=inside and is_deadlock(simulator.system, state))
     deliveries = [message["deliver"] for message in steps["messages"] if message["deliver"]]
     before = states[-2].state if len(states) > 1 else None
     scene, picture = build_scene(simulator, states, spec), build_picture(simulator.drawing, states)

@@ -273,5 +273,10 @@ def quote(at: Location) -> str:
     return f"`{_read_span(at)}` ({format_place(at)})"
 
 
+def strip_locations(text: str) -> str:
+    """Remove the locations that `quote` has added to a text."""
+    return re.sub(r"` \([^`]{1,255}?:\d+\)", "`", text)
+
+
 def _read_span(at: Location) -> str:
     return linecache.getline(at.file, at.line)[at.column - 1 : at.end and at.end - 1].strip()

@@ -11,6 +11,7 @@ from checker.browser.links import NamedStep, decode_link
 from checker.browser.simulator import Execution, RefusedStep, Simulator, TraceState, encode_step
 from checker.browser.trace_conversion import steps_of_file, steps_of_property
 from checker.checking.drawn_trace import trace_of
+from checker.display.process_view import strip_locations
 from checker.display.show import show
 from checker.exercises.exercise import Exercise
 from checker.explore.system import State
@@ -22,7 +23,7 @@ from checker.result.trace import Trace
 from checker.result.why.named_steps import StepRefused
 from checker.traces.recorded import RecordedTrace, parse, read_trace
 
-STEP = re.compile(r"\s*+(?:\d++\s++)?([a-z_]\w*+\(.*\)|\w++: .+)\s*+", re.IGNORECASE)
+STEP = re.compile(r"\s*+(?:\d++\s++)?([a-z_]\w*+\(.*\)|\w++(?:\([^()]*+\))?: .+)\s*+", re.IGNORECASE)
 """Matches a step as a counterexample prints it, "3  rm_prepares(rm1)", or as the explorer labels it, "n1:
 election timeout".
 """
@@ -78,9 +79,9 @@ def parse_steps(
     """
     moments = list(after or game.follow(()).states)
     for number, text in enumerate(texts, start=1):
-        wanted = _strip_spaces(text)
+        wanted = _normalise(text)
         enabled = _label_steps(game, moments[-1].state)
-        step = next((taken for label, taken in enabled.items() if _strip_spaces(label) == wanted), None)
+        step = next((taken for label, taken in enabled.items() if _normalise(label) == wanted), None)
         if step is None:
             raise CallError(
                 "exercise/no-step",
@@ -101,9 +102,11 @@ def _label_steps(game: Simulator, state: State) -> dict[str, NamedStep]:
     """Map the names that a student may type to the enabled steps of a state.
 
     Each step is listed under its text in a counterexample, its label in the explorer, and as a call without keywords.
+    The label of an await needs no location, so it survives edits of the spec.
     """
     steps: dict[str, NamedStep] = {}
     positional: dict[str, NamedStep] = {}
+    awaits: dict[str, NamedStep] = {}
     actions = game.system.declaration.actions
     for index, arguments, _ in game.system.successors(state):
         step = encode_step(actions[index], arguments)
@@ -111,12 +114,15 @@ def _label_steps(game: Simulator, state: State) -> dict[str, NamedStep]:
         positional.setdefault(f"{actions[index].name}({', '.join(map(show, arguments))})", step)
     for choice in game.choices(state):
         if choice.event.at is not None:
-            steps.setdefault(f"{show(choice.event.at)}: {choice.event.label}", choice.taken)
-    return steps | positional
+            label = f"{show(choice.event.at)}: {choice.event.label}"
+            steps.setdefault(label, choice.taken)
+            if (short := strip_locations(label)) != label:
+                awaits.setdefault(short.replace("`", ""), choice.taken)
+    return awaits | steps | positional
 
 
-def _strip_spaces(text: str) -> str:
-    return "".join(text.split())
+def _normalise(text: str) -> str:
+    return "".join(text.split()).replace("`", "")
 
 
 def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:

@@ -51,7 +51,7 @@ def _resolve_constants(
     cls: type[Any], constants: Mapping[str, Any], resolver: Resolver, errors: Errors
 ) -> dict[str, FiniteType]:
     assert resolver.guesses is not None
-    hints, defaults = field_hints(cls), _defaults(cls)
+    hints, defaults = field_hints(cls), defaults_of(cls)
     seen = {name: Observed() for name in (defaults if is_frozen(cls) else hints)}
     for name, observed in seen.items():  # first, because constants may share a record class
         for value in (values[name] for values in (constants, defaults) if name in values):
@@ -67,7 +67,8 @@ def _resolve_constants(
     return types
 
 
-def _defaults(cls: type[Any]) -> dict[str, Any]:
+def defaults_of(cls: type[Any]) -> dict[str, Any]:
+    """Return the default of each constant; `attrs.NOTHING` for one that has none."""
     return {field.name: field.default for field in attrs.fields(cls)} if attrs.has(cls) else {}
 
 
@@ -88,7 +89,7 @@ def constants_in(
     """
     types = _resolve_constants(cls, values, resolver, errors)
     constants = []
-    for name, default in () if errors else _defaults(cls).items():
+    for name, default in () if errors else defaults_of(cls).items():
         kind, value = types[name], values[name]
         fault = constant_fault(kind, value)
         if fault is not None:

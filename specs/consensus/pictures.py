@@ -31,21 +31,21 @@ Logs = dict[Any, tuple[Sequence[Cell], int]]
 def draw_logs(history: Sequence[Logs], roles: Sequence[Role], title: str) -> Picture:
     """Draw the last logs of a trace, with what they have overwritten and what has ever been committed."""
     committed: dict[tuple[int, Cell], Any] = {}
-    replaced: dict[tuple[Any, int], Cell] = {}
+    replaced: dict[tuple[Any, int], tuple[Cell, bool]] = {}
     for before, logs in zip([history[0], *history], history, strict=False):
         for node, (log, count) in logs.items():
             for index, entry in enumerate(log[:count]):
                 committed.setdefault((index, entry), node)
             for index, entry in enumerate(before[node][0]):
                 if entry not in log[index : index + 1]:
-                    replaced[node, index] = entry
+                    # A follower may drop an entry that others commit later.
+                    replaced[node, index] = entry, (index, entry) in committed
     width = max(1, *(len(log) for logs in history for log, _ in logs.values()))
 
     def draw_entry(node: Any, index: int) -> Cell | None:
         log, count = history[-1][node]
-        old = replaced.get((node, index))
+        old, is_lost = replaced.get((node, index), (None, False))
         if old is not None:
-            is_lost = (index, old) in committed
             old = None if old in log[index : index + 1] else evolve(old, tone="bad" if is_lost else "plain")
         if index >= len(log):
             return None if old is None else Cell("", was=old)
@@ -58,8 +58,8 @@ def draw_logs(history: Sequence[Logs], roles: Sequence[Role], title: str) -> Pic
         for role in roles
     }
     grid = Grid(rows, [f"index {index + 1}" for index in range(width)], f"{title}; ✓ = committed")
-    for (node, index), entry in replaced.items():
-        if (index, entry) in committed and entry not in history[-1][node][0][index : index + 1]:
+    for (node, index), (entry, is_lost) in replaced.items():
+        if is_lost and entry not in history[-1][node][0][index : index + 1]:
             verb = "overwritten" if index < len(history[-1][node][0]) else "lost"
             return [*roles, grid, Banner(f"{entry.value} was committed, and {node} has {verb} it.", "bad")]
     entries = ", ".join(f"{entry.value} at index {index + 1}" for index, entry in committed)
@@ -116,7 +116,8 @@ def label_raft_message(model: Any, m: Any) -> str | None:
         case "AppendEntries" if not m.entries:
             return f"heartbeat t{m.term}"
         case "AppendEntries":
-            return f"append {', '.join(format_command(entry.command) for entry in m.entries)} t{m.term}"
+            # The leader's term comes first, or it would read as that of the entry.
+            return f"append t{m.term}: {', '.join(format_command(entry.command) for entry in m.entries)}"
     return f"{type(m).__name__} t{m.term}" if hasattr(m, "term") else None
 
 

@@ -13,6 +13,7 @@ from checker.lang.views import (
     Banner,
     Cell,
     Grid,
+    Message,
     Picture,
     Role,
     Timeline,
@@ -98,7 +99,15 @@ def draw_leases(model: Any, s: Any, trace: TracePrefix) -> Picture:
     if len(believers) > 1:
         verdict = Banner(f"{' and '.join(map(str, believers))} both believe that they hold the lock.", "bad")
     service, resource = model.lanes(s)[-2:]
+    message = None
+    for step in trace.steps[-1:]:
+        c = step.arguments.get("c")
+        if step.action == "service_grants":
+            message = Message(c, service, "lock request")
+        elif step.action == "client_learns":
+            message = Message(service, c, f"granted: token {step.before.local[c].token}")
     return [
+        message,
         *(_draw_client(model, s, c, is_paused=c in paused) for c in s.local),
         Role(
             service,

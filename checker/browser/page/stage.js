@@ -33,9 +33,9 @@ export function drawComparison(view, name, comparison, otherName, motion) {
     h(
       "section",
       { class: "side " + (isBroken ? "broken" : "correct") },
-      h("h2", {}, h("b", {}, isBroken ? "Broken" : "Correct"), " ", title.split(/[\\/]/).pop()),
+      h("h2", {}, h("b", {}, isBroken ? "Broken" : shown?.verdict.status === "violated" ? "Fails here" : "Correct"), " ", title.split(/[\\/]/).pop()),
       shown ? drawScene(shown, speed, {}, true) : h("div"),
-      hasDiverged && divergence.method ? drawSource(divergence, index) : h("div"),
+      hasDiverged && divergence.method ? drawSource(divergence, index) : drawConstants(comparison.constants[index]),
       h("p", { class: "strip " + verdict.status }, verdictParts(verdict.status === "violated" ? { ...verdict, text: "" } : verdict)),
     );
   const note = !hasDiverged ? (divergence ? "In step: both are in the same state." : "In step: they never diverge on this trace.") : view.at === divergence.step ? "They diverge at this step." : `They diverged at step ${divergence.step}.`;
@@ -46,6 +46,10 @@ export function drawComparison(view, name, comparison, otherName, motion) {
     side(1, otherName, comparison.broken, frame, stopped || frame.verdict, hasStopped ? 0 : motion),
     h("p", { class: "divergence" }, note),
   );
+}
+
+function drawConstants(lines) {
+  return lines.length ? h("div", { class: "source" }, lines.map((line) => h("mark", { class: "line" }, line))) : h("div");
 }
 
 function drawSource({ method, sources }, index) {

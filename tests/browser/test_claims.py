@@ -1,0 +1,73 @@
+"""What the stage says about a trace must be true: its verdicts, and the cause that side by side names."""
+
+from pathlib import Path
+
+import pytest
+
+from checker.browser.comparison import build_counterpart, find_correct_model
+from checker.browser.simulator import Simulator
+from checker.exercises.traces import parse_steps
+from checker.lang.views import Cell, Role
+from checker.library.discovery import find
+from specs.consensus.pictures import draw_logs
+from tests.browser.walks import explorer_of, walk
+
+VARIANTS = Path(__file__).parent / "specs" / "variants.py"
+
+
+def compare(name, *constants):
+    explorer = explorer_of(f"{VARIANTS}:{name}", *constants)
+    view = explorer.look({"run": explorer.link_of_property("small")})
+    return view, explorer.beside({"run": view["run"], "other": view["about"]["correct"]})
+
+
+@pytest.mark.parametrize(
+    ("name", "expected"),
+    [
+        ("Uncapped", ["return Count(new)", "return Count(min(new, self.cap))"]),
+        ("EagerWorkers", ["s.value = 2", "s.value = 1"]),
+    ],
+)
+def test_the_highlighted_line_is_one_that_ran(name, expected):
+    sources = compare(name)[1]["divergence"]["sources"]
+    assert [line["text"] for source in sources for line in source["lines"] if line["differs"]] == expected
+
+
+def test_a_constant_that_is_the_bug_is_not_copied_to_the_correct_protocol():
+    view, comparison = compare("HighCap", "floor=-1")
+    assert comparison["constants"] == [["cap = 2"], ["cap = 1"]]
+    assert (view["verdict"]["status"], comparison["divergence"]["step"]) == ("violated", 2)
+    assert [light["state"] for light in comparison["lights"]] == ["holds"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "spec",
+    ["quorum-register-quorums-miss", "majority-vote-common-cause", "pessimistic-lock-drifts"],
+)
+def test_a_variant_of_constants_is_compared_with_the_librarys_defaults(spec):
+    (correct,) = find_correct_model(spec, find(spec)).values()
+    assert build_counterpart(Simulator(find(spec)()), correct).model == correct()
+
+
+@pytest.mark.parametrize(("constant", "title"), [("floor=1", "Deadlock"), ("floor=0", "Stuck")])
+def test_a_self_loop_is_no_deadlock(constant, title):
+    assert walk(explorer_of(f"{VARIANTS}:Capped", constant), 3)["verdict"]["title"] == title
+
+
+def test_the_caption_hook_also_describes_the_steps_of_processes():
+    assert compare("EagerWorkers")[0]["scene"]["caption"] == "The value is too large."
+    assert walk(explorer_of(f"{VARIANTS}:Workers"), 1)["scene"]["caption"].startswith(("worker ", "logger "))
+
+
+@pytest.mark.parametrize("text", ["worker: await step()", "worker: `await step()`"])
+def test_an_await_is_typed_without_its_location(text):
+    simulator = Simulator(find(f"{VARIANTS}:Workers")())
+    assert simulator.follow(parse_steps(simulator, [text])).states[-1].state.value == 1
+
+
+@pytest.mark.parametrize(("committed_before", "tone"), [(0, "good"), (1, "bad")])
+def test_an_entry_is_lost_only_if_it_was_committed_before_it_was_overwritten(committed_before, tone):
+    x, y = [Cell("x")], [Cell("y")]
+    history = [{"a": (x, count), "b": (log, 0)} for count, log in ((committed_before, x), (0, y), (1, y))]
+    assert draw_logs(history, [Role("a"), Role("b")], "")[-1].tone == tone
