@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import json
 import traceback
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache
 from itertools import groupby, pairwise
 from pathlib import Path
@@ -21,7 +21,7 @@ from checker.frontend.adapter import THAW_STEP
 from checker.frontend.owners import is_quorate_module
 from checker.lang.introspection import is_named_tuple, signature
 from checker.lang.model import Model, constants_of
-from checker.lang.values import Sort, number_of
+from checker.lang.values import Map, Sort, number_of
 from checker.lang.views import (
     Banner,
     Cell,
@@ -109,7 +109,7 @@ def _convert_view(model: Model[Any], view: View) -> JSON:
     match view:
         case Grid():
             rows = [
-                {"heading": _convert_cell(model, heading), "cells": _convert_row(model, cells)}
+                {"heading": _convert_cell(model, heading), "cells": _convert_row(model, cells, view.columns)}
                 for heading, cells in view.rows.items()
             ]
             body = {"rows": rows, "columns": [format_text(model, column) for column in view.columns]}
@@ -122,7 +122,7 @@ def _convert_view(model: Model[Any], view: View) -> JSON:
                 "links": _convert_row(model, list(view.links)),
             }
         case Meters():
-            body = {"rows": [_convert_meter(model, heading, *meter) for heading, meter in view.rows.items()]}
+            body = {"rows": [_convert_meter(model, heading, meter) for heading, meter in view.rows.items()]}
         case Banner():
             return {"view": "banner", "text": format_text(model, view.text), "tone": _check_tone(view.tone)}
         case Role():
@@ -147,6 +147,10 @@ def _check_tone(tone: str) -> str:
 def _convert_cell(model: Model[Any], value: Any) -> JSON:
     cell = value if isinstance(value, Cell) else Cell(value)
     color = number_of(cell.color) if isinstance(cell.color, Sort) else cell.color
+    if not isinstance(color, int | None):
+        raise TypeError(
+            f'the color of a Cell is a number or a member of a sort, not {show(color)[:60]}; for red, use tone="bad"'
+        )
     return {
         "text": format_text(model, cell.value),
         "note": format_text(model, cell.note),
@@ -156,14 +160,19 @@ def _convert_cell(model: Model[Any], value: Any) -> JSON:
     }
 
 
-def _convert_row(model: Model[Any], cells: Any) -> list[JSON | None]:
+def _convert_row(model: Model[Any], cells: Any, columns: Sequence[Any] = ()) -> list[JSON | None]:
+    if columns and isinstance(cells, Mapping | Map) and all(key in columns for key in cells):
+        cells = list(map(dict(cells.items()).get, columns))
     is_sequence = isinstance(cells, list | tuple) and not is_named_tuple(type(cells))
     return [
         None if cell is None else _convert_cell(model, cell) for cell in (cells if is_sequence else [cells])
     ]
 
 
-def _convert_meter(model: Model[Any], heading: Any, amount: int, maximum: int, cell: Any = None) -> JSON:
+def _convert_meter(model: Model[Any], heading: Any, meter: Any) -> JSON:
+    if not isinstance(meter, list | tuple) or len(meter) not in (2, 3):
+        raise TypeError(f"the row {show(heading)} of Meters is {show(meter)[:60]}; write (amount, maximum)")
+    amount, maximum, cell = (*meter, None)[:3]
     return {
         "heading": _convert_cell(model, heading),
         "share": min(1.0, max(0.0, amount / maximum)) if maximum else 0.0,
@@ -216,9 +225,11 @@ def narrate(spec: str, model: Model[Any], states: Sequence[TraceState]) -> str |
     constants = constants_of(model)
     for run in _read_featured_traces():
         steps = run["steps"][: len(states)]
+        # The explorer raises the network's capacity, which changes no step.
+        required = {name: value for name, value in run["constants"].items() if name != "max_in_flight"}
         if (
             run["spec"] == spec
-            and all(constants.get(name) == value for name, value in run["constants"].items())
+            and all(constants.get(name) == value for name, value in required.items())
             and [[step["action"], step.get("arguments", {})] for step in steps[1:]] == taken
             and "caption" in steps[-1]
         ):

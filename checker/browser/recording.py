@@ -43,3 +43,13 @@ def record_trace(explorer: Explorer, link: str, *, compare: bool = True) -> Reco
     if comparison is None:
         common["about"]["correct"] = None
     return {"link": link, "common": common, "views": views, "comparison": comparison}
+
+
+def list_picture_errors(recording: Recording) -> list[str]:
+    """Return the distinct errors of the spec's picture, each with the first step that shows it."""
+    errors: dict[str, int] = {}
+    for view in recording["views"]:
+        for part in view["picture"]:
+            if part.get("error"):
+                errors.setdefault(part["text"], view["at"])
+    return [f"step {step}: {text}" for text, step in errors.items()]

@@ -7,9 +7,10 @@ from __future__ import annotations
 
 import json
 import re
+from collections.abc import Callable
 
 from checker.browser.explorer import Explorer
-from checker.browser.recording import record_trace
+from checker.browser.recording import list_picture_errors, record_trace
 from checker.browser.site_scripts import PAGE, bundle
 
 STYLESHEET = re.compile(r'<link rel="stylesheet" href="([^"]+)">')
@@ -17,9 +18,11 @@ STYLESHEET = re.compile(r'<link rel="stylesheet" href="([^"]+)">')
 POLICY = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:"
 
 
-def render_saved_page(explorer: Explorer, link: str) -> str:
+def render_saved_page(explorer: Explorer, link: str, warn: Callable[[str], None] = lambda _: None) -> str:
     """Return the self-contained HTML page for the trace in a link."""
     recording = record_trace(explorer, link)
+    for error in list_picture_errors(recording):
+        warn(error)
     recording["common"]["stories"] = []
     data = json.dumps(recording, ensure_ascii=False, separators=(",", ":")).replace("<", "\\u003c")
     scripts = bundle(["app.js"], {})

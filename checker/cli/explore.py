@@ -91,6 +91,8 @@ def run(
     from checker.library.discovery import find
 
     if site is not None:
+        if constants:
+            click.echo("warning: --site ignores -c; each page starts with its spec's defaults", err=True)
         _write_site(spec, site, pyodide, includes)
         return
     if includes:
@@ -136,7 +138,7 @@ def save_page(explorer: Explorer, link: str, save: str) -> None:
     from checker.browser.saved import render_saved_page
     from checker.cli.report_files import write_file
 
-    write_file(save, render_saved_page(explorer, link))
+    write_file(save, render_saved_page(explorer, link, lambda text: click.echo(f"warning: {text}", err=True)))
 
 
 def serve(explorer: Explorer, link: str, port: int | None, no_open: bool) -> None:

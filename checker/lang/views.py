@@ -52,7 +52,7 @@ class Cell:
 class Grid:
     """A table. `rows` maps each heading to a list or tuple of cells, or to one cell; None leaves a cell empty.
 
-    Cells that the last step has changed are highlighted.
+    A row may also map the `columns` to cells. Cells that the last step has changed are highlighted.
     """
 
     rows: Rows
@@ -75,7 +75,7 @@ class Arrow:
 class Timeline:
     """Bars on a time axis. `rows` maps each heading to one cell for each state of the trace, or None for a gap.
 
-    Equal neighbours merge into one bar. Of a long trace, only the end is shown.
+    Equal neighbours merge into one bar, and a shorter row ends early. Of a long trace, only the end is shown.
     """
 
     rows: Rows

@@ -11,7 +11,9 @@ import pytest
 
 from checker import check
 from checker.browser.captions import build_caption, label_message
+from checker.browser.explorer import Explorer
 from checker.browser.pictures import build_picture, narrate
+from checker.browser.saved import render_saved_page
 from checker.browser.simulator import Simulator
 from checker.browser.trace_conversion import steps_of_file
 from checker.changes.changed import has_same_source
@@ -109,7 +111,11 @@ def test_a_library_model_is_drawn_and_described_in_plain_words(entry):
 def test_a_featured_trace_is_drawn_and_narrated_at_every_step(name):
     simulator, states, spec = follow(name)
     check_trace(simulator, states)
-    narration = [narrate(spec, simulator.drawing, states[: index + 1]) for index in range(len(states))]
+    explorer = explorer_of(spec)
+    narration = [explorer.look({"trace": name, "at": at})["scene"]["narration"] for at in range(len(states))]
+    assert narration == [
+        step["caption"] for step in json.loads((SPECS / "runs" / f"{name}.run.json").read_bytes())["steps"]
+    ]
     assert all(text and len(text) <= 170 for text in narration)
 
 
@@ -248,6 +254,17 @@ def test_a_grid_takes_a_map_of_the_state_and_flags_what_changed():
     assert (second["rows"][0]["cells"][0]["text"], second["rows"][0]["cells"][0]["changed"]) == ("yes", True)
 
 
+def test_a_row_may_be_keyed_by_the_columns():
+    (grid,) = draw(lambda self, s: views.Grid({"lit": s.lit}, ["other", *s.lit]))
+    assert [cell and cell["text"] for cell in grid["rows"][0]["cells"]] == [None, "yes"]
+
+
+def test_saving_a_page_warns_of_a_failing_picture():
+    warnings = []
+    render_saved_page(Explorer("drawn", with_picture(lambda self, s: s.dark)), "", warnings.append)
+    assert [text.partition(" (")[0] for text in warnings] == ["step 0: The spec's `picture` failed"]
+
+
 def test_a_long_timeline_shows_its_end():
     def picture(self, s, trace):
         rows = {
@@ -273,6 +290,8 @@ def test_a_long_timeline_shows_its_end():
             "not a row of the timeline",
         ),
         (lambda self: [], "TypeError"),
+        (lambda self, s: views.Meters({"a": 1}), r"of Meters is 1; write \(amount, maximum\)"),
+        (lambda self, s: views.Grid({"a": views.Cell(1, color="red")}), "color of a Cell is a number"),
     ],
 )
 def test_a_failing_picture_says_why(hook, message):

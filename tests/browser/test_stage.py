@@ -41,7 +41,10 @@ def wait_for_step(page, number):
     page.locator("#position", has_text=f"step {number} of").wait_for()
 
 
-@pytest.mark.parametrize(("width", "height", "smallest"), [(1280, 720, 16), (390, 844, 11)])
+@pytest.mark.parametrize(
+    ("width", "height", "smallest"),
+    [(1280, 720, 16), (390, 664, 11), pytest.param(844, 390, 11, marks=pytest.mark.full)],
+)
 @pytest.mark.parametrize("name", FEATURED)
 def test_every_step_of_a_featured_trace_fits_and_is_legible(play, name, width, height, smallest):
     page = play(name, width, height)
@@ -63,7 +66,7 @@ def test_space_plays_and_pauses(play):
     page.clock.fast_forward(60_000)
     assert page.input_value("#scrubber") == "2"
     page.keyboard.press("End")
-    page.locator("#verdict.blocked", has_text="Blocked").wait_for()
+    page.locator("#verdict.blocked", has_text="No progress").wait_for()
 
 
 @pytest.mark.parametrize(("motion", "travels"), [("no-preference", True), ("reduce", False)])
@@ -73,6 +76,24 @@ def test_messages_travel_unless_motion_is_reduced(play, motion, travels):
     page.keyboard.press("ArrowRight")
     page.locator(".packet").first.wait_for()
     assert page.evaluate("moved") is travels
+
+
+def test_wires_are_the_same_with_and_without_motion(play):
+    wires = []
+    for motion in ("no-preference", "reduce"):
+        page = play("raft-figure-8", motion=motion)
+        page.evaluate("""() => {
+          const animate = Element.prototype.animate;
+          Element.prototype.animate = function (...given) { animate.apply(this, given).pause(); };
+        }""")
+        for step in (1, 2, 3):
+            page.keyboard.press("ArrowRight")
+            wait_for_step(page, step)
+        page.evaluate(FAULTS, 0)
+        page.set_viewport_size({"width": 1300, "height": 720})  # a layout while the messages travel
+        page.evaluate(FAULTS, 0)
+        wires.append(page.inner_html(".wires"))
+    assert wires[0] == wires[1] != ""
 
 
 def test_side_by_side_marks_the_source_line_only_from_the_divergence_on(play):

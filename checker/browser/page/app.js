@@ -209,7 +209,7 @@ function captionParts() {
 
 function featuredPart() {
   if (isExercise || !view.stories.length) return null;
-  return h("p", { class: "featured" }, view.stories.map((story) => h("a", { href: `#at=0&run=${story.run}` }, "Watch: " + story.name.replaceAll("-", " "))));
+  return h("p", { class: "featured" }, view.stories.map((story) => h("a", { href: `#at=0&run=${story.run}`, onclick: () => setDrawer(false) }, "Watch: " + story.name.replaceAll("-", " "))));
 }
 
 function aboutParts() {

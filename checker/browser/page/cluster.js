@@ -8,15 +8,16 @@ const MAX_AGE = 3; // in steps; a message in flight for longer is only counted
 const TRAVEL_MS = 650;
 
 export function drawCluster(frame, motion, controls) {
-  const roles = new Map(frame.picture.filter((view) => view.view === "role").map((view) => [view.node, view]));
+  const resolve = (name) => frame.state.cards.find((card) => `'${card.name}'` === name)?.name ?? name; // a picture may write "n1" for n1
+  const roles = new Map(frame.picture.filter((view) => view.view === "role").map((view) => [resolve(view.node), view]));
   const added = [...roles.keys()].filter((name) => !frame.state.cards.some((card) => card.name === name));
   const cards = [...added.map((name) => ({ name, marks: [], hint: [] })), ...frame.state.cards];
   // Beside a picture, a process shows only how far it is. Its line and its locals are in the drawer.
   if (frame.picture.length) for (const card of cards) if (card.progress && !roles.has(card.name)) roles.set(card.name, { status: card.progress });
   const nodes = new Map(cards.map((card) => [card.name, drawNode(card, roles.get(card.name), card.name === frame.scene.actor, controls)]));
-  const all = frame.scene.messages;
+  const all = frame.scene.messages.map((message) => ({ ...message, from: resolve(message.from), to: resolve(message.to) }));
   const recent = all.filter((message) => message.fate === "waiting" && message.age <= MAX_AGE).slice(0, MAX_WAITING);
-  const messages = all.filter((message) => message.fate !== "waiting" || recent.includes(message)).map((message) => ({ ...message, element: drawMessage(message, controls) }));
+  const messages = all.filter((message) => message.fate !== "waiting" || recent.includes(message)).map((message) => ({ ...message, element: drawMessage(message, nodes, controls) }));
   const count = h("span", { class: "older" });
   const network = h("div", { class: "traffic" });
   const wires = svg("svg", { class: "wires", "aria-hidden": "true" });
@@ -27,7 +28,14 @@ export function drawCluster(frame, motion, controls) {
   let speed = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : motion;
   whenLaidOut(cluster, () => {
     const middle = (message) => [message.from, message.to].reduce((sum, name) => sum + (nodes.has(name) ? center(nodes.get(name)).x : 0), 0);
-    network.replaceChildren(...messages.toSorted((a, b) => middle(a) - middle(b)).map((message) => message.element));
+    // Messages between the same two nodes share a column, so that no label lies on the wire of another pair.
+    const links = new Map();
+    for (const message of messages.toSorted((a, b) => middle(a) - middle(b))) {
+      const pair = JSON.stringify([message.from, message.to].sort());
+      if (!links.has(pair)) links.set(pair, h("div", { class: "link" }));
+      links.get(pair).append(message.element);
+    }
+    network.replaceChildren(...links.values());
     const shown = [...messages];
     const updateCount = () => {
       const hidden = all.filter((message) => "index" in message).length - shown.filter((message) => "index" in message).length;
@@ -40,8 +48,11 @@ export function drawCluster(frame, motion, controls) {
       return true;
     };
     updateCount();
-    fit(cluster, [dropMessage((message) => message.fate === "waiting"), () => dropField(cluster), dropMessage((message) => shown.length > 1 && message.fate === "sent")]);
-    wires.replaceChildren(...shown.filter((message) => message.fate !== "waiting").map((message) => drawWire(message, nodes, cluster)));
+    const dropWaiting = dropMessage((message) => message.fate === "waiting");
+    cluster.style.fontSize = "";
+    while (wraps(network) && dropWaiting());
+    fit(cluster, [dropWaiting, () => dropField(cluster), dropMessage((message) => shown.length > 1 && message.fate === "sent")]);
+    wires.replaceChildren(...shown.filter((message) => message.fate !== "waiting").map((message) => drawWire(message, nodes)));
     if (speed) animate(shown, nodes, wires, TRAVEL_MS / speed);
     speed = 0;
   });
@@ -72,10 +83,11 @@ function drawField(field) {
   return h("span", { class: "field" + (field.changed ? " changed" : "") }, h("span", { class: "faint" }, field.name), " ", value(field.value));
 }
 
-function drawMessage(message, controls) {
+function drawMessage(message, nodes, controls) {
   const isLost = message.fate === "lost";
   const button = controls.deliver && "index" in message && { type: "button", title: "Deliver this message", onclick: () => controls.deliver(message.index) };
-  const route = isLost ? `✖ lost, to ${message.to}` : "index" in message && `${message.from} → ${message.to}` + (message.copies > 1 ? ` ×${message.copies}` : "");
+  const needsRoute = "index" in message || !nodes.has(message.from) || !nodes.has(message.to);
+  const route = isLost ? `✖ lost, to ${message.to}` : needsRoute && `${message.from} → ${message.to}` + (message.copies > 1 ? ` ×${message.copies}` : "");
   return h(button ? "button" : "div", { class: "packet " + message.fate, ...button }, h("b", {}, words(message.text)), route && h("span", {}, route));
 }
 
@@ -86,16 +98,23 @@ function whenLaidOut(element, layOut) {
   observer.observe(element);
 }
 
+function wraps(row) {
+  const [first, ...others] = [...row.children].filter((child) => child.offsetHeight);
+  return others.some((child) => child.offsetTop >= first.offsetTop + first.offsetHeight);
+}
+
 // Use the largest text that fits, down to the stage's base size. Then leave things out, with each reducer in turn.
 function fit(element, reducers) {
   const overflows = () => element.scrollHeight > element.clientHeight + 1 || element.scrollWidth > element.clientWidth + 1;
-  const wraps = () => [...element.querySelectorAll(".nodes")].some((row) => row.firstChild?.offsetTop !== row.lastChild?.offsetTop);
+  const rows = [...element.querySelectorAll(".nodes, .traffic")];
+  for (const row of rows) row.classList.remove("tight");
   for (const field of element.querySelectorAll(".field")) field.hidden = false;
   for (const note of element.querySelectorAll(".more")) note.textContent = "";
   for (const scale of [1.25, 1.12, 1]) {
     element.style.fontSize = `${scale}em`;
-    if (!overflows() && !wraps()) return;
+    if (!overflows() && !rows.some(wraps)) return;
   }
+  for (const row of rows.filter(wraps)) row.classList.add("tight");
   for (const reduce of reducers) while (overflows() && reduce());
 }
 
@@ -111,22 +130,21 @@ function dropField(element) {
 
 // -- wires and motion --
 
-function center(element) {
-  const box = element.getBoundingClientRect();
-  return { x: box.left + box.width / 2, y: box.top + box.height / 2, box };
+// The position within the cluster. Unlike getBoundingClientRect, offsets ignore the transform of a travelling message.
+function center({ offsetLeft, offsetTop, offsetWidth: width, offsetHeight: height }) {
+  return { x: offsetLeft + width / 2, y: offsetTop + height / 2, width, height };
 }
 
 // An arrow from the sender through the message to the receiver. That of a lost message ends at the message.
-function drawWire(message, nodes, cluster) {
-  const origin = cluster.getBoundingClientRect();
+function drawWire(message, nodes) {
   const packet = center(message.element);
-  const point = (x, y) => `${x - origin.left} ${y - origin.top + cluster.scrollTop}`;
+  const point = (x, y) => `${x} ${y}`;
   const port = (name, gap) => {
     const node = center(nodes.get(name));
     const side = node.y < packet.y ? 1 : -1;
-    const reach = node.box.width * 0.35;
-    const shift = (gap ? 1 : -1) * node.box.width * 0.08;
-    return { x: node.x + Math.max(-reach, Math.min(reach, (packet.x - node.x) / 3 + shift)), y: node.y + side * (node.box.height / 2 + gap), side };
+    const reach = node.width * 0.35;
+    const shift = (gap ? 1 : -1) * node.width * 0.08;
+    return { x: node.x + Math.max(-reach, Math.min(reach, (packet.x - node.x) / 3 + shift)), y: node.y + side * (node.height / 2 + gap), side };
   };
   const curve = (end) => `M${point(packet.x, packet.y)} C${point((packet.x + end.x) / 2, packet.y)} ${point(end.x, (packet.y + end.y) / 2)} ${point(end.x, end.y)}`;
   const parts = nodes.has(message.from) ? [svg("path", { d: curve(port(message.from, 0)) })] : [];
