@@ -31,7 +31,8 @@ LIBRARY_FILES = {
 """The scripts are not modules, which a browser refuses to load from `file://`."""
 
 DOCTREES = ".doctrees"
-"""Sphinx's cache, which also marks a folder as a book."""
+LIBRARIES = "_static/libraries"
+"""With Sphinx's cache, this marks a folder as the book. Any Sphinx project has the cache."""
 
 
 @click.command()
@@ -41,7 +42,8 @@ def main(folder: Path, text_only: bool) -> None:
     """Build the book in FOLDER (default: build/book). Exits with 1 after a warning, such as a broken link."""
     if not all(map(find_spec, ("sphinx", "myst_parser", "furo"))):
         raise click.UsageError("the book needs the `book` extra: run pip install --editable '.[book]'")
-    if folder.is_dir() and any(folder.iterdir()) and not (folder / DOCTREES).is_dir():
+    is_book = (folder / DOCTREES).is_dir() and (folder / LIBRARIES / "mermaid.NOTICES.txt").is_file()
+    if folder.is_dir() and any(folder.iterdir()) and not is_book:
         raise click.UsageError(f"{folder} holds other files. Name a new folder, or one that holds the book.")
     try:
         write_libraries(folder)
@@ -72,7 +74,7 @@ def write_libraries(folder: Path) -> None:
             f"the book needs {' and '.join(PINS)} for its diagrams and its search, but {error}.\n"
             f"Install npm and connect to the network once, or copy {find_cache()} from a machine that has built the book."
         ) from error
-    target = folder / "_static" / "libraries"
+    target = folder / LIBRARIES
     (folder / DOCTREES).mkdir(parents=True, exist_ok=True)
     target.mkdir(parents=True, exist_ok=True)
     for name, (package, path) in LIBRARY_FILES.items():

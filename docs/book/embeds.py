@@ -12,6 +12,7 @@ from sphinx.application import Sphinx
 from sphinx.util import logging
 
 from checker.browser.trace_conversion import SUFFIX
+from checker.exercises.exercise import course
 from checker.lang.errors import CallError
 from checker.library.discovery import SPECS, find
 
@@ -73,6 +74,18 @@ def embed(app: Sphinx, doctree: nodes.document) -> None:
             )
 
 
+def link_exercises(app: Sphinx, doctree: nodes.document) -> None:
+    """Link each exercise in a chapter's table to its page on the site. Labs have none."""
+    if not app.env.docname.startswith("docs/course/"):
+        return
+    ids = {exercise.id for exercise in course() if exercise.kind != "lab"}
+    for row in doctree.findall(nodes.row):
+        name = row.next_node(nodes.literal)
+        if name is not None and name.astext() in ids and name.astext() == row[0].astext():
+            url = f"../../explorer/explore.html?exercise={name.astext()}"
+            name.replace_self(nodes.reference("", "", name.deepcopy(), refuri=url, internal=True))
+
+
 def prepare_page(app: Sphinx, page: str, template: str, context: dict[str, Any], doctree: object) -> None:
     """Set a page's language, and load Mermaid (3 MB) only where there is a diagram."""
     context["language"] = find_language(page)
@@ -100,4 +113,5 @@ def setup(app: Sphinx) -> None:
     """Register the extension."""
     app.connect("source-read", convert_notebook)
     app.connect("doctree-read", embed)
+    app.connect("doctree-read", link_exercises)
     app.connect("html-page-context", prepare_page)

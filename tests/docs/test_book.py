@@ -121,6 +121,7 @@ def check_reading(book: Path, browser: Any) -> None:
         page.get_by_text("No section has all of these words.").wait_for()
 
         page.goto((book / "docs/course/commitment.html").as_uri())
+        assert page.locator("td a[href$='explorer/explore.html?exercise=nobody-may-decide']").count() == 1
         page.locator("article a[href*='.py.html#L']").first.click()
         page.wait_for_selector(".source .marked")
         marked = "".join(page.locator(".source .marked").all_text_contents())
