@@ -13,6 +13,7 @@ The page is the same as the server's, except for `source.js`. It loads nothing f
 from __future__ import annotations
 
 import json
+import sys
 from collections.abc import Iterator, Mapping, Sequence
 from hashlib import sha256
 from importlib.util import find_spec
@@ -21,7 +22,7 @@ from typing import Any
 
 from checker.browser import stand_ins
 from checker.browser.explorer import Explorer
-from checker.browser.recording import Recording, record_trace
+from checker.browser.recording import Recording, list_picture_errors, record_trace
 from checker.browser.site_index import POLICY, start_page
 from checker.browser.site_packages import Unavailable, load_codemirror, load_pyodide
 from checker.browser.site_scripts import PAGE, bundle
@@ -49,6 +50,12 @@ BUILD_MODULES = (
 
 PACKAGES = ("attr", "attrs", "typing_extensions")
 """Installed packages that are copied into the site. Other dependencies are replaced by `stand_ins`."""
+
+IMPORTABLE = frozenset({*sys.stdlib_module_names, *PACKAGES, "checker", "quorate", "specs"})
+"""The packages that a lecturer's spec can import in the browser."""
+
+MARKERS = ("quorate.zip", "explore.html", "worker.js")
+"""Every version has written these files, so a folder that has them all is a site."""
 
 README = """This folder is a web site. Copy it to any web server, or look at it on this machine:
 
@@ -88,6 +95,9 @@ class Site:
 
     def add_recordings(self, recordings: Sequence[Recording]) -> str:
         """Add the script with the recordings of one page, and return its address."""
+        for recording in recordings:
+            spec = recording["common"]["about"]["name"]
+            self.warnings += [f"{spec}: {error}" for error in list_picture_errors(recording)]
         script = f"window.quorateRecordings = {json.dumps(recordings, separators=(',', ':'))};\n".encode()
         name = f"recordings/{sha256(script).hexdigest()[:16]}.js"
         self.files[name] = script
@@ -132,7 +142,10 @@ def _replace_files(folder: Path, files: Mapping[str, bytes]) -> None:
             for file in list(folder.rglob("*")):
                 if file.relative_to(folder).as_posix() in stale:
                     file.unlink()
-        for name, content in {**files, MANIFEST: "\n".join(sorted(files)).encode()}.items():
+        markers = {
+            name: files[name] for name in MARKERS
+        }  # first, so that an interrupted build can be repeated
+        for name, content in {**markers, **files, MANIFEST: "\n".join(sorted(files)).encode()}.items():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_bytes(content)
     except OSError as error:
@@ -146,7 +159,7 @@ def _check_target(folder: Path) -> None:
     """
     if folder.exists() and not folder.is_dir():
         raise CallError("explore/site-folder", f"`{folder}` is a file", instead="Name a folder.")
-    if folder.is_dir() and any(folder.iterdir()) and not (folder / "quorate.zip").is_file():
+    if folder.is_dir() and any(folder.iterdir()) and not all((folder / name).is_file() for name in MARKERS):
         raise CallError(
             "explore/site-folder",
             f"`{folder}` holds other files",

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import re
-import sys
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
@@ -12,14 +11,12 @@ from typing import Any
 from checker.display.show import show
 from checker.exercises.answers import find_starter_file
 from checker.exercises.exercise import Exercise, malformed_error, read_exercise_table
-from checker.exercises.programs import read_program
+from checker.exercises.spec_files import read_spec_files
 from checker.exercises.traces import build_simulator
-from checker.exercises.wire import find_modules
 from checker.files.text import read_text
-from checker.frontend.owners import Owner, owner_of_module
 from checker.lang.errors import CallError
 from checker.lang.model import constants_of
-from checker.library.discovery import file_and_name, find, is_path
+from checker.library.discovery import file_and_name, is_path
 
 ANSWER_KEYS = ("solution", "right", "wrong")
 
@@ -73,31 +70,13 @@ def build_handout(exercise: Exercise, *, hidden: bool = False) -> dict[str, byte
         if not entry.exists():
             raise malformed_error(exercise.file, f"`files` names `{entry}`, which does not exist")
         for path in sorted(entry.rglob("*")) if entry.is_dir() else [entry]:
-            if (
-                path.is_file()
-                and "__pycache__" not in path.parts
-                and path.resolve() != exercise.file.resolve()
-            ):
+            is_private = any(part.startswith((".", "__pycache__")) for part in path.relative_to(entry).parts)
+            if path.is_file() and not is_private and path.resolve() != exercise.file.resolve():
                 add(Path(relative_name(entry), path.relative_to(entry)).as_posix(), path.read_bytes())
     if exercise.files:
         table["files"] = [relative_name(home / name) for name in exercise.files]
     add(f"{exercise.id}.toml", _format_toml(table).encode())
     return files
-
-
-def read_spec_files(spec: str) -> dict[str, bytes]:
-    """Return a lecturer's spec and the modules of theirs that it imports, by path relative to its folder."""
-    main = Path(file_and_name(spec)[0]).resolve()
-    own = [module for module in find_modules(find(spec)) if owner_of_module(module) is Owner.USER]
-    packages = [sys.modules.get(module.__name__.rpartition(".")[0]) for module in own]
-    loaded = {Path(file).resolve() for each in (*own, *packages) if (file := getattr(each, "__file__", None))}
-    paths = {main, *loaded, *(main.with_name(f"{name}.py") for name in read_program(main).sources)}
-    return {
-        path.relative_to(
-            main.parent if main.parent in path.parents else path.parent
-        ).as_posix(): path.read_bytes()
-        for path in sorted(paths)
-    }
 
 
 def _drop_explanations(data: Any) -> Any:
@@ -111,18 +90,20 @@ def _drop_explanations(data: Any) -> Any:
     }
 
 
-def find_leaks(exercise: Exercise, files: Mapping[str, bytes]) -> list[str]:
-    """Return a warning for each way in which a handout may give the answer away."""
-    warnings = []
-    texts = {name: content.decode(errors="replace") for name, content in files.items()}
-    sources = {name: text for name, text in texts.items() if name.endswith(".py")}
-    solution = exercise.solution
+def find_solution(exercise: Exercise, files: Mapping[str, bytes]) -> list[str]:
+    """Return the names of the files that contain the solution of a fix or a lab, apart from white space."""
+    solution = exercise.solution if exercise.kind in ("fix", "lab") else ""
     if exercise.kind == "lab" and solution and (file := exercise.file.parent / solution).is_file():
         solution = file.read_text(encoding="utf-8", errors="replace")
-    if exercise.kind in ("fix", "lab") and solution.strip():
-        needle = "".join(solution.split())
-        leaking = [name for name, text in texts.items() if needle in "".join(text.split())]
-        warnings += [f"`{name}` contains the solution" for name in leaking]
+    needle = b"".join(solution.encode().split())
+    return [name for name, content in files.items() if needle and needle in b"".join(content.split())]
+
+
+def find_leaks(exercise: Exercise, files: Mapping[str, bytes]) -> list[str]:
+    """Return a warning for each way in which a handout may give the answer away."""
+    warnings = [f"`{name}` contains the solution" for name in find_solution(exercise, files)]
+    texts = {name: content.decode(errors="replace") for name, content in files.items()}
+    sources = {name: text for name, text in texts.items() if name.endswith(".py")}
     answer_key = re.compile(rf"^\s*(?:{'|'.join(ANSWER_KEYS)})\s*=", re.MULTILINE)
     tables = [
         name for name, text in texts.items() if name.lower().endswith(".toml") and answer_key.search(text)

@@ -9,27 +9,40 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import chdir, contextmanager
 from html import escape
+from importlib.util import decode_source
 from pathlib import Path
 from shlex import join
 from tempfile import TemporaryDirectory
 from urllib.parse import quote
 
+from attrs import NOTHING
+
 from checker.browser.explorer import Explorer
 from checker.browser.in_browser import OWN_EXERCISES, OWN_SPECS
 from checker.browser.links import LinkedTrace, encode_link
 from checker.browser.recording import Recording, record_trace
-from checker.browser.site import Site
+from checker.browser.site import IMPORTABLE, Site
 from checker.browser.site_index import html_page, render_prose
 from checker.exercises.exercise import COURSE, LECTURE_TITLES, Exercise, course, read_exercise
 from checker.exercises.grading import validate_exercise
-from checker.exercises.handout import build_handout, find_leaks, read_spec_files, write_files
+from checker.exercises.handout import build_handout, find_leaks, find_solution, write_files
+from checker.exercises.spec_files import find_imported_packages, read_spec_files
 from checker.exercises.traces import build_given_trace, build_simulator
 from checker.files.archives import pack_files
+from checker.frontend.constants import defaults_of
 from checker.frontend.owners import Owner, owner_of_module
-from checker.lang.errors import CallError
+from checker.lang.errors import CallError, QuorateError
 from checker.lang.guesses import restart_if_outgrown
 from checker.library.constants import format_changed_constants
-from checker.library.discovery import Entry, concrete_models, find, is_path, load_file, variant_of
+from checker.library.discovery import (
+    Entry,
+    concrete_models,
+    file_and_name,
+    find,
+    is_path,
+    load_file,
+    variant_of,
+)
 
 
 def build_site(folder: Path, pyodide: Path | None = None, includes: Sequence[Path] = ()) -> list[str]:
@@ -45,6 +58,12 @@ def build_site(folder: Path, pyodide: Path | None = None, includes: Sequence[Pat
     exercises = [*own, *(exercise for exercise in course() if exercise.id not in replaced)]
     for exercise in exercises:
         _add_exercise(site, exercise)
+    for exercise in own:
+        site.warnings += [
+            f"{exercise.id}: `{name}`, which is also on the site, contains the solution"
+            for name in find_solution(exercise, site.archive)
+            if not name.startswith(f"{OWN_EXERCISES}/{exercise.id}/")  # `find_leaks` has reported these
+        ]
     site.files["exercises.html"] = _render_list(exercises).encode()
     site.write()
     return site.warnings
@@ -87,15 +106,31 @@ def _unloading() -> Iterator[None]:
 def _shipping(site: Site, folder: str, files: Mapping[str, bytes]) -> Iterator[None]:
     """Add files to the archive, and work on a copy at the same relative path, so that no local path is recorded."""
     site.archive |= {f"{folder}/{name}": content for name, content in files.items()}
+    for package in sorted(find_imported_packages(files) - IMPORTABLE):
+        site.warnings.append(
+            f"{Path(folder).name}: the site lacks the package `{package}`, so importing it fails in the browser"
+        )
     with TemporaryDirectory() as scratch, chdir(scratch), _unloading():
         write_files(files, Path(folder))
-        yield
+        try:
+            yield
+        except QuorateError as error:
+            error.add(
+                f"This happened in the site's copy, which has only {', '.join(files)}. "
+                "If data is missing, move it into a module, or list its file under `files` in an exercise."
+            )
+            raise
 
 
 def _add_spec(site: Site, file: Path) -> None:
     with _unloading():
         models = concrete_models(load_file(file)) or [find(str(file))]  # `find` says what is missing
         files = read_spec_files(f"{file}:{models[0].__name__}")
+        for model in list(models):
+            if missing := [name for name, value in defaults_of(model).items() if value is NOTHING]:
+                models.remove(model)
+                reason = f"its constant `{missing[0]}` has no default"
+                site.warnings.append(f"{file.name}: `{model.__name__}` gets no page, because {reason}")
     folder = f"{OWN_SPECS}/{file.stem}"
     with _shipping(site, folder, files):
         for model in models:
@@ -118,6 +153,9 @@ def _add_exercise(site: Site, exercise: Exercise) -> None:
     with _shipping(site, folder, files):
         handout = read_exercise(Path(folder, f"{exercise.id}.toml"))
         recording = _record_exercise(handout)
+        # A fix subclasses the spec. A file of the library would also show the correct method.
+        shows_source = handout.kind == "fix" and is_path(handout.spec)
+        source = decode_source(Path(file_and_name(handout.spec)[0]).read_bytes()) if shows_source else None
     site.exercises[exercise.id] = {
         "file": handout.file.as_posix(),
         "spec": Path(handout.spec).as_posix() if is_path(handout.spec) else handout.spec,
@@ -127,6 +165,7 @@ def _add_exercise(site: Site, exercise: Exercise) -> None:
         "next": handout.next,
         "hints": handout.hints,
         "start": handout.start,
+        "source": source,
         "hasHiddenChecks": handout.hidden_sizes != exercise.hidden_sizes,
         "run": recording["link"],
         "recordings": site.add_recordings([recording]),

@@ -80,7 +80,10 @@ def verify_exercise(exercise: Exercise) -> Iterator[Finding]:
             yield Finding(f"wrong {number}", not result.right and fragment in result.feedback, text)
         if exercise.kind == "fix":
             result = grade(exercise.start)
-            yield Finding("start", result.score == 0, f"earns {result.score:g} points: {result.feedback}")
+            text = result.feedback
+            if passed := [check.name for check in result.checks if check.passed]:
+                text = f"it passes {'; '.join(passed)} unchanged. Choose sizes at which the starter fails"
+            yield Finding("start", result.score == 0, f"earns {result.score:g} points: {text}")
             yield from _verify_mutants(exercise, folder)
         elif (starter := find_starter_file(exercise)) is not None:
             result = grade_path(exercise, starter, DEFAULT_LIMITS)

@@ -190,6 +190,14 @@ def test_a_changed_source_is_checked_and_taken_back(ask: Ask) -> None:
     assert ask("check")["good"]
 
 
+def test_an_edited_protocol_gets_no_narration(ask: Ask) -> None:
+    spec = "pessimistic-lock-without-fencing"
+    source = ask("sources", spec)["files"][0]
+    for texts in ({source["name"]: source["text"] + "\n"}, {}):
+        ask("change", texts=texts)
+        assert (ask("look", spec, trace="paused-lock-holder")["scene"]["narration"] is None) is bool(texts)
+
+
 def test_a_mistake_in_a_source_is_located(ask: Ask) -> None:
     name = ask("sources")["files"][0]["name"]
     try:
@@ -294,6 +302,67 @@ def test_a_rebuild_without_npm_warns_and_removes_only_its_own_files(
     assert (tmp_path / "site" / "slides.pdf").exists()
 
 
+# -- a lecturer's files --
+
+
+@pytest.fixture
+def include(tmp_path, monkeypatch):
+    """Build a site of the manual's exercise and of `demo.py`, which is its spec with more lines."""
+    monkeypatch.setattr("checker.browser.site.library", lambda: ([], []))
+    monkeypatch.setattr("checker.exercises.site_page.course", list)
+    exercise = write_example(tmp_path / "course")
+
+    def build(lines, files=(), keys=""):
+        demo = exercise.with_name("demo.py")
+        demo.write_text(f"{exercise.with_name('replica.py').read_text()}\n{lines}\n")
+        exercise.write_text(exercise.read_text() + keys)
+        for name, text in dict(files).items():
+            (demo.parent / name).parent.mkdir(parents=True, exist_ok=True)
+            (demo.parent / name).write_text(text)
+        options = [
+            f"--include={exercise}",
+            f"--include={demo}",
+            f"--pyodide={copy_of_pyodide(tmp_path / 'p')}",
+        ]
+        done = quorate("explore", "--site", tmp_path / "site", *options)
+        return done.exit_code, " ".join(done.output.split())
+
+    return build
+
+
+def test_the_site_has_the_modules_that_a_spec_imports_and_no_private_files(include, tmp_path):
+    shipped = {
+        "demo_sizes/__init__.py": "",
+        "demo_sizes/a.py": "from .b import N",
+        "demo_sizes/b.py": "N = 2",
+    }
+    private = dict.fromkeys(["marks.py", "demo_sizes/c.py", "extra/.env", "extra/.git/config"], "")
+    lines = "from demo_sizes.a import N\nif __name__ == '__main__':\n    import marks"
+    code, output = include(lines, {**shipped, **private, "extra/notes.txt": ""}, 'files = ["extra"]')
+    assert (code, "warning" in output) == (0, False), output
+    names = {name.split("/", 3)[3] for name in files_in(tmp_path / "site") if name.startswith("own/")}
+    assert names == {*shipped, "demo.py", "replica.py", "late-update.toml", "extra/notes.txt"}
+
+
+@pytest.mark.parametrize(
+    ("lines", "exit_code", "message"),
+    [
+        (
+            f"def accepts(s, version):\n    {SOLUTION}",
+            0,
+            "demo.py`, which is also on the site, contains the solution",
+        ),
+        ("import click", 0, "lacks the package `click`"),
+        ("@frozen\nclass Base(Replica):\n    writes: int", 0, "`Base` gets no page"),
+        ("import pathlib\npathlib.Path(__file__).with_name('n.json').read_text()", 2, "has only demo.py"),
+    ],
+    ids=["solution", "package", "constant", "data"],
+)
+def test_the_build_reports_what_is_wrong_with_an_included_spec(include, lines, exit_code, message):
+    code, output = include(lines, {"n.json": "2"})
+    assert (code, message in output) == (exit_code, True), output
+
+
 # -- what cannot be written --
 
 
@@ -323,11 +392,12 @@ def test_another_folder_than_pyodide_is_refused(tmp_path: Path) -> None:
     assert "0.26.1" in quorate("explore", "--site", tmp_path / "site", "--pyodide", old).output
 
 
-def test_other_files_are_not_overwritten(tmp_path: Path) -> None:
+@pytest.mark.parametrize("name", ["index.html", "quorate.zip"])
+def test_other_files_are_not_overwritten(tmp_path: Path, name: str) -> None:
     python = copy_of_pyodide(tmp_path / "pyodide")
     folder = tmp_path / "mine"
     folder.mkdir()
-    (folder / "index.html").write_text("mine")
+    (folder / name).write_text("mine")
     done = quorate("explore", "--site", folder, "--pyodide", python)
     assert done.exit_code == 2
     assert [file.read_text() for file in folder.iterdir()] == ["mine"]

@@ -96,13 +96,19 @@ def test_a_student_breaks_a_protocol_sees_the_trace_and_restores_it(page: Any, a
     page.locator("#caption", has_text="commit").wait_for()
 
     page.get_by_role("button", name="Back to the original").click()
+    page.locator("[role=alert]", has_text="The trace ends before step").wait_for()
+    assert page.locator(".verdict").count() == 0
     check.click()
     expect_verdict(page, "Every property holds: 288 states in 80 orbits.")
-    page.locator("[role=alert]", has_text="The trace ends before step").wait_for()
+
+    replace_line(page, "def ", "def")
+    assert page.locator(".verdict").count() == 0
+    check.click()
+    expect_verdict(page, "is not Python")
 
     page.get_by_role("button", name="Controls").click()
     page.get_by_role("button", name=re.compile("Can it still go wrong")).click()
-    page.locator(".hunt .answer").wait_for()
+    assert "is not Python" not in page.inner_text(".hunt .answer")
 
 
 def test_the_figure_8_exercise_plays_to_its_end_and_does_not_give_its_answer_away(page, address):
@@ -134,6 +140,12 @@ def test_a_lecturers_exercise_is_graded_even_after_an_endless_loop(page, address
     replace_line(page, "while True", SOLUTION)
     page.keyboard.press("Control+Enter")
     expect_verdict(page, "Passes the visible checks")
+    replace_line(page, SOLUTION, "return False")
+    assert page.locator(".verdict").count() == 0
+    page.once("dialog", lambda dialog: dialog.accept())
+    page.get_by_role("button", name="Start again").click()
+    page.locator(".cm-line", has_text="return True").wait_for()
+    assert "def never_goes_back" in page.text_content(".listing")
 
 
 def test_without_python_a_prediction_shows_its_trace_but_not_the_next_step(page, site):

@@ -66,3 +66,10 @@ async function createTextArea(parent, { label, onChange, onSubmit }) {
     },
   };
 }
+
+// A verdict is about the text that was submitted. After an edit a pass is removed; a failure stays, to work from.
+export function markOutdated(result) {
+  if (!result.querySelector(".verdict") || result.querySelector(".outdated")) return;
+  if (!result.querySelector(".verdict.bad")) result.replaceChildren();
+  result.prepend(h("p", { class: "faint outdated" }, "Changed since the last check."));
+}

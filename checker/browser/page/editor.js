@@ -1,9 +1,9 @@
 // The static site's editor: the user edits a protocol, checks it, and sees the counterexample.
 // Only the text in the editor is executed, and only when the user presses Check. A URL never carries source code.
 import { setDrawer } from "./app.js";
-import { createCodeField } from "./code.js";
+import { createCodeField, markOutdated } from "./code.js";
 import { h, prose, words } from "./dom.js";
-import { check, entry, exercise, prepareSearch, progress, sources, spec, stopSearch } from "./source.js";
+import { check, entry, exercise, prepareSearch, progress, sources, spec, stopSearch, useSources } from "./source.js";
 
 const section = document.getElementById("editor");
 const toggle = document.getElementById("edit");
@@ -74,6 +74,7 @@ function typed() {
   if (code.text() === libraryText(shown)) delete texts[shown];
   else texts[shown] = code.text();
   sessionStorage.setItem(store, JSON.stringify(texts));
+  markOutdated(answer);
   parts();
   showStatus();
 }
@@ -85,8 +86,12 @@ function showStatus() {
 }
 
 function original() {
+  if (busy) stopSearch();
   texts = {};
   sessionStorage.removeItem(store);
+  useSources({});
+  answer.replaceChildren();
+  dispatchEvent(new PopStateEvent("popstate"));
   open(shown);
   showStatus();
 }
@@ -105,6 +110,7 @@ async function start() {
   busy = true;
   run.textContent = "Stop";
   answer.replaceChildren();
+  const checked = JSON.stringify(texts);
   const began = performance.now();
   const clock = setInterval(() => {
     const seen = progress();
@@ -124,6 +130,7 @@ async function start() {
     showError(error);
   } finally {
     clearInterval(clock);
+    if (checked !== JSON.stringify(texts)) markOutdated(answer);
     busy = false;
     run.textContent = "Check";
     answer.firstChild?.scrollIntoView({ block: "nearest" });

@@ -1,5 +1,5 @@
 // Shows an exercise next to the explorer: the question, the answer field and the grade.
-import { createCodeField } from "./code.js";
+import { createCodeField, markOutdated } from "./code.js";
 import { h, prose, words } from "./dom.js";
 import { exercise, grade, stopSearch } from "./source.js";
 
@@ -15,7 +15,7 @@ if (exercise) show(document.getElementById("exercise"));
 
 async function show(section) {
   const { kind } = exercise;
-  const field = kind === "fix" ? h("div", { class: "code" }) : kind !== "reach" && h("input", { "aria-label": "your answer", autocomplete: "off", spellcheck: "false", autocapitalize: "off", required: true });
+  const field = kind === "fix" ? h("div", { class: "code" }) : kind !== "reach" && h("input", { "aria-label": "your answer", autocomplete: "off", spellcheck: "false", autocapitalize: "off", required: true, oninput: () => markOutdated(result) });
   const label = kind === "reach" ? "Submit this trace" : "Submit my answer";
   const button = h("button", { type: "submit", class: "main" }, label);
   const result = h("div", { class: "checked", role: "status" });
@@ -24,12 +24,14 @@ async function show(section) {
 
   async function submit(event) {
     event?.preventDefault();
-    if (isGrading) return stopSearch();
+    if (isGrading) return event && stopSearch(); // the button says Stop, but the shortcut only submits
     isGrading = true;
     button.textContent = "Stop";
-    result.replaceChildren(h("p", { class: "faint" }, "Grading …"));
-    const parts = await grade(readAnswer()).then(gradeParts, errorParts);
+    result.replaceChildren(h("p", { class: "faint" }, kind === "fix" ? "Grading … If it does not end, press Stop and look for an endless loop." : "Grading …"));
+    const answer = readAnswer();
+    const parts = await grade(answer).then(gradeParts, errorParts);
     result.replaceChildren(...parts.filter(Boolean));
+    if (answer !== readAnswer() && field) markOutdated(result);
     result.firstChild.scrollIntoView({ block: "nearest" });
     button.textContent = label;
     isGrading = false;
@@ -45,6 +47,7 @@ async function show(section) {
       h("p", {}, prose(exercise.question)),
       exercise.next && h("p", {}, "The next step is ", h("code", {}, exercise.next), "."),
       exercise.hints.length > 0 && h("details", {}, h("summary", {}, "Hint"), exercise.hints.map((hint) => h("p", {}, prose(hint)))),
+      exercise.source && h("details", {}, h("summary", {}, "The spec"), h("pre", { class: "listing", tabindex: 0 }, exercise.source)),
       field,
       h("p", { class: "faint small" }, INSTRUCTIONS[kind]),
       h("p", { class: "choices" }, button, h("a", { href: "exercises.html" }, "All exercises")),
@@ -53,9 +56,19 @@ async function show(section) {
   );
   if (kind !== "fix") return;
   const store = "quorate exercise " + exercise.file;
-  const code = await createCodeField(field, { label: "your program", onChange: () => sessionStorage.setItem(store, code.text()), onSubmit: submit });
+  const onChange = () => {
+    sessionStorage.setItem(store, code.text());
+    markOutdated(result);
+  };
+  const code = await createCodeField(field, { label: "your program", onChange, onSubmit: submit });
   code.load(sessionStorage.getItem(store) || exercise.start.trimStart());
   readAnswer = code.text;
+  const restart = () => {
+    if (!confirm("Replace your answer with the starter code?")) return;
+    code.load(exercise.start.trimStart());
+    onChange();
+  };
+  button.after(h("button", { type: "button", onclick: restart }, "Start again"));
 }
 
 function gradeParts({ stopped, right, said, steps, run }) {
@@ -65,10 +78,12 @@ function gradeParts({ stopped, right, said, steps, run }) {
     h("p", { class: "verdict " + (right ? "good" : "bad") }, right ? success : "Not yet"),
     h("p", {}, prose(said + ".")),
     run && h("p", {}, h("a", { href: "#at=0&run=" + run }, "Show the trace")),
-    steps.length > 0 && h("ol", { class: "small" }, steps.map((step) => h("li", {}, words(step)))),
+    !run && steps.length > 0 && h("p", { class: "faint" }, "The stage runs the spec without your answer, so it cannot play these steps:"),
+    steps.length > 0 && h("ol", {}, steps.map((step) => h("li", {}, words(step)))),
   ];
 }
 
 function errorParts(error) {
-  return [h("p", { class: "verdict bad" }, prose(error.what || String(error))), h("p", {}, prose(`${error.why || ""} ${error.instead || ""}`))];
+  const instead = error.instead?.includes("--start") ? "“Start again” restores the starter code." : error.instead;
+  return [h("p", { class: "verdict bad" }, prose(error.what || String(error))), h("p", {}, prose(`${error.why || ""} ${instead || ""}`))];
 }

@@ -135,12 +135,19 @@ export function grade(answer) {
 // Check the spec with edited files. If they load, the whole page switches to them.
 export async function check(texts, run) {
   const free = freeToSearch();
-  const tried = await free.ask("change", { texts });
-  if (tried.stopped) return tried;
-  const result = await free.ask("check", { run });
-  if (!result.stopped) {
-    changed = texts;
-    answers.ask("change", { texts }).catch(() => {}); // later requests queue behind this one
+  try {
+    const tried = await free.ask("change", { texts });
+    const result = tried.stopped ? tried : await free.ask("check", { run });
+    if (!result.stopped) useSources(texts, [answers]);
+    return result;
+  } catch (error) {
+    useSources(changed, [free]);
+    throw error;
   }
-  return result;
+}
+
+// Later requests queue behind the change. A worker that is not running gets the files when it starts.
+export function useSources(texts, pythons = [answers, searches]) {
+  changed = texts;
+  for (const python of pythons) if (python.worker) python.ask("change", { texts }).catch(() => {});
 }
