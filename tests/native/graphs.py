@@ -17,6 +17,7 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks
 from checker.explore.symmetry.reduction import reduction_of
 from checker.frontend.declarations import declare
+from checker.lang.guesses import restart_if_outgrown
 from checker.lang.temporal import taken
 from checker.native.compiled_model import NativeModel, NativeSymmetry, compiled
 from checker.native.engine import NativeSearch
@@ -122,6 +123,7 @@ def symmetric(model: Any, letters: Letters) -> None:
     letters.mark(taken(where=lambda s, after: s == after))
 
 
+@restart_if_outgrown
 def compared(
     model: Any,
     choose: Choose = everything,

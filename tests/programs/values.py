@@ -11,6 +11,7 @@ from checker.lang.types import (
     NOTHING,
     BagType,
     FiniteType,
+    IntType,
     MapType,
     RecordType,
     SeqType,
@@ -40,6 +41,8 @@ def random_value(kind: FiniteType, random: Random) -> Any:
             )
         case MapType(key=key, value=value):
             return Map({member: random_value(value, random) for member in key.members()})
+        case IntType(low=None, high=None):  # a parameter whose domain supplies its values
+            return random.randint(0, 2)
         case BagType():
             return _bag(kind, random)
         case _:
