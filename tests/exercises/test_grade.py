@@ -3,9 +3,11 @@
 import csv
 import json
 import subprocess
-import sys
+import sysconfig
 import tomllib
+import venv
 from io import BytesIO
+from pathlib import Path
 from random import Random
 from zipfile import ZipFile
 
@@ -232,7 +234,12 @@ def test_the_autograder_runs_in_gradescopes_layout(exercise, tmp_path):
         archive.extractall(root / "source")
         archive.extract("run_autograder", root)
     assert SOLUTION not in (root / "source/exercise" / exercise.file.name).read_text()
-    (root / "source/venv").symlink_to(sys.prefix)  # instead of setup.sh, which installs packages
+    # Like the environment that setup.sh downloads, this one has the dependencies but not Quorate.
+    venv.create(root / "source/venv", symlinks=True)
+    (packages,) = root.glob("source/venv/lib/*/site-packages")
+    for package in Path(sysconfig.get_path("purelib")).iterdir():
+        if "quorate" not in package.name and package.name not in ("checker", "specs", "impl"):
+            (packages / package.name).symlink_to(package)
     for name in ("submission", "results"):
         (root / name).mkdir()
     (root / "submission/mine.py").write_text(build_source(exercise, ANSWERS["small"][0]))
