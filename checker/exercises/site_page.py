@@ -56,12 +56,14 @@ def build_site(folder: Path, pyodide: Path | None = None, includes: Sequence[Pat
         _add_spec(site, file)
     replaced = {exercise.id for exercise in own}
     exercises = [*own, *(exercise for exercise in course() if exercise.id not in replaced)]
+    published = dict(site.archive)
     for exercise in exercises:
-        _add_exercise(site, exercise)
+        files = _add_exercise(site, exercise)
+        published |= {f"{OWN_EXERCISES}/{exercise.id}/{name}": content for name, content in files.items()}
     for exercise in own:
         site.warnings += [
             f"{exercise.id}: `{name}`, which is also on the site, contains the solution"
-            for name in find_solution(exercise, site.archive)
+            for name in find_solution(exercise, published)
             if not name.startswith(f"{OWN_EXERCISES}/{exercise.id}/")  # `find_leaks` has reported these
         ]
     site.files["exercises.html"] = _render_list(exercises).encode()
@@ -139,22 +141,23 @@ def _add_spec(site: Site, file: Path) -> None:
             site.own_specs.append(Entry(name, model, "", variant_of(model)))
 
 
-def _add_exercise(site: Site, exercise: Exercise) -> None:
+def _add_exercise(site: Site, exercise: Exercise) -> dict[str, bytes]:
+    """Give an exercise a page, or a lab a download. Return the files of its handout."""
     is_public = exercise.file.parent == COURSE
     with _unloading():
         files = build_handout(exercise, hidden=is_public)
+        leaks = find_leaks(exercise, files)
         if not is_public:
             validate_exercise(exercise)
-            site.warnings += [f"{exercise.id}: {leak}" for leak in find_leaks(exercise, files)]
+            site.warnings += [f"{exercise.id}: {leak}" for leak in leaks]
     if exercise.kind == "lab":
         site.files[f"labs/{exercise.id}.zip"] = pack_files(files)
-        return
+        return files
     folder = f"{OWN_EXERCISES}/{exercise.id}"
     with _shipping(site, folder, files):
         handout = read_exercise(Path(folder, f"{exercise.id}.toml"))
         recording = _record_exercise(handout)
-        # A fix subclasses the spec. A file of the library would also show the correct method.
-        shows_source = handout.kind == "fix" and is_path(handout.spec)
+        shows_source = handout.kind == "fix" and is_path(handout.spec) and not leaks
         source = decode_source(Path(file_and_name(handout.spec)[0]).read_bytes()) if shows_source else None
     site.exercises[exercise.id] = {
         "file": handout.file.as_posix(),
@@ -170,6 +173,7 @@ def _add_exercise(site: Site, exercise: Exercise) -> None:
         "run": recording["link"],
         "recordings": site.add_recordings([recording]),
     }
+    return files
 
 
 @restart_if_outgrown

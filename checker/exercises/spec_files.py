@@ -3,58 +3,87 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator, Mapping
-from pathlib import Path, PurePosixPath
+import os
+import sys
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from importlib.machinery import PathFinder
+from importlib.util import resolve_name
+from itertools import accumulate
+from pathlib import Path
 
 from checker.exercises.wire import find_modules
-from checker.frontend.owners import Owner, owner_of_module
+from checker.frontend.owners import Owner, owner_of
 from checker.library.discovery import file_and_name, find
 
-_SKIPPED_GUARDS = ("__name__ == '__main__'", "TYPE_CHECKING", "typing.TYPE_CHECKING")
+_SKIPPED_GUARDS = ("__name__ == '__main__'", "'__main__' == __name__", "TYPE_CHECKING")
 """Conditions that are false when a module is imported. What they import may be private."""
 
 
 def read_spec_files(spec: str) -> dict[str, bytes]:
     """Return a lecturer's spec and the modules of theirs that it imports, by path relative to its folder."""
     main = Path(file_and_name(spec)[0]).resolve()
-    # Loaded modules may come from other folders. Import statements also show those that only supply constants.
-    loaded = [module for module in find_modules(find(spec)) if owner_of_module(module) is Owner.USER]
-    pending = [main, *(Path(module.__file__).resolve() for module in loaded if module.__file__)]
+    loaded = [(module.__name__, module.__file__) for module in find_modules(find(spec))]
+    pending = [("__main__", str(main)), *loaded]
     files: dict[str, bytes] = {}
-    for path in pending:  # the list grows
-        root = main.parent if main.parent in path.parents else path.parent
-        name = path.relative_to(root).as_posix()
-        if name in files or not path.is_file():
+    for module, file in pending:  # the list grows
+        if file is None or not os.path.isfile(file) or (files and owner_of(file) is not Owner.USER):
+            continue
+        path = Path(os.path.abspath(file))
+        is_package = path.name == "__init__.py"
+        root = main.parent if main.parent in path.parents else path.parents[module.count(".") + is_package]
+        if (name := path.relative_to(root).as_posix()) in files:
             continue
         files[name] = path.read_bytes()
-        for level, module in _list_imports(files[name]):
-            base = path.parents[level - 1] if 0 < level <= len(path.parents) else root
-            for part in module.split("."):
-                base /= part
-                pending += [base.with_suffix(".py"), base / "__init__.py"]
+        package = module if is_package else module.rpartition(".")[0]
+        # Only the statements show a module that supplies nothing but constants, or that an action imports.
+        for imported in filter(None, (package, *_list_imports(files[name]))):
+            with suppress(ImportError):  # a relative import that never runs may be invalid
+                pending += _locate_modules(resolve_name(imported, package), main.parent)
     return dict(sorted(files.items()))
+
+
+def _locate_modules(dotted: str, folder: Path) -> Iterator[tuple[str, str | None]]:
+    """Yield the name and file of each module along a dotted name, as a spec in `folder` finds them. Runs none."""
+    search = [*sys.path, str(folder)]
+    for name in accumulate(dotted.split("."), "{}.{}".format):
+        spec = getattr(sys.modules.get(name), "__spec__", None)
+        spec = spec or PathFinder.find_spec(name.rpartition(".")[2], search)
+        if spec is None:
+            return
+        yield name, spec.origin
+        search = list(spec.submodule_search_locations or ())
 
 
 def find_imported_packages(files: Mapping[str, bytes]) -> set[str]:
     """Return the top-level packages that these files import, and that are not among them."""
-    own = {part.removesuffix(".py") for name in files for part in PurePosixPath(name).parts}
-    imports = (pair for name in files if name.endswith(".py") for pair in _list_imports(files[name]))
-    return {module.partition(".")[0] for level, module in imports if level == 0} - own
+    modules = [name for name in files if name.endswith(".py")]
+    own = {part for name in modules for part in name.removesuffix(".py").split("/")}
+    packages = {imported.partition(".")[0] for name in modules for imported in _list_imports(files[name])}
+    return packages - own - {""}
 
 
-def _list_imports(source: bytes) -> Iterator[tuple[int, str]]:
-    """Yield the number of leading dots and the dotted name of each import. `from a import b` gives `a.b`."""
+def _list_imports(source: bytes) -> Iterator[str]:
+    """Yield the dotted name of each import, except those that only a script runs. `from .a import b` gives `.a.b`."""
     try:
-        nodes: list[ast.AST] = [ast.parse(source)]
+        tree = ast.parse(source)
     except (SyntaxError, ValueError):  # a starter file may have gaps
         return
-    for node in nodes:  # the list grows
+    is_main_used = any(isinstance(node, ast.Name) and node.id == "main" for node in _walk(tree.body))
+    for node in _walk(node for node in tree.body if is_main_used or getattr(node, "name", "") != "main"):
         if isinstance(node, ast.Import):
-            yield from ((0, alias.name) for alias in node.names)
+            yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
-            prefix = f"{node.module}." if node.module else ""
-            yield from ((node.level, prefix + alias.name) for alias in node.names)
-        elif isinstance(node, ast.If) and ast.unparse(node.test) in _SKIPPED_GUARDS:
+            prefix = "." * node.level + (f"{node.module}." if node.module else "")
+            yield from (prefix + alias.name for alias in node.names)
+
+
+def _walk(roots: Iterable[ast.AST]) -> Iterator[ast.AST]:
+    """Like `ast.walk`, but skip the code under `_SKIPPED_GUARDS`."""
+    nodes = list(roots)
+    for node in nodes:  # the list grows
+        yield node
+        if isinstance(node, ast.If) and getattr(node.test, "attr", ast.unparse(node.test)) in _SKIPPED_GUARDS:
             nodes += node.orelse
         else:
             nodes += ast.iter_child_nodes(node)

@@ -363,6 +363,25 @@ def test_the_build_reports_what_is_wrong_with_an_included_spec(include, lines, e
     assert (code, message in output) == (exit_code, True), output
 
 
+def test_the_site_has_a_package_from_another_folder_and_a_lazy_import_but_none_of_main(
+    include, tmp_path, monkeypatch
+):
+    (tmp_path / "shared").mkdir()
+    monkeypatch.syspath_prepend(tmp_path / "shared")
+    files = {
+        "../shared/demo_far/__init__.py": "N = 2",
+        "../shared/demo_far/a.py": "from . import N",
+        "marks.py": "",
+        "lazy/deep/rule.py": "",
+    }
+    lines = (
+        "from demo_far.a import N\ndef main():\n    import marks\ndef helper():\n    import lazy.deep.rule"
+    )
+    assert include(lines, files)[0] == 0
+    names = {name.split("/", 3)[3] for name in files_in(tmp_path / "site") if name.startswith("own/specs/")}
+    assert names == {"demo.py", "demo_far/__init__.py", "demo_far/a.py", "lazy/deep/rule.py"}
+
+
 # -- what cannot be written --
 
 
