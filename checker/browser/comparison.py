@@ -24,7 +24,9 @@ MAX_DIFFERENCES = 12
 def build_counterpart(simulator: Simulator, cls: type[Model[Any]]) -> Simulator:
     """Return a simulator of `cls` with the same constants, unless their defaults are all that sets the two apart."""
     other = Simulator(alike(simulator.model, cls))
-    if list_differing_methods(simulator, other):
+    # A helper that only one of them has changes no step, unless an overriding method calls it.
+    overrides = any(all(pair) for pair in list_differing_methods(simulator, other).values())
+    if overrides or simulator.system.action_names != other.system.action_names:
         return other
     ours, theirs = (defaults_of(each) for each in (type(simulator.model), cls))
     kept = [name for name, value in theirs.items() if value not in (NOTHING, ours.get(name))]

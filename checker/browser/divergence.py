@@ -64,9 +64,9 @@ def find_divergence(
     cause = next((pair for pair in zip(*calls, strict=False) if pair[0] != pair[1]), None)
     names = [call.name for call in (*(cause or ()), *calls[0], *calls[1])]
     name = names[0] if names else _find_untraced_cause(own, states[step], pairs)
-    if name is None:
+    bodies = [] if name is None else [_read_body(function) for function in pairs[name]]
+    if name is None or (not names and len(_list_edits(*bodies)) > 1):  # any of these edits may be the cause
         return {"step": step, "method": None, "sources": []}
-    bodies = [_read_body(function) for function in pairs[name]]
     quoted = [cause[side] if cause and cause[side].name == name else _Call(name) for side in (0, 1)]
     sources = [_quote(pairs[name][side], bodies[side], bodies[1 - side], quoted[side]) for side in (0, 1)]
     return {"step": step, "method": name, "sources": sources}
@@ -181,15 +181,20 @@ def _read_body(function: Function | None) -> list[tuple[int, str]]:
     ]
 
 
+def _list_edits(body: list[tuple[int, str]], other: list[tuple[int, str]]) -> list[tuple[int, int]]:
+    """Return the ranges of a body that differ from the other body. A range is empty where lines are missing."""
+    ours, theirs = ([line.strip() for _, line in lines] for lines in (body, other))
+    matcher = SequenceMatcher(None, ours, theirs, autojunk=False)
+    return [(start, end) for tag, start, end, _, _ in matcher.get_opcodes() if tag != "equal"]
+
+
 def _quote(
     function: Function | None, body: list[tuple[int, str]], other: list[tuple[int, str]], call: _Call
 ) -> dict[str, Any] | None:
-    """Return the lines of a body around the first differing line that ran; None if there is no source."""
+    """Return the lines of a body around its first differing line, preferably one that ran; None without source."""
     if function is None or not body:
         return None
-    ours, theirs = ([line.strip() for _, line in lines] for lines in (body, other))
-    matcher = SequenceMatcher(None, ours, theirs, autojunk=False)
-    edits = [(start, end) for tag, start, end, _, _ in matcher.get_opcodes() if tag != "equal"]
+    edits = _list_edits(body, other)
     differing = {index for start, end in edits for index in range(start, end)}
     executed = {index for index in differing if body[index][0] in call.lines}
     focus = min(executed or differing, default=edits[0][0] if edits else 0)
@@ -200,7 +205,7 @@ def _quote(
         "file": Path(function.__code__.co_filename).name,
         "result": show(call.result) if isinstance(call.result, int) else None,
         "lines": [
-            {"number": number, "text": text, "differs": index in differing}
+            {"number": number, "text": text, "differs": index in (executed or differing)}
             for (index, (number, _)), text in zip(window, texts, strict=True)
         ],
     }

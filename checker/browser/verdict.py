@@ -30,7 +30,8 @@ def build_verdict(
         (each for each in indicators if each["state"] == "violated"), key=lambda each: -each["since"]
     )
     if violated and violated[0]["name"] == DEADLOCK and len(violated) == 1:
-        return _verdict("blocked", "Deadlock", "No step is enabled, and the protocol has not finished.")
+        enabled = "No step is" if all(step["bound"] for step in steps) else "Only faults are"
+        return _verdict("blocked", "Deadlock", f"{enabled} enabled, and the protocol has not finished.")
     if violated := [each for each in violated if each["name"] != DEADLOCK]:
         more = f" (and {len(violated) - 1} more)" if len(violated) > 1 else ""
         title = f"Violated: {violated[0]['name'].replace('_', ' ')}{more}"

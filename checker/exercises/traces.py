@@ -5,10 +5,9 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Sequence
-from itertools import islice
 
 from checker.browser.links import NamedStep, decode_link
-from checker.browser.simulator import Execution, RefusedStep, Simulator, TraceState, encode_step
+from checker.browser.simulator import Execution, RefusedStep, Simulator, TraceState
 from checker.browser.trace_conversion import steps_of_file, steps_of_property
 from checker.checking.drawn_trace import trace_of
 from checker.display.process_view import strip_locations
@@ -79,46 +78,48 @@ def parse_steps(
     """
     moments = list(after or game.follow(()).states)
     for number, text in enumerate(texts, start=1):
-        wanted = _normalise(text)
         enabled = _label_steps(game, moments[-1].state)
-        step = next((taken for label, taken in enabled.items() if _normalise(label) == wanted), None)
-        if step is None:
+        matches = [(names, step) for names, step in enabled if _normalise(text) in map(_normalise, names)]
+        if not matches:
             raise CallError(
                 "exercise/no-step",
                 f"step {number}, `{text}`, is not possible there",
                 why="The enabled steps include "
-                + ", ".join(f"`{label}`" for label in islice(enabled, MAX_LISTED_STEPS))
+                + ", ".join(f"`{names[0]}`" for names, _ in enabled[:MAX_LISTED_STEPS])
                 + ".",
-                instead=f"Check the step: {nearest(text, enabled)}",
+                instead=f"Check the step: {nearest(text, [name for names, _ in enabled for name in names])}",
             )
         try:
-            moments.append(game.take(moments[-1], step))
+            first, *others = (game.take(moments[-1], step) for _, step in matches)
         except StepRefused as error:
             raise _refused_step_error(RefusedStep(number, error.what, error.why)) from error
+        if any(other.state != first.state for other in others):
+            calls = " or ".join(f"`{names[0]}`" for names, _ in matches[:MAX_LISTED_STEPS])
+            raise CallError(
+                "exercise/no-step", f"step {number}, `{text}`, is ambiguous", instead=f"Write {calls}."
+            )
+        moments.append(first)
     return tuple(moment.taken for moment in moments)
 
 
-def _label_steps(game: Simulator, state: State) -> dict[str, NamedStep]:
-    """Map the names that a student may type to the enabled steps of a state.
+def _label_steps(game: Simulator, state: State) -> list[tuple[list[str], NamedStep]]:
+    """Return the enabled steps of a state, each with the names that a student may type.
 
-    Each step is listed under its text in a counterexample, its label in the explorer, and as a call without keywords.
-    The label of an await needs no location, so it survives edits of the spec.
+    These are its text in a counterexample, a call without keywords, and its label in the explorer. The label of an
+    await needs no location, so it survives edits of the spec.
     """
-    steps: dict[str, NamedStep] = {}
-    positional: dict[str, NamedStep] = {}
-    awaits: dict[str, NamedStep] = {}
-    actions = game.system.declaration.actions
-    for index, arguments, _ in game.system.successors(state):
-        step = encode_step(actions[index], arguments)
-        steps.setdefault(game.system.describe(index, arguments), step)
-        positional.setdefault(f"{actions[index].name}({', '.join(map(show, arguments))})", step)
+    steps = []
     for choice in game.choices(state):
+        action, _ = choice.taken
+        names = [
+            game.system.describe(game.system.action_names.index(action), choice.arguments),
+            f"{action}({', '.join(map(show, choice.arguments))})",
+        ]
         if choice.event.at is not None:
             label = f"{show(choice.event.at)}: {choice.event.label}"
-            steps.setdefault(label, choice.taken)
-            if (short := strip_locations(label)) != label:
-                awaits.setdefault(short.replace("`", ""), choice.taken)
-    return awaits | steps | positional
+            names += [label, strip_locations(label)]
+        steps.append((names, choice.taken))
+    return steps
 
 
 def _normalise(text: str) -> str:

@@ -62,6 +62,11 @@ def draw_logs(history: Sequence[Logs], roles: Sequence[Role], title: str) -> Pic
         if is_lost and entry not in history[-1][node][0][index : index + 1]:
             verb = "overwritten" if index < len(history[-1][node][0]) else "lost"
             return [*roles, grid, Banner(f"{entry.value} was committed, and {node} has {verb} it.", "bad")]
+    for (node, index), (entry, _) in replaced.items():
+        copies = sum(entry in log[index : index + 1] for log, _ in history[-1].values())
+        if (index, entry) in committed and 2 * copies <= len(history[-1]):
+            text = f"{entry.value} is committed, but no majority has it: {node} had dropped it."
+            return [*roles, grid, Banner(text, "bad")]
     entries = ", ".join(f"{entry.value} at index {index + 1}" for index, entry in committed)
     return [
         *roles,

@@ -7,6 +7,7 @@ import pytest
 from checker.browser.comparison import build_counterpart, find_correct_model
 from checker.browser.simulator import Simulator
 from checker.exercises.traces import parse_steps
+from checker.lang.errors import CallError
 from checker.lang.views import Cell, Role
 from checker.library.discovery import find
 from specs.consensus.pictures import draw_logs
@@ -66,8 +67,23 @@ def test_an_await_is_typed_without_its_location(text):
     assert simulator.follow(parse_steps(simulator, [text])).states[-1].state.value == 1
 
 
-@pytest.mark.parametrize(("committed_before", "tone"), [(0, "good"), (1, "bad")])
-def test_an_entry_is_lost_only_if_it_was_committed_before_it_was_overwritten(committed_before, tone):
-    x, y = [Cell("x")], [Cell("y")]
-    history = [{"a": (x, count), "b": (log, 0)} for count, log in ((committed_before, x), (0, y), (1, y))]
-    assert draw_logs(history, [Role("a"), Role("b")], "")[-1].tone == tone
+def test_an_ambiguous_label_is_refused():
+    simulator = Simulator(find(f"{VARIANTS}:Twins")())
+    with pytest.raises(CallError, match=r"(?s)ambiguous.*`adds\(\)` or `stays\(\)`"):
+        parse_steps(simulator, ["1: acts"])
+
+
+def test_no_line_is_blamed_if_a_process_differs_in_several_places():
+    assert compare("RewrittenWorkers")[1]["divergence"]["sources"] == []
+
+
+@pytest.mark.parametrize(
+    ("committed_before", "third", "banner"),
+    [(0, "x", "Committed: x"), (1, "x", "b has overwritten it"), (0, "y", "no majority has it")],
+)
+def test_an_overwritten_entry_is_flagged_only_if_its_commitment_is_unsafe(committed_before, third, banner):
+    history = [
+        {"a": ([Cell("x")], count), "b": ([Cell(second)], 0), "c": ([Cell(third)], 0)}
+        for count, second in ((committed_before, "x"), (0, "y"), (1, "y"))
+    ]
+    assert banner in draw_logs(history, list(map(Role, "abc")), "")[-1].text

@@ -14,6 +14,7 @@ let shown = null;
 let code = null;
 let loading = null;
 let busy = false;
+let isApplied = false; // the stage runs edited files
 
 const field = h("div", { class: "code" });
 const fileChoice = h("select", { "aria-label": "file", onchange: () => open(fileChoice.value) });
@@ -36,7 +37,7 @@ async function load() {
   state.textContent = "Loading the source …";
   try {
     const source = await sources();
-    code = await createCodeField(field, { label: "source", onChange: typed, onSubmit: start });
+    code = await createCodeField(field, { label: "source", onChange: typed, onSubmit: () => busy || start() });
     files = source.files;
     texts = loadEdits();
     fileChoice.replaceChildren(...files.map((file) => h("option", { value: file.name }, file.name.split("/").pop())));
@@ -81,8 +82,8 @@ function typed() {
 
 function showStatus() {
   const names = Object.keys(texts);
-  state.textContent = names.length ? "changed: " + names.map((name) => name.split("/").pop()).join(", ") : "unchanged";
-  reset.disabled = !names.length;
+  state.textContent = names.length ? "changed: " + names.map((name) => name.split("/").pop()).join(", ") : isApplied ? "the stage still runs your last edit" : "unchanged";
+  reset.disabled = !names.length && !isApplied;
 }
 
 function original() {
@@ -90,6 +91,7 @@ function original() {
   texts = {};
   sessionStorage.removeItem(store);
   useSources({});
+  isApplied = false;
   answer.replaceChildren();
   dispatchEvent(new PopStateEvent("popstate"));
   open(shown);
@@ -121,6 +123,7 @@ async function start() {
     const result = await check({ ...texts }, here);
     if (result.stopped) answer.replaceChildren(h("p", {}, "The check was stopped."));
     else {
+      isApplied = checked !== "{}";
       const seconds = ((performance.now() - began) / 1000).toFixed(1);
       answer.replaceChildren(...renderResult(result), h("p", { class: "faint small" }, `${seconds} s in this browser`));
       const broken = result.properties.find((one) => one.state === "violated" && one.run);

@@ -28,7 +28,7 @@ export function drawComparison(view, name, comparison, otherName, motion) {
   const hasDiverged = divergence !== null && view.at >= divergence.step;
   const hasStopped = view.at >= frames.length;
   const frame = frames[Math.min(view.at, frames.length - 1)];
-  const stopped = hasStopped && { status: "stopped", title: "", text: `Step ${parted.step} cannot happen here.` };
+  const stopped = hasStopped && { status: "stopped", title: "", text: parted.step ? `Step ${parted.step} cannot happen here.` : "It cannot start in this state." };
   const side = (index, title, isBroken, shown, verdict, speed) =>
     h(
       "section",

@@ -21,9 +21,7 @@ class Capped(Model[Count]):
     def adds(self, s: Count) -> Count | None:
         if s.value < self.floor:
             return None
-        old = s.value
-        amount = 1
-        new = old + amount
+        new = s.value + 1
         return Count(min(new, self.cap))
 
     @always
@@ -38,9 +36,7 @@ class Uncapped(Capped):
     def adds(self, s: Count) -> Count | None:
         if s.value < self.floor:  # never, by default
             return s
-        old = s.value
-        amount = 1
-        new = old + amount
+        new = s.value + 1
         return Count(new)
 
 
@@ -49,6 +45,26 @@ class HighCap(Capped):
     """Broken: the cap is too high."""
 
     cap: int = 2
+
+    def describe(self) -> str:
+        return f"adds, up to {self.cap}"
+
+    def caption(self, step):
+        return self.describe()
+
+
+class Twins(Capped):
+    """Two actions have the same label."""
+
+    @action
+    def stays(self, s: Count) -> Count:
+        return s
+
+    def lanes(self, s):
+        return (1,)
+
+    def lane_event(self, action, arguments, after):
+        return 1, "acts"
 
 
 class Memory(Shared):
@@ -82,5 +98,14 @@ class EagerWorkers(Workers):
         s.logged = 2
 
     async def worker(self, s: Memory) -> None:
+        await step()
+        s.value = 2
+
+
+class RewrittenWorkers(Workers):
+    """Broken: only the second difference matters."""
+
+    async def worker(self, s: Memory) -> None:
+        assert True
         await step()
         s.value = 2
