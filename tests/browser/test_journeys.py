@@ -123,12 +123,14 @@ def test_twenty_clicks_in_every_protocol_and_the_link_of_the_run(
     assert (page.locator("#state").inner_text(), page.locator("#lights").inner_text()) == shown
 
 
-def test_figure_8_is_three_clicks_from_its_decisive_step(serve: Serve, opened: Callable[..., Page]) -> None:
+def test_figure_8_is_four_clicks_from_its_decisive_step(serve: Serve, opened: Callable[..., Page]) -> None:
     """The run, the step with what the variant says of its mistake, the reason of what is violated.  An exercise asks for the step: so
     nothing marks it before."""
     page = opened(serve("raft-commits-earlier-terms"))
     page.get_by_role("link", name="raft figure 8").click()
     at_step(page, 0, 24)
+    assert not page.locator("#drawer").is_visible()
+    page.get_by_role("button", name="Controls").click()
     assert page.locator("#run button", has_text="decisive").count() == 0
     page.get_by_role("button", name="When was it too late?").click()
     at_step(page, 18, 24)
