@@ -142,9 +142,8 @@ def _replace_files(folder: Path, files: Mapping[str, bytes]) -> None:
             for file in list(folder.rglob("*")):
                 if file.relative_to(folder).as_posix() in stale:
                     file.unlink()
-        markers = {
-            name: files[name] for name in MARKERS
-        }  # first, so that an interrupted build can be repeated
+        # The markers go first, so that an interrupted build can be repeated.
+        markers = {name: files[name] for name in MARKERS}
         for name, content in {**markers, **files, MANIFEST: "\n".join(sorted(files)).encode()}.items():
             (folder / name).parent.mkdir(parents=True, exist_ok=True)
             (folder / name).write_bytes(content)

@@ -78,8 +78,9 @@ def parse_steps(
     """
     moments = list(after or game.follow(()).states)
     for number, text in enumerate(texts, start=1):
+        wanted = _normalise(text)
         enabled = _label_steps(game, moments[-1].state)
-        matches = [(names, step) for names, step in enabled if _normalise(text) in map(_normalise, names)]
+        matches = [(names, step) for names, step in enabled if wanted in map(_normalise, names)]
         if not matches:
             raise CallError(
                 "exercise/no-step",

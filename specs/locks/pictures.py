@@ -99,15 +99,8 @@ def draw_leases(model: Any, s: Any, trace: TracePrefix) -> Picture:
     if len(believers) > 1:
         verdict = Banner(f"{' and '.join(map(str, believers))} both believe that they hold the lock.", "bad")
     service, resource = model.lanes(s)[-2:]
-    message = None
-    for step in trace.steps[-1:]:
-        c = step.arguments.get("c")
-        if step.action == "service_grants":
-            message = Message(c, service, "lock request")
-        elif step.action == "client_learns":
-            message = Message(service, c, f"granted: token {step.before.local[c].token}")
     return [
-        message,
+        _draw_lock_message(trace.steps[-1], service) if trace.steps else None,
         *(_draw_client(model, s, c, is_paused=c in paused) for c in s.local),
         Role(
             service,
@@ -119,6 +112,15 @@ def draw_leases(model: Any, s: Any, trace: TracePrefix) -> Picture:
         Timeline(rows, arrows),
         verdict,
     ]
+
+
+def _draw_lock_message(step: TraceStep, service: Any) -> Message | None:
+    c = step.arguments.get("c")
+    if step.action == "service_grants":
+        return Message(c, service, "lock request")
+    if step.action == "client_learns":
+        return Message(service, c, f"granted: token {step.before.local[c].token}")
+    return None
 
 
 def _draw_client(model: Any, s: Any, c: Any, *, is_paused: bool) -> Role:

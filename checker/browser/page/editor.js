@@ -3,7 +3,7 @@
 import { setDrawer } from "./app.js";
 import { createCodeField, markOutdated } from "./code.js";
 import { h, prose, words } from "./dom.js";
-import { check, entry, exercise, prepareSearch, progress, sources, spec, stopSearch, useSources } from "./source.js";
+import { check, entry, exercise, isEdited, prepareSearch, progress, sources, spec, stopSearch, useSources } from "./source.js";
 
 const section = document.getElementById("editor");
 const toggle = document.getElementById("edit");
@@ -14,7 +14,6 @@ let shown = null;
 let code = null;
 let loading = null;
 let busy = false;
-let isApplied = false; // the stage runs edited files
 
 const field = h("div", { class: "code" });
 const fileChoice = h("select", { "aria-label": "file", onchange: () => open(fileChoice.value) });
@@ -82,8 +81,8 @@ function typed() {
 
 function showStatus() {
   const names = Object.keys(texts);
-  state.textContent = names.length ? "changed: " + names.map((name) => name.split("/").pop()).join(", ") : isApplied ? "the stage still runs your last edit" : "unchanged";
-  reset.disabled = !names.length && !isApplied;
+  state.textContent = names.length ? "changed: " + names.map((name) => name.split("/").pop()).join(", ") : isEdited() ? "the stage still runs your last edit" : "unchanged";
+  reset.disabled = !names.length && !isEdited();
 }
 
 function original() {
@@ -91,7 +90,6 @@ function original() {
   texts = {};
   sessionStorage.removeItem(store);
   useSources({});
-  isApplied = false;
   answer.replaceChildren();
   dispatchEvent(new PopStateEvent("popstate"));
   open(shown);
@@ -123,7 +121,6 @@ async function start() {
     const result = await check({ ...texts }, here);
     if (result.stopped) answer.replaceChildren(h("p", {}, "The check was stopped."));
     else {
-      isApplied = checked !== "{}";
       const seconds = ((performance.now() - began) / 1000).toFixed(1);
       answer.replaceChildren(...renderResult(result), h("p", { class: "faint small" }, `${seconds} s in this browser`));
       const broken = result.properties.find((one) => one.state === "violated" && one.run);

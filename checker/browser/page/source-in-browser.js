@@ -23,6 +23,7 @@ function loadRecordings(src) {
 }
 
 let changed = {}; // the files that the user has edited, by name
+export const isEdited = () => Object.keys(changed).length > 0;
 
 class Python {
   constructor() {
@@ -44,7 +45,7 @@ class Python {
       showLoading();
     };
     this.worker.onerror = () => this.end({ error: { what: "This browser cannot run Python in the page.", why: "That needs WebAssembly and module workers." } });
-    if (Object.keys(changed).length) this.ask("change", { texts: changed }).catch(() => {});
+    if (isEdited()) this.ask("change", { texts: changed }).catch(() => {});
   }
 
   async ask(question, data) {
@@ -85,7 +86,7 @@ function showLoading() {
 if (entry && query.get("embed") !== "1") Promise.resolve(recordings).then(() => answers.start());
 
 async function findRecording({ trace, run }) {
-  if (Object.keys(changed).length) return undefined;
+  if (isEdited()) return undefined;
   return (await recordings).find((each) => (trace ? each.name === trace : [each.link, each.common.run].includes(run)));
 }
 
