@@ -50,7 +50,26 @@ class WarningCode(Enum):
     SUSPICIOUS_DECLARATION = "suspicious-declaration"
     BEHAVIOURS_ABANDONED = "behaviours-abandoned"
     BROKEN_VARIANT_PASSED = "broken-variant-passed"
+    GUESSED_BOUND = "guessed-bound"
+    CLOCK_HORIZON = "clock-horizon"
+    NO_EXPIRY = "no-expiry"
+    FAULT_NOT_INJECTED = "fault-not-injected"
+    NOT_REPLAYED = "not-replayed"
+    MODEL_LIMIT = "model-limit"
     OTHER = "other-warning"
+
+
+LIMIT_CODES = frozenset(
+    {
+        WarningCode.GUESSED_BOUND,
+        WarningCode.CLOCK_HORIZON,
+        WarningCode.NO_EXPIRY,
+        WarningCode.FAULT_NOT_INJECTED,
+        WarningCode.NOT_REPLAYED,
+        WarningCode.MODEL_LIMIT,
+    }
+)
+"""Warnings that a limit of the checker may hide a bug. The verdict line repeats their first sentence."""
 
 
 class NoteCode(Enum):
