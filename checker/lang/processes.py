@@ -163,10 +163,10 @@ async def step(label: str = "") -> None:
     await wait_until(lambda: True, label)
 
 
-def choose(options: Collection[T]) -> T:
-    """Return any of the options, which must be hashable. The checker explores each; plain asyncio takes a random one.
+def choose(options: Collection[T], *, default: T | None = None) -> T:
+    """Return any of the options, which must be hashable. The checker explores each.
 
-    If there are none, the checker does not take the step.
+    If there are none, the checker does not take the step. Plain asyncio takes `default`, or else a random option.
     """
     if (current := scheduler.get()) is not None:
         return cast(T, current.choose(options))
@@ -178,7 +178,7 @@ def choose(options: Collection[T]) -> T:
         raise RuntimeError(
             "`choose` works only in a process; in an action, make the choice a parameter"
         ) from None
-    return random.choice(list(options))
+    return random.choice(list(options)) if default is None else default
 
 
 def any_order(items: Iterable[T]) -> Iterator[T]:
