@@ -1,0 +1,139 @@
+"""Today's commands and nodes read the files that commit 3cd727d6 wrote."""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+import subprocess
+import sys
+import tarfile
+from functools import partial
+from pathlib import Path
+
+import pytest
+from quorate import WriteAheadLog
+
+from impl.cluster import certificates
+from impl.cluster.client import Client
+from impl.services.store.export_file import read
+from tests.released.test_stored import has_all_routes, quorate
+
+STORED = Path(__file__).with_name("3cd727d6")
+
+GET = ("kv get greeting", "hello")
+BALANCES = ("transfer", "30")
+SERVICES = {
+    "store": ("raft-store", *GET),
+    "paxos": ("paxos-register", *GET),
+    "zab": ("zab-store", *GET),
+    "quorum-register": ("quorum-replicas", *GET),
+    "sequential-store": ("sequential-servers", *GET),
+    "timestamp-store": ("timestamp-replicas", *GET),
+    "causal-store": ("causal-replicas", *GET),
+    "failover": ("failover-servers", *GET),
+    "crdt-counter": ("counter-replicas", "counter get visits", "2"),
+    "failure-detector": ("heartbeat-nodes", "cluster status", "n2"),
+    "two-phase-bank": ("two-phase-commit-sites", *BALANCES),
+    "three-phase-bank": ("three-phase-commit-sites", *BALANCES),
+    "auction": ("auction.py", "cluster state n1", "40"),
+}
+"""For each service: the spec of its journals, a command that reads the stored data, and part of its output."""
+
+IN_CI = ("store", "paxos", "auction")
+"""One service of each type: without a schema, with a library spec's, and with a user's."""
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    for file in STORED.glob("*.py"):
+        shutil.copy(file, tmp_path)
+    monkeypatch.chdir(tmp_path)
+
+
+def unpack(name: str, folder: str = ".") -> None:
+    with tarfile.open(STORED / f"{name}.tar.gz") as archive:
+        archive.extractall(folder, filter="data")
+
+
+def succeed(*arguments: object) -> str:
+    code, output = quorate(*arguments)
+    assert code == 0, output
+    return output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "service", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.full) for name in SERVICES]
+)
+def test_nodes_keep_their_data_and_routes(service: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    _, command, expected = SERVICES[service]
+    source = ("auction.py", "-c", "limit=1000") if service == "auction" else (service,)
+    unpack(service, "old")
+    # A database belongs to one cluster, so the new keys must certify the old identity.
+    identity = certificates.identity(Path("old/authority.pem"))
+    monkeypatch.setattr(certificates, "new_authority", partial(certificates.new_authority, identity=identity))
+    succeed("cluster", "init", "--nodes", 2, "--service", *source)
+    shutil.copytree("old", "cluster", ignore=shutil.ignore_patterns("*.pem"), dirs_exist_ok=True)
+    try:
+        succeed("cluster", "start")
+        assert expected in succeed(*command.split())
+        with Client(Path("cluster"), 60) as client:
+            has_all_routes(client, service)
+    finally:
+        quorate("cluster", "stop")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("service", SERVICES)
+def test_journals_validate(service: str) -> None:
+    unpack(service)
+    output = succeed("validate", SERVICES[service][0], "n1/journal.jsonl", "n2/journal.jsonl")
+    assert "the journals match the protocol" in output
+
+
+def test_export_is_read() -> None:
+    state = read(str(STORED / "store-export.jsonl")).state
+    assert [state.entries[key].value for key in ("greeting", "a", "worker")] == [b"hello", b"1", b"busy"]
+    assert state.locks["printer"].token == 6
+
+
+def test_write_ahead_log_recovers() -> None:
+    unpack("write-ahead-log", "log")
+    with WriteAheadLog("log") as log:
+        assert (log.state, log.commands) == (b"one;two", [b"three", b"\0\xff"])
+        assert log.append(b"five") == 5
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("suffix", ["result", "trace", "itf", "run"])
+@pytest.mark.parametrize("model", ["ExpiringLock", "Oversell", "EarlyAlarm", "DoubleCharge"])
+def test_process_trace_replays_to_its_violation(model: str, suffix: str) -> None:
+    unpack("traces")
+    output = succeed("replay", f"processes.py:{model}", f"{model}.{suffix}.json")
+    assert "`safe` is false in the last state" in output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "options",
+    [("--replay", STORED / "implementation-trace.json"), ("--effort", 0.01)],
+    ids=["replay", "search"],
+)
+def test_adapter_and_its_trace_show_the_violation(options: tuple[object, ...]) -> None:
+    code, output = quorate("test", "--command", shlex.join([sys.executable, "adapter.py"]), *options)
+    assert "FAIL: applied_commands_agree is violated" in output
+    assert code == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "code", "expected"),
+    [("search", 0, "1,568"), ("search-guessed", 0, "2,583"), ("search-service", 1, "safe is violated")],
+)
+def test_suspended_search_finishes(name: str, code: int, expected: str) -> None:
+    """It is resumed or restarted, in a new process, as the saved guesses name the first spec that a process loads."""
+    unpack(name, "states")
+    command = [sys.executable, "-m", "quorate", "check", "--resume", "states", "--no-larger-bounds"]
+    done = subprocess.run(command, capture_output=True, text=True)
+    assert expected in done.stdout, done.stdout + done.stderr
+    assert done.returncode == code
