@@ -47,6 +47,8 @@ def sort_key(ctx: Context, value: Expr, node: Any) -> tuple[Expr | None, bool]:
     type_ = value.type
     if is_ordered(type_):
         return value, True
+    if type_ == NOTHING:  # an item of a collection that is always empty
+        return build.coerce(value, INT), True
     if isinstance(type_, BoolType):
         return ctx.as_integer(value, Scope({}), node), True
     if isinstance(type_, EnumType) and is_string(type_):
@@ -92,7 +94,7 @@ def _decorate(
     def pair(value: Expr) -> Expr:
         nonlocal is_complete
         numbers, is_complete = sort_key(ctx, value, node)
-        if numbers is None and value.type != NOTHING:
+        if numbers is None:
             raise subset_error(
                 "subset/operator",
                 f"values of `{value.type}` have no order",
@@ -100,7 +102,7 @@ def _decorate(
                 "Pass key=..., with a function that returns a number.",
                 ctx.at(node),
             )
-        return build.make_tuple([numbers or build.coerce(value, INT), domain.item])
+        return build.make_tuple([numbers, domain.item])
 
     element = ctx.share(key, "key", pair)
     pairs = Comprehension(

@@ -16,6 +16,7 @@ from checker.lang.types import (
 )
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit
 from checker.proofs.symbolic.comparisons import parts_of
+from checker.proofs.symbolic.selection import select
 from checker.proofs.symbolic.values import (
     UNDEFINED,
     BagOf,
@@ -40,6 +41,9 @@ def coerce(c: Circuit, value: Value, source: FiniteType, target: FiniteType) -> 
         return value
     if isinstance(target, UnionType):
         return _to_union(c, value, source, target)
+    if isinstance(source, UnionType):  # it may have no options, like the item of a list that is always empty
+        cases = zip(source.options, cast(Union, value).options, strict=True)
+        return select(c, [(lit, coerce(c, inner, option, target)) for option, (lit, inner) in cases])
     match value, target:
         case Product(parts), SeqType(item):
             typed_parts = zip(parts, cast(TupleType, source).items, strict=True)

@@ -208,6 +208,8 @@ def _union(_: _Folder, node: nodes.SetOperation, facts: FactSet) -> Expr:
 
 def _concat(_: _Folder, node: nodes.Concat, facts: FactSet) -> Expr:
     kept = tuple(part for part in node.parts if not _is_empty(part))
+    if not kept:
+        return Literal((), type=node.type, at=node.at)
     if len(kept) == 1 and kept[0].type == node.type:
         return kept[0]
     return node if len(kept) == len(node.parts) else evolve(node, parts=kept)
