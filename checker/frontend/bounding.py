@@ -8,48 +8,94 @@ even if a type mentions it: changing it changes the system being modelled.
 from __future__ import annotations
 
 import ast
-import inspect
+from collections import defaultdict
 from collections.abc import Iterator
+from functools import partial
+from types import FunctionType
 from typing import Any
 
+from checker.frontend.inference.assignments import find_assignments
 from checker.frontend.picture_hooks import picture_hooks
+from checker.frontend.references import lookup, static_value
 from checker.lang.source import function_node
 
 LIMIT_FUNCTIONS = {"range", "min", "max", "len"}
 """Functions whose arguments act as limits and do not count as flowing into the state."""
 
+_Variable = str | tuple[FunctionType, str]
+"""An attribute of the model, which for a method stands for its result; or a local variable of a function."""
+
+_STATE = "<state>"
+
 
 def written_constants(cls: type[Any]) -> frozenset[str]:
-    """Return the names of the constants that the model's methods use to build values."""
-    names: set[str] = set()
+    """Return the names of the attributes that the model's methods store in an object or pass to a call."""
+    flow, hooks = _DataFlow(), picture_hooks(cls)
     for owner in cls.__mro__:
-        for method, function in vars(owner).items():
-            if method in picture_hooks(cls):
-                continue
-            is_user_defined = inspect.isfunction(function) and not method.startswith(
-                "__"
-            )  # skip generated methods
-            definition = function_node(function) if is_user_defined else None
-            if definition is not None:
-                self_parameter = definition[1].args.args[:1]
-                names.update(
-                    _attributes_in_calls(
-                        definition[1], self_parameter[0].arg if self_parameter else "", inside=False
-                    )
-                )
-    return frozenset(names)
+        for name, member in vars(owner).items():
+            function = member.fget if isinstance(member, property) else member
+            if isinstance(function, FunctionType) and not name.startswith("__") and name not in hooks:
+                flow.add_function(function, 0, name)
+    written: list[_Variable] = [_STATE]
+    for variable in written:
+        written += flow.sources[variable].difference(written)
+    return frozenset(name for name in written[1:] if isinstance(name, str))
 
 
-def _attributes_in_calls(node: ast.AST, self_name: str, *, inside: bool) -> Iterator[str]:
-    """Yield each `self.x` that is passed to a call. Uses in comparisons and in `LIMIT_FUNCTIONS` do not count."""
+class _DataFlow:
+    """A flow-insensitive graph from each variable to those that its value is computed from."""
+
+    def __init__(self) -> None:
+        self.sources: defaultdict[_Variable, set[_Variable]] = defaultdict(set)
+        self._added: set[tuple[FunctionType, int, _Variable]] = set()
+
+    def add_function(self, function: FunctionType, position: int, result: _Variable) -> None:
+        """Add the flows in a function whose parameter at `position` is the model."""
+        definition = function_node(function)
+        if definition is not None and (function, position, result) not in self._added:
+            self._added.add((function, position, result))
+            parameters = [*definition[1].args.posonlyargs, *definition[1].args.args]
+            for model in parameters[position : position + 1]:
+                for node in ast.walk(definition[1]):
+                    for variable, value in _find_writes(function, node, result):
+                        self._add_sources(function, model.arg, variable, value)
+
+    def _add_sources(self, function: FunctionType, model: str, variable: _Variable, node: ast.AST) -> None:
+        parts: list[ast.AST] = []
+        match node:
+            case ast.Attribute(value=ast.Name(id=name), attr=attribute) if name == model:
+                self.sources[variable].add(attribute)
+            case ast.Name(id=name):
+                self.sources[variable].add((function, name))
+            case ast.Call(func=callee, args=arguments):
+                parts = [callee]
+                helper = static_value(callee, partial(lookup, function))
+                for position, argument in enumerate(arguments):
+                    if isinstance(helper, FunctionType) and getattr(argument, "id", None) == model:
+                        self.add_function(helper, position, variable)
+            case ast.Compare():
+                pass
+            case _:
+                parts = list(ast.iter_child_nodes(node))
+        for part in parts:
+            self._add_sources(function, model, variable, part)
+
+
+def _find_writes(
+    function: FunctionType, node: ast.AST, result: _Variable
+) -> Iterator[tuple[_Variable, ast.AST]]:
+    """Yield each variable that a syntax node writes to, with the expression that it gets."""
     match node:
-        case ast.Attribute(value=ast.Name(id=name), attr=attribute) if name == self_name:
-            if inside:
-                yield attribute
-            return
-        case ast.Compare():
-            inside = False
-        case ast.Call(func=function):
-            inside = not (isinstance(function, ast.Name) and function.id in LIMIT_FUNCTIONS)
-    for child in ast.iter_child_nodes(node):
-        yield from _attributes_in_calls(child, self_name, inside=inside)
+        case ast.Call(func=callee) if getattr(callee, "id", "") not in LIMIT_FUNCTIONS:
+            yield from ((_STATE, argument) for argument in (*node.args, *node.keywords))
+        case ast.Return(value=ast.expr() as value):
+            yield result, value
+        case ast.Expr(value=value):
+            yield (function, "_"), value
+        case ast.For(iter=value) | ast.comprehension(iter=value) | ast.NamedExpr(value=value):
+            yield from (((function, assignment.name), value) for assignment in find_assignments(node))
+        case ast.Assign(value=value) | ast.AugAssign(value=value) | ast.AnnAssign(value=ast.expr() as value):
+            for target in ast.walk(node):
+                if isinstance(target, ast.Attribute | ast.Subscript) and isinstance(target.ctx, ast.Store):
+                    yield _STATE, value
+            yield from (((function, assignment.name), value) for assignment in find_assignments(node))
