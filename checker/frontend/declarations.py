@@ -18,6 +18,7 @@ import attrs
 
 from checker.frontend.adapter import Adapter
 from checker.frontend.checks.class_bodies import check_body
+from checker.frontend.checks.fault_constants import check_fault_constants
 from checker.frontend.checks.node_protocols import check_types
 from checker.frontend.checks.review import review
 from checker.frontend.checks.stray_marks import check_stray_marks
@@ -162,6 +163,7 @@ def _lowered(model: Model[Any], errors: Errors) -> Model[Any]:
         with errors.collect():
             lowered = lower(cls)
             if is_frozen(cls):
+                check_fault_constants(model, errors)
                 return lowered(
                     **{field.alias: getattr(model, field.name) for field in attrs.fields(cast(Any, cls))}
                 )
