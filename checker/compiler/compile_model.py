@@ -57,12 +57,12 @@ from checker.compiler.unit import Unit
 from checker.frontend.declarations import Action, Declaration, Property
 from checker.frontend.parameters import Parameter
 from checker.lang import source as locations
-from checker.lang.errors import Errors
+from checker.lang.errors import Errors, SpecError
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, NoneType, RecordType, SeqType, SetType, UnionType
 from checker.lang.wrappers import as_written
 
-T = TypeVar("T")
+T = TypeVar("T", bound=Action | Property)
 R = TypeVar("R")
 
 EXPRESSIONS: Mapping[type[ast.expr], Handler] = {
@@ -110,6 +110,7 @@ class ModelCompiler:
     def __init__(self, declaration: Declaration):
         self.declaration = declaration
         self.unit = Unit(declaration, EXPRESSIONS, STATEMENTS)
+        self.refused: list[Action | Property] = []
         errors = Errors()
         for part in all_parts(declaration.state):
             with errors.collect():
@@ -131,8 +132,11 @@ class ModelCompiler:
         def each(methods: Iterable[T], compile_one: Callable[[T], R]) -> tuple[R, ...]:
             results = []
             for method in methods:
-                with errors.collect():
+                try:
                     results.append(compile_one(method))
+                except SpecError as error:
+                    errors.add(error)
+                    self.refused.append(method)
             return tuple(results)
 
         program = Program(

@@ -147,6 +147,7 @@ class Context:
             raise
         except Exception as error:  # a compiler bug must not prevent the fallback to CPython
             raise not_understood_error(f"`{ast.unparse(node)}`", self.at(node)) from error
+        self.unit.expression_types.append((self.source.file, node, value.type))
         self.compiled[node] = value if value.at is not None else evolve(value, at=self.at(node))
         return self.compiled[node]
 
@@ -181,6 +182,8 @@ class Context:
         coerced = build.try_coerce(value, expected) or self.cast(value, scope, expected)
         if coerced is None and not self.unit.guessed:
             raise type_mismatch(value.type, expected, at)
+        if coerced is None:
+            self.unit.misfits.append(value.type)
         return coerced or Stuck("the value does not fit its type", type=expected, at=at)
 
     def store(self, value: Expr, expected: FiniteType, node: Any) -> Expr:

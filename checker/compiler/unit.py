@@ -55,6 +55,8 @@ class Unit:
         self._locals: dict[ast.FunctionDef, frozenset[str]] = {}
         self.partial_names: set[tuple[ast.AST, str]] = set()  # variables that may be read while unassigned
         self.mutations = 0
+        self.misfits: list[FiniteType] = []  # the types of values that are stored where they cannot fit
+        self.expression_types: list[tuple[str, ast.expr, FiniteType]] = []  # with the file of each expression
         self.state = declaration.state
         self.plain = declaration.plain
         self.guessed = declaration.adapter is not None
@@ -98,6 +100,10 @@ class Unit:
             self._sources[key] = read(function, owner, type_arguments, at)
             self.files[self._sources[key].file] = None
         return self._sources[key]
+
+    def functions_read(self) -> set[Callable[..., Any]]:
+        """Return the Python functions whose source has been read so far."""
+        return {source.function for source in self._sources.values()}
 
     def hints(self, source: Source) -> dict[str, Any]:
         """Return the cached type annotations of a function."""

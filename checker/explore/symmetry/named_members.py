@@ -11,13 +11,16 @@ Finding nothing does not prove symmetry. `order_choices` finds code that depends
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
+from inspect import iscoroutinefunction
+from logging import Logger
 from os.path import basename
 from types import FunctionType, MethodType
 from typing import Any, get_origin
 
 from attrs import frozen
 
+from checker.explore.symmetry.known_values import FORMATTERS, KnownValues
 from checker.explore.symmetry.order_choices import find_order_choices
 from checker.explore.system import Predicate
 from checker.frontend.bytecode import Reference, scan
@@ -29,6 +32,7 @@ from checker.frontend.per_class import once_per_class
 from checker.frontend.references import MISSING, resolve
 from checker.frontend.walker import Origin, Walker, attributes_read, contents
 from checker.lang import source
+from checker.lang.errors import SpecError
 from checker.lang.hints import is_alias
 from checker.lang.plain import python_class
 from checker.lang.type_parts import all_parts
@@ -74,7 +78,10 @@ def find_named_sorts(
     Returns the first such use for each sort. The code inspected is the initial states, the actions, the given
     predicates and, for a refinement, the abstract model.
     """
-    naming = MemberUseFinder.of(declaration)
+    return _analyse(declaration, lambda naming: _walk_search(naming, declaration, predicates)).found
+
+
+def _walk_search(naming: MemberUseFinder, declaration: Declaration, predicates: Sequence[Predicate]) -> None:
     _walk_model(naming, declaration, {predicate.name for predicate in predicates})
     for predicate in predicates:
         abstract = getattr(getattr(predicate.holds, "__self__", None), "abstract", None)
@@ -85,20 +92,52 @@ def find_named_sorts(
             for constant in abstract.constants:
                 if (constant.name, constant.value) not in shared:
                     naming.look(constant.value, f"the constant `{constant.name}` of `{abstract.name}`")
-    return naming.found
 
 
-@once_per_class
 def order_dependent_choices(declaration: Declaration) -> tuple[str, ...]:
     """Describe each place where an action picks an item by Python's iteration order.
 
     The search would explore that one choice and miss the others. Initial states are exempt, because the other
     choices differ only by a permutation.
     """
+    if not _may_choose(declaration):
+        return ()
+    return tuple(_analyse(declaration, lambda naming: _walk_actions(naming, declaration)).choices)
+
+
+@once_per_class
+def _may_choose(declaration: Declaration) -> bool:
     naming = MemberUseFinder.of(declaration)
+    _walk_actions(naming, declaration)
+    return bool(naming.choices)
+
+
+def _walk_actions(naming: MemberUseFinder, declaration: Declaration) -> None:
     for step in declaration.actions:
         naming.look(step.function, _title(declaration, step.name))
-    return tuple(naming.choices)
+
+
+def _analyse(declaration: Declaration, walk: Callable[[MemberUseFinder], None]) -> MemberUseFinder:
+    """Walk a model. If types might clear some of the findings, compile it, and walk it again with the types."""
+    first = MemberUseFinder.of(declaration)
+    walk(first)
+    if not first.needs_types or first.models > 1:  # an abstract model may call a helper with other types
+        return first
+    from checker.compiler.expression_types import ExpressionTypes  # most models never need this import
+
+    try:
+        types = ExpressionTypes(declaration)
+    except SpecError:
+        return first
+    uncompiled = (_LoweredUseFinder if lowering_of(declaration.model) else MemberUseFinder).of(declaration)
+    for function in (*types.refused, *(mapping.function for mapping in declaration.refinements)):
+        uncompiled.look(function, "")
+    second = MemberUseFinder.of(declaration)
+    second.known = {
+        function: KnownValues(function, types) for function in first.known.keys() - uncompiled.known
+    }
+    walk(second)
+    return second
 
 
 def _walk_model(naming: MemberUseFinder, declaration: Declaration, names: Collection[str]) -> None:
@@ -129,6 +168,11 @@ class MemberUseFinder(Walker):
         """For each such sort, the first code that names one of its members."""
         self.choices: dict[str, None] = {}
         """A description of each place that picks an item by iteration order."""
+        self.known: dict[FunctionType, KnownValues] = {}
+        """What is certain about the values in each of the user's functions."""
+        self.needs_types = False
+        """True if a finding may only be due to an unknown type."""
+        self.models = 0
         self._fields: dict[str, Types] = {}
 
     @classmethod
@@ -140,6 +184,7 @@ class MemberUseFinder(Walker):
 
     def add_model(self, declaration: Declaration) -> None:
         """Register a model, and the classes of its states, constants and parameters."""
+        self.models += 1
         roots = [declaration.state, *(constant.type for constant in declaration.constants)]
         roots += [p.type for a in (*declaration.initial, *declaration.actions) for p in a.parameters]
         types = tuple(dict.fromkeys(all_parts(*roots)))
@@ -179,6 +224,8 @@ class MemberUseFinder(Walker):
 
     def visit_object(self, value: Any, origin: Origin) -> None:
         """Treat an opaque object of an extension type as possibly breaking symmetry."""
+        if isinstance(value, Logger):  # its handlers, such as pytest's, cannot affect a step
+            return
         cls = type(value)
         if is_user_class(cls) and not cls.__flags__ & HEAP_TYPE_FLAG and not contents(value):
             self._add(Sort, f"uses `{cls.__name__}`, which cannot be inspected", origin)
@@ -191,11 +238,13 @@ class MemberUseFinder(Walker):
             return
         code = function.__code__
         for line in scan(code).format_lines:
-            self._add(Sort, "formats a value as a string", origin.in_line(function, line))
-        for how, line in find_order_choices(function, self._fields):
+            if self._may_format_identity(function, line):
+                self._add(Sort, "formats a value as a string", origin.in_line(function, line))
+        for how, line in find_order_choices(function, self._fields, self._known_in(function)):
+            self.needs_types = True
             self.choices[str(self._add(Sort, how, origin.in_line(function, line)))] = None
         for name, line in attributes_read(function):
-            self._check_attribute(name, origin.in_line(function, line))
+            self._check_attribute(function, name, origin.in_line(function, line))
         if source.code_node(code) is None:
             how = f"runs `{function.__name__}`, whose source cannot be read"
             self._add(Sort, how, origin.in_line(function, code.co_firstlineno))
@@ -211,8 +260,11 @@ class MemberUseFinder(Walker):
                 self._add(Sort, f"imports `{reference.name}` when it runs", origin)
             return
         for name in path:
-            self._check_attribute(name, origin)
+            self._check_attribute(function, name, origin)
             self.read_attribute(name, origin)
+        is_formatter = FORMATTERS.get(reference.name, MISSING) is value and not reference.is_type_argument
+        if is_formatter and not self._may_format_identity(function, reference.line):
+            return
         if value is type and reference.is_result_called:
             self._add(Sort, "calls the result of `type`", origin)
         if isinstance(value, type) and (issubclass(value, Sort) or value in REVEALING):
@@ -222,6 +274,22 @@ class MemberUseFinder(Walker):
         elif not ((get_origin(value) or is_alias(value)) and reference.is_type_argument):
             super().visit_reference(function, reference, origin)
 
-    def _check_attribute(self, name: str, origin: Origin) -> None:
-        if name in REVEALING_ATTRIBUTES:
+    def _known_in(self, function: FunctionType) -> KnownValues:
+        return self.known.setdefault(function, KnownValues(function))
+
+    def _may_format_identity(self, function: FunctionType, line: int | None = None) -> bool:
+        is_suspect = not self._known_in(function).formats_only_scalars(line)
+        self.needs_types |= is_suspect
+        return is_suspect
+
+    def _check_attribute(self, function: FunctionType, name: str, origin: Origin) -> None:
+        if name in REVEALING_ATTRIBUTES and (name != "format" or self._may_format_identity(function)):
             self._add(Sort, f"reads `.{name}`", origin)
+
+
+class _LoweredUseFinder(MemberUseFinder):
+    """Skips coroutines, since a search runs only their lowered copies."""
+
+    def visit_function(self, function: FunctionType, origin: Origin) -> None:
+        if not iscoroutinefunction(function):
+            super().visit_function(function, origin)

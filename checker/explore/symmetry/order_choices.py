@@ -19,6 +19,7 @@ from opcode import opmap
 from types import CodeType, FunctionType
 from typing import Literal
 
+from checker.explore.symmetry.known_values import KnownValues
 from checker.frontend.bytecode import names_in, nested_code
 from checker.frontend.inference.fields import FieldTypes, Types
 from checker.lang import source
@@ -60,7 +61,9 @@ UNORDERED_CODE = {"<dictcomp>", "<genexpr>", "<setcomp>"}
 """Code that iterates without building a sequence."""
 
 
-def find_order_choices(function: FunctionType, fields: Mapping[str, Types]) -> Iterator[tuple[str, int]]:
+def find_order_choices(
+    function: FunctionType, fields: Mapping[str, Types], known: KnownValues | None = None
+) -> Iterator[tuple[str, int]]:
     """Yield a description and a line number wherever a function picks an item by iteration order.
 
     The types of the fields are given by field name.
@@ -76,7 +79,7 @@ def find_order_choices(function: FunctionType, fields: Mapping[str, Types]) -> I
         return
     if source.is_generated(code.co_filename):
         definition = _without_copied_items(definition)
-    reader = _OrderAnalysis(fields, definition)
+    reader = _OrderAnalysis(fields, definition, known or KnownValues(function))
     for node in ast.walk(definition):
         description = reader.describe_choice(node) or reader.describe_position_use(node)
         if description is not None:
@@ -128,6 +131,10 @@ def _may_choose(code: CodeType) -> bool:
 class _OrderAnalysis(FieldTypes):
     """Analyses the expressions of one function for dependence on iteration order."""
 
+    def __init__(self, fields: Mapping[str, Types], function: ast.AST, known: KnownValues) -> None:
+        super().__init__(fields, function)
+        self._known = known
+
     # -- choices by order --
 
     def describe_choice(self, node: ast.AST) -> str | None:
@@ -135,15 +142,15 @@ class _OrderAnalysis(FieldTypes):
         match node:
             case ast.Call(func=ast.Name(id="next"), args=[argument, *_]) if not self.is_ordered(argument):
                 return "picks an arbitrary item with `next`"
-            case ast.Call(func=ast.Name(id=name), args=[argument], keywords=keywords) if name in BY_KEY:
-                if any(keyword.arg == "key" for keyword in keywords) and self.are_members(argument):
+            case ast.Call(func=ast.Name(id=name), args=[argument]) if name in BY_KEY:
+                if _has_key(node) and self.are_members(argument):
                     return f"picks an arbitrary item with `{name}` when keys are tied"
             case ast.Call(func=ast.Attribute(value=owner, attr="pop"), args=[]) if not self.is_ordered(owner):
                 return "picks an arbitrary item with `pop`"
-            case ast.Subscript(value=ast.Call(func=ast.Name(id=name), args=[argument])) if (
+            case ast.Subscript(value=ast.Call(func=ast.Name(id=name), args=[_]) as call) if (
                 name in KEEPS_ORDER
             ):
-                if not self.is_ordered(argument):
+                if not self.is_ordered(call):
                     return f"picks an item by its position in `{name}(...)`"
             case ast.For(iter=argument) if self._keeps_first_or_last(node) and not self.is_ordered(argument):
                 return "keeps the first or last item of a loop"
@@ -199,15 +206,32 @@ class _OrderAnalysis(FieldTypes):
                 )
             case ast.Call(func=ast.Name(id="range")):
                 return True
+            case ast.Call(func=ast.Name(id="sorted")) if not _has_key(node) and self._known.is_sorted(node):
+                return True
             case ast.Call(func=ast.Name(id=name), args=arguments) if name in KEEPS_ORDER:
                 return all(self.is_ordered(child) for child in arguments if not isinstance(child, ast.Lambda))
-            case ast.Call(func=ast.Attribute(value=owner, attr=name), args=[]) if name in VIEWS:
-                return all(kind is not None and not _is_ordered_by_name(kind) for kind in self.types(owner))
+            case ast.Call(func=ast.Attribute(value=owner, attr=name), args=[]) if (
+                name in VIEWS and not self._known.is_uncalled
+            ):
+                return self._known.is_ordered(owner) or all(
+                    kind is not None and not _is_ordered_by_name(kind) for kind in self.types(owner)
+                )
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
                 return self.is_ordered(left) and self.is_ordered(right)
+            case ast.Name(id=name) if self.any_assigned(name, self._may_keep_ties):
+                return False
+            case _ if self._known.is_uncalled:  # an unknown type is decided in the lowered copy
+                return not self.is_unordered(node)
             case _:
                 types = self._collections(node)
-                return bool(types) and all(kind is not None and _has_stable_order(kind) for kind in types)
+                is_stable = bool(types) and all(
+                    kind is not None and _has_stable_order(kind) for kind in types
+                )
+                return is_stable or self._known.is_ordered(node)
+
+    def _may_keep_ties(self, node: ast.expr) -> bool:
+        """True for `sorted(nodes, key=...)`. To the compiler it is ordered, because a tie is stuck."""
+        return _has_key(node) and not self.is_ordered(node)
 
     def are_members(self, node: ast.expr) -> bool:
         """True if an expression is known to yield members of a sort."""
@@ -255,7 +279,8 @@ class _OrderAnalysis(FieldTypes):
                 return self.is_unordered(left) or self.is_unordered(right)
             case ast.Name(id=name) if self.any_assigned(name, self.is_unordered):
                 return True
-        return any(kind is not None and not _has_stable_order(kind) for kind in self._collections(node))
+        is_suspect = any(kind is not None and not _has_stable_order(kind) for kind in self._collections(node))
+        return is_suspect and not self._known.is_ordered(node)  # two classes may have fields of one name
 
     def is_arranged(self, node: ast.expr) -> bool:
         """True if an expression is a sequence whose order may be arbitrary, such as `tuple(nodes)` for a set."""
@@ -273,6 +298,10 @@ class _OrderAnalysis(FieldTypes):
     def _collections(self, node: ast.expr) -> Types:
         """Return the types that an expression may have, excluding records and sorts."""
         return tuple(kind for kind in self.types(node) if not isinstance(kind, RecordType | SortType))
+
+
+def _has_key(node: ast.expr) -> bool:
+    return isinstance(node, ast.Call) and any(keyword.arg == "key" for keyword in node.keywords)
 
 
 def _has_stable_order(collection: FiniteType) -> bool:
