@@ -17,6 +17,7 @@ from attrs import evolve
 from checker.checking.caveats import lint_warnings
 from checker.checking.engines import explore
 from checker.checking.error_trace import attach_error_trace
+from checker.checking.exactness import check_exactness
 from checker.checking.selection import NOT_ASKED, Selection, only_safety, select, without_temporal
 from checker.checking.task import Task
 from checker.checking.verdicts import build_result
@@ -24,7 +25,6 @@ from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
 from checker.explore.symmetry.named_members import order_dependent_choices
-from checker.explore.twin.replay import replay_samples
 from checker.frontend.declarations import Declaration, declare, redeclare
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
@@ -39,9 +39,10 @@ OUTGROWN = (
 )
 
 
-def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
+def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare: bool = True) -> Result:
     """Explore every reachable state of a model or declaration, and decide its properties.
 
+    A follow-up that only looks for a counterexample need not `compare` the model with the real code again.
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     start_meter = cache(options.start_meter)  # all attempts share one budget
@@ -57,15 +58,19 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions) -> Result:
             if not checkpoint.exists(disk.folder):  # a search that outgrows a guess deletes its states
                 note = Diagnostic(NoteCode.SEARCH_RESTARTED, OUTGROWN.format(folder=disk.folder))
                 return _check(
-                    declaration, evolve(options, disk=evolve(disk, resume=False)), start_meter, note
+                    declaration, evolve(options, disk=evolve(disk, resume=False)), start_meter, compare, note
                 )
-        return _check(declaration, options, start_meter)
+        return _check(declaration, options, start_meter, compare)
 
     return attempt()
 
 
 def _check(
-    declaration: Declaration, options: CheckOptions, start_meter: Callable[[], Meter], *notes: Diagnostic
+    declaration: Declaration,
+    options: CheckOptions,
+    start_meter: Callable[[], Meter],
+    compare: bool,
+    *notes: Diagnostic,
 ) -> Result:
     warnings = (*lint_warnings(declaration), *map(_order_warning, order_dependent_choices(declaration)))
     chosen = _select_checkable(declaration, options)
@@ -84,8 +89,8 @@ def _check(
         liveness=liveness_of(declaration, temporal, symmetry=options.symmetry, cut_loops=options.cut_loops),
     )
     with attach_error_trace(declaration, meter):
-        replay_samples(declaration, meter.poll)
         explored = explore(task)
+        limits = check_exactness(declaration, explored, meter.poll) if compare else ()
     return build_result(
         declaration,
         [*chosen.properties, *chosen.temporal, *refined.mappings],
@@ -95,7 +100,7 @@ def _check(
         mode="check",
         deadlock=chosen.deadlock,
         notes=(*notes, *chosen.notes, *explored.notes),
-        warnings=(*warnings, *explored.warnings),
+        warnings=(*warnings, *explored.warnings, *limits),
         not_native=explored.not_native,
         sorts=explored.sorts,
     )

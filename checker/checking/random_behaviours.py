@@ -11,13 +11,13 @@ from attrs import evolve, frozen
 
 from checker.checking.caveats import lint_warnings
 from checker.checking.engines import explore
+from checker.checking.exactness import check_exactness
 from checker.checking.selection import Selection, only_safety, select
 from checker.checking.task import Explored, Task
 from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
-from checker.explore.twin.replay import replay_samples
 from checker.frontend.declarations import declare
 from checker.lang.model import Model, identify
 from checker.result.result import Result
@@ -45,7 +45,6 @@ class RandomBehaviours:
             "a finite random behaviour cannot refute it",
         )
         refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
-        replay_samples(declaration, meter.poll)
         task = Task(
             declaration=refined.declaration,
             properties=chosen.properties,
@@ -66,6 +65,7 @@ class RandomBehaviours:
         seed = Diagnostic(
             NoteCode.SEED, f"seed {options.seed or 0}: the same seed gives the same behaviours."
         )
+        limits = check_exactness(self.task.declaration, explored, self.task.meter.poll)
         return build_result(
             self.task.declaration,
             [*self.chosen.properties, *self.refined.mappings],
@@ -75,6 +75,6 @@ class RandomBehaviours:
             mode="simulate",
             deadlock=self.chosen.deadlock,
             notes=(seed, *explored.notes, *self.chosen.notes),
-            warnings=(*self.warnings, *explored.warnings),
+            warnings=(*self.warnings, *explored.warnings, *limits),
             not_native=explored.not_native,
         )

@@ -24,11 +24,11 @@ from checker.lang.model import Model, constants_of
 from checker.lang.plain import is_mutable, python_class
 from checker.lang.records import evolve
 from checker.lang.resolve import Resolver
-from checker.lang.thawed import OTHER_ORDERS, Iteration, seal
+from checker.lang.thawed import OTHER_ORDERS, SWAPS, Arrange, Iteration, seal
 from checker.lang.type_parts import all_parts
-from checker.lang.types import FiniteType, RecordType
+from checker.lang.types import FiniteType, RecordType, SetType
 from checker.lang.values import Map, order
-from checker.lang.wrappers import mark_adapted
+from checker.lang.wrappers import as_written, mark_adapted
 
 T = TypeVar("T")
 Function = Callable[..., Any]
@@ -44,7 +44,7 @@ class Adapter:
     """Converts between the frozen values of one declaration and the Python values of its spec.
 
     Unless `plain`, the two are the same, and the adapter only widens guessed bounds. `guesses` is true if
-    any type is guessed or inferred.
+    any type is guessed or inferred. `sharing_step` is the first function that has left one object in two places.
     """
 
     def __init__(
@@ -62,6 +62,7 @@ class Adapter:
         self.table = cast(Guesses, types.guesses)
         self._lowering = lowering_of(model)
         self._may_widen = True
+        self.sharing_step: Function | None = None
         self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
 
     def is_current(self) -> bool:
@@ -94,10 +95,13 @@ class Adapter:
 
     # -- values --
 
-    def freeze_state(self, value: Any, *, initial: bool = False) -> Any:
-        """Return the frozen form of a state. Raises Outgrown, or Misfit if it has none."""
+    def freeze_state(self, value: Any, *, initial: bool = False, step: Function | None = None) -> Any:
+        """Return the frozen form of a state, which `step` has produced. Raises Outgrown, or Misfit if it has none."""
         freezing = Freezing(exclusive=self._lowering is not None)
-        return self._freeze(self._state, value, freezing, lambda: self.widen_state(value, initial=initial))
+        frozen = self._freeze(self._state, value, freezing, lambda: self.widen_state(value, initial=initial))
+        if freezing.shares:
+            self.sharing_step = self.sharing_step or step
+        return frozen
 
     def freeze_argument(self, parameter: Parameter, value: Any, state: Any = None) -> Any:
         """Return the frozen form of a member of a parameter's domain in `state`. Raises Outgrown or Misfit."""
@@ -162,7 +166,9 @@ class Adapter:
         def run(model: Any, *frozen: Any) -> Any:
             if guard is not None and not guard(*frozen):
                 return None
-            return _in_any_order(function, frozen[0], lambda iteration: attempt(model, frozen, iteration))
+            return self._in_any_order(
+                function, frozen[0], lambda iteration: attempt(model, frozen, iteration)
+            )
 
         return self._adapted(run, function, kinds)
 
@@ -179,7 +185,7 @@ class Adapter:
             return None if result is None else self._successor(function, result, None)
 
         def run(model: Any, *frozen: Any) -> Any:
-            return _in_any_order(function, None, lambda iteration: attempt(model, frozen, iteration))
+            return self._in_any_order(function, None, lambda iteration: attempt(model, frozen, iteration))
 
         return self._adapted(run, function, kinds[draft:])
 
@@ -203,7 +209,9 @@ class Adapter:
 
         def run(model: Any, *frozen: Any) -> Any:
             state = next((value for value in reversed(frozen) if type(value) is self._state.cls), None)
-            return _in_any_order(function, state, lambda iteration: attempt(model, frozen, state, iteration))
+            return self._in_any_order(
+                function, state, lambda iteration: attempt(model, frozen, state, iteration)
+            )
 
         return self._adapted(run, function, kinds)
 
@@ -265,6 +273,45 @@ class Adapter:
 
     # -- one call --
 
+    def run_in_place(
+        self, function: Function, parameters: Sequence[Parameter], state: Any, arguments: Sequence[Any]
+    ) -> Any:
+        """Run an action or @initial method on a Python state, if it takes one. Return the next state, unfrozen."""
+        values = self._thaw_all([parameter.type for parameter in parameters], arguments)
+        result = self._call(as_written(function), self._model, values if state is None else [state, *values])
+        return state if result is None else result
+
+    def _in_any_order(self, function: Function, state: Any, attempt: Callable[[Iteration], T]) -> T:
+        """Return the result of `attempt`. If it has iterated over a dict or set, other orders must agree."""
+        first = Iteration(is_tied=self._is_tied)
+        result = attempt(first)
+        sites = list(first.sites)
+        for arrange, parts in _other_orders(first) if sites else ():
+            if attempt(Iteration(arrange, only_in=parts, is_tied=self._is_tied)) == result:
+                continue
+            for site in sites:
+                with suppress(Exception):
+                    if attempt(Iteration(arrange, site)) != result:
+                        sites = [site]
+                        break
+            raise misuse.order_dependent(function, source.at_instruction(*sites[0]), state)
+        return result
+
+    @cached_property
+    def _is_tied(self) -> Callable[[FiniteType], bool]:
+        """Tests for the types that share one order: the results of a `gather`, and the sets that it may range over."""
+        joins = (
+            [point.join for point in self._lowering.awaits.values() if point.join] if self._lowering else []
+        )
+        fields = dict(self._state.fields)
+        groups = [
+            next(p for p in all_parts(fields[j.field]) if "results" in dict(getattr(p, "fields", ())))
+            for j in joins
+        ]
+        tables = {id(kind) for group in groups for _, kind in cast(RecordType, group).fields}
+        over_state = any(join.over for join in joins)
+        return lambda kind: id(kind) in tables or (over_state and isinstance(kind, SetType))
+
     def _thaw_all(
         self, kinds: Sequence[FiniteType], frozen: Sequence[Any], iteration: Iteration | None = None
     ) -> list[Any]:
@@ -320,7 +367,7 @@ class Adapter:
     def _successor(self, function: Function, value: Any, before: Any) -> Any:
         """Freeze the state that `function` has produced from the frozen state `before`, which is None at first."""
         try:
-            return self.freeze_state(value, initial=before is None)
+            return self.freeze_state(value, initial=before is None, step=function)
         except Misfit as misfit:
             raise misuse.misfit(function, self._state, misfit, before) from None
 
@@ -352,22 +399,17 @@ def _entries(value: Any, part: str) -> Iterator[tuple[Any, Any]]:
         yield from enumerate(value)
 
 
-def _in_any_order(function: Function, state: Any, attempt: Callable[[Iteration], T]) -> T:
-    """Return the result of `attempt`. If it has iterated over a dict or set, other orders must agree."""
-    iteration = Iteration()
-    result = attempt(iteration)
-    sites = list(iteration.sites)
-    largest = max(iteration.sites.values(), default=0)
+def _other_orders(first: Iteration) -> Iterator[tuple[Arrange, set[int] | None]]:
+    """Yield the orders to compare with the first one, each with the parts that it applies to, or None for all."""
+    largest = max(first.sites.values())
     for arrange in OTHER_ORDERS[: 1 if largest == 2 else largest]:  # two items have only one other order
-        if attempt(Iteration(arrange)) == result:
-            continue
-        for site in sites:
-            with suppress(Exception):
-                if attempt(Iteration(arrange, site)) != result:
-                    sites = [site]
-                    break
-        raise misuse.order_dependent(function, source.at_instruction(*sites[0]), state)
-    return result
+        yield arrange, None
+    if any(part.size > 2 for part in first.parts):
+        yield from ((arrange, None) for arrange in SWAPS)
+    # Any two numbers differ in some bit, so any two collections get opposite orders. The tied ones are number 0.
+    read = dict(enumerate((index for index, part in enumerate(first.parts) if part.size), bool(first.size)))
+    for bit in range(max(read, default=0).bit_length()):
+        yield OTHER_ORDERS[0], {index for number, index in read.items() if number >> bit & 1}
 
 
 def _has_changed(kind: FiniteType, value: Any, frozen: Any) -> bool:

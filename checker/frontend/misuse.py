@@ -34,15 +34,17 @@ def _describe(function: Function) -> str:
     return "this step" if hasattr(function, GUARD) else f"`{function.__name__}`"
 
 
-def _at_attribute(function: Function, names: list[str]) -> Location | None:
-    """Return where a function mentions the first of these attributes that it does, preferring an assignment."""
+def _at_attribute(function: Function, names: list[str], *, is_ranked: bool = True) -> Location | None:
+    """Return where a function mentions one of these attributes: the first if `is_ranked`, and preferably assigned."""
     definition = source.function_node(function)
     if definition is None or not is_spec_file(definition[0]):
         return None
     uses = [
         node for node in ast.walk(definition[1]) if isinstance(node, ast.Attribute) and node.attr in names
     ]
-    uses.sort(key=lambda node: (names.index(node.attr), isinstance(node.ctx, ast.Load), node.lineno))
+    uses.sort(
+        key=lambda node: (is_ranked and names.index(node.attr), isinstance(node.ctx, ast.Load), node.lineno)
+    )
     return source.at_node(definition[0], uses[0]) if uses else source.at_function(function)
 
 
@@ -93,6 +95,25 @@ def misfit(function: Function, kind: RecordType, error: Misfit, state: Any) -> M
         at,
         state,
     )
+
+
+def changed_shared(
+    function: Function, action: str, paths: list[tuple[Any, ...]], kind: RecordType, steps: tuple[str, ...]
+) -> MisuseError:
+    """Return the error for an `action` that notices that `function` has left one object at several paths."""
+    fields = list(dict.fromkeys(path[0] for path in paths))
+    places = " and in ".join(f"`{name}`" for name in fields) + " more than once" * (len(fields) == 1)
+    names = [key for path in paths for key in reversed(path) if isinstance(key, str)]
+    error = _error(
+        "state/shared-object",
+        f"one object is stored in {places}, and `{action}` then changes it or tests its identity",
+        "In Python a change would show in every place, but each variable of a stored state has its own copy.",
+        "Store a copy, such as list(x), dict(x) or copy.deepcopy(x), or store the object once and refer to its key.",
+        _at_attribute(function, names, is_ranked=False) or source.at_field(python_class(kind.cls), fields[0]),
+        None,
+    )
+    error.add("\n".join(["Steps:", *(f"{number}. {step}" for number, step in enumerate(steps, start=1))]))
+    return error
 
 
 def outside_parameter(function: Function, name: str, error: Misfit, state: Any) -> MisuseError:

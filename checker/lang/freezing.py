@@ -71,19 +71,20 @@ class UnknownField(Misfit):
 
 
 class Freezing:
-    """One call of `freeze`. Afterwards, `exceeds` tells whether the result exceeds a bound of its type."""
+    """One call of `freeze`. It finds out whether the value `exceeds` a bound, and whether it `shares` an object."""
 
     def __init__(self, *, exclusive: bool = False) -> None:
         self.exclusive = exclusive
-        self.exceeds = False
+        self.exceeds = self.shares = False
         self._held: dict[int, Any] = {}
 
     def hold(self, value: Any) -> None:
         """Record a mutable object. Raises HeldTwice if it is not allowed to occur again, and does."""
-        if self.exclusive:
-            if id(value) in self._held:
+        if id(value) in self._held:
+            if self.exclusive:
                 raise HeldTwice(value, "a copy")
-            self._held[id(value)] = value
+            self.shares = True
+        self._held[id(value)] = value
 
 
 def thaw(kind: FiniteType, frozen: Any, iteration: Iteration | None = None) -> Any:
@@ -261,7 +262,7 @@ def _set(kind: SetType) -> tuple[Thaw, Freeze]:
 
     def restore(value: Any, iteration: Iteration) -> Any:
         members = cls([thaw_item(item, iteration) for item in value])
-        members.iteration = iteration
+        members.iteration = iteration.split(kind) if kind.mutable and len(members) > 1 else iteration
         return members
 
     def convert(value: Any, freezing: Freezing) -> Any:
@@ -308,6 +309,8 @@ def _map(kind: MapType) -> tuple[Thaw, Freeze]:
         ]
         if not kind.mutable:
             return Map(entries)
+        if partial and len(entries) > 1:  # a dict with all its keys has the order of their type
+            iteration = iteration.split(kind)
         table = ThawedDict(entries if iteration.only_at else iteration.arrange(entries))
         table.iteration = iteration
         return table

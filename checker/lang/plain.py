@@ -36,10 +36,11 @@ import attrs
 from checker.lang import source
 from checker.lang.errors import nearest
 from checker.lang.hints import PYTHON_CLASS, memoize
-from checker.lang.introspection import is_named_tuple, own_annotations
+from checker.lang.introspection import is_named_tuple, is_record_class, own_annotations
 from checker.lang.shared import initial_value
 from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, Guess, MapType, RecordType, SeqType, SetType, UnionType
+from checker.lang.values import Sort
 
 
 class _TextMeta(EnumMeta):
@@ -131,6 +132,14 @@ def is_mutable(kind: FiniteType) -> bool:
         is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
         return not (cls is kind.cls or is_frozen or issubclass(cls, tuple | BaseException))
     return isinstance(kind, SeqType | SetType | MapType) and kind.mutable
+
+
+def is_mutable_value(value: object) -> bool:
+    """Like `is_mutable`, for a Python value."""
+    cls = type(value)
+    if isinstance(value, tuple | BaseException | Enum | Sort) or attrs.has(cls) or not is_record_class(cls):
+        return isinstance(value, list | set | dict)
+    return not getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
 
 
 def is_plain(*kinds: FiniteType) -> bool:

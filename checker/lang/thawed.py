@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import copy
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from types import CodeType
 from typing import Any
 
@@ -30,18 +30,44 @@ OTHER_ORDERS: tuple[Arrange, ...] = (
 )
 """The reversal and two rotations. The rotations put each of three items in each position."""
 
+SWAPS: tuple[Arrange, ...] = (
+    lambda items: items[1::-1] + items[2:],
+    lambda items: items[:-2] + items[:-3:-1],
+)
+"""The two remaining orders of three items."""
+
 
 class Iteration:
     """The order of the dicts and sets in one call of a spec's function, and the `sites` that have read it.
 
-    `arrange` changes the canonical order everywhere, or else `only_at` one site. `sites` has the largest number
-    of items that each site has read.
+    `arrange` changes the canonical order everywhere, or else `only_at` one site, or `only_in` the `parts` with
+    these indices. A part is the order of one collection, which is independent of the others unless its type
+    `is_tied`. `sites` has the largest number of items that each site has read, and `size` the largest that was
+    read in this very order.
     """
 
-    def __init__(self, arrange: Arrange = list, only_at: Site | None = None) -> None:
-        self.arrange = arrange
+    def __init__(
+        self,
+        arrange: Arrange = list,
+        only_at: Site | None = None,
+        only_in: Container[int] | None = None,
+        is_tied: Callable[[Any], bool] = lambda kind: True,
+    ) -> None:
+        self.arrange: Arrange = arrange if only_in is None else list
         self.only_at = only_at
         self.sites: dict[Site, int] = {}
+        self.parts: list[Iteration] = []
+        self.size = 0
+        self._arrange, self._only_in, self._is_tied = arrange, only_in or (), is_tied
+
+    def split(self, kind: Any) -> Iteration:
+        """Return the order for one more collection of a type."""
+        if self._is_tied(kind):
+            return self
+        part = Iteration(self._arrange if len(self.parts) in self._only_in else self.arrange, self.only_at)
+        part.sites = self.sites
+        self.parts.append(part)
+        return part
 
     def record(self, size: int) -> bool:
         """Record the code that has called a container's method, which calls this. True if it is `only_at`."""
@@ -50,6 +76,7 @@ class Iteration:
             frame = frame.f_back
         site = frame.f_code, frame.f_lasti, frame.f_lineno
         self.sites[site] = max(size, self.sites.get(site, 0))
+        self.size = max(size, self.size)
         return site == self.only_at
 
 

@@ -9,6 +9,7 @@ from pathlib import Path
 from attrs import evolve, frozen
 
 from checker.checking.caveats import declaration_warnings, format_missed
+from checker.checking.exactness import check_exactness
 from checker.checking.verdicts import trace_of
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
@@ -70,6 +71,7 @@ def attempt_proof(request: ProofRequest, session: Session) -> tuple[Result, Atte
     session.begin("compiling")
     _reject_reserved_names(request.declaration)
     program = _program(request)
+    caveats = check_exactness(request.declaration)
     limit = sys.getrecursionlimit()
     sys.setrecursionlimit(max(limit, RECURSION_LIMIT))
     try:
@@ -83,6 +85,7 @@ def attempt_proof(request: ProofRequest, session: Session) -> tuple[Result, Atte
             request.search,
         )
         attempt = prover.run()
+        attempt = evolve(attempt, warnings=(*attempt.warnings, *caveats))
         second = _emit_and_recheck(request, attempt, session)
     finally:
         sys.setrecursionlimit(limit)

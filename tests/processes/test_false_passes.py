@@ -91,7 +91,7 @@ REFUSED = {
 @pytest.fixture(autouse=True)
 def no_samples(monkeypatch):
     """The replay covers only samples of a large model, so the search itself must find each fault."""
-    monkeypatch.setattr("checker.explore.twin.replay.SAMPLE_STEPS", 0)
+    monkeypatch.setattr("checker.explore.twin.coverage.MAX_TRANSITIONS", 0)
 
 
 def check_body(body, folder):

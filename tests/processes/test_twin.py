@@ -7,11 +7,12 @@ import logging
 
 import pytest
 
-from checker.api import check, simulate
-from checker.explore.twin.replay import replay_samples, replay_trace
+from checker.api import check, prove, simulate
+from checker.explore.twin.coverage import replay_by_coverage
+from checker.explore.twin.replay import replay_trace
 from checker.frontend.lowering import assembly
 from checker.frontend.lowering.lowered import Outcome
-from checker.lang.errors import InternalError, SpecError
+from checker.lang.errors import SpecError
 from tests.processes.comparisons import compare_everywhere, load, state_graph
 
 ACCOUNT = """
@@ -125,17 +126,18 @@ def seed_fault(monkeypatch, old, new):
 )
 def test_a_fault_in_generated_code_is_found(old, new, message, monkeypatch, tmp_path):
     seed_fault(monkeypatch, old, new)
-    with pytest.raises(InternalError, match=message):
+    with pytest.raises(SpecError, match=message):
         compare_everywhere(state_graph(load(ACCOUNT, tmp_path).Account()))
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", [check, simulate])
+@pytest.mark.parametrize("command", [check, prove, simulate])
 def test_no_command_passes_a_model_that_differs(command, monkeypatch, tmp_path):
     seed_fault(monkeypatch, "old = reply", "old = 0")
     module = load(ACCOUNT, tmp_path)
-    with pytest.raises(InternalError, match=f"differ at {module.__file__}:"):
+    with pytest.raises(SpecError) as raised:
         command(module.Account(timeouts=0, crashes=0))
+    assert (raised.value.problem.code, raised.value.problem.at.file) == ("process/inexact", module.__file__)
 
 
 SAFETY = """
@@ -156,10 +158,10 @@ LIVENESS = """
 )
 @pytest.mark.parametrize("prop", [SAFETY, LIVENESS], ids=["trace", "lasso"])
 def test_every_counterexample_is_replayed(prop, engine, monkeypatch, tmp_path):
-    monkeypatch.setattr("checker.explore.twin.replay.SAMPLE_STEPS", 0)
+    monkeypatch.setattr("checker.explore.twin.coverage.MAX_TRANSITIONS", 0)
     seed_fault(monkeypatch, "s.notes = old", "s.notes = 2")
     text = f"from quorate import leads_to, temporal\n{ACCOUNT}{prop}"
-    with pytest.raises(InternalError, match="is 1 in CPython, but 2"):
+    with pytest.raises(SpecError, match="is 1 in CPython, but 2"):
         check(load(text, tmp_path).Account(timeouts=0, crashes=0), engine=engine)
 
 
@@ -175,7 +177,7 @@ class Logs(Model[State]):
     @process
     async def main(self, s):
         await step()
-        logging.info("%s", s.name.upper)
+        logging.info("%s", s.n.upper)
 
 @frozen
 class Counts(Model[State]):
@@ -193,7 +195,7 @@ class Counts(Model[State]):
 def test_a_known_limit_is_a_mistake_in_the_spec(name, code, text, tmp_path):
     module = load(LIMITS, tmp_path)
     with pytest.raises(SpecError, match=text) as raised:
-        replay_samples(state_graph(getattr(module, name)()).declaration)
+        replay_by_coverage(state_graph(getattr(module, name)()).declaration)
     problem = raised.value.problem
     assert (problem.code, problem.at.file) == (code, module.__file__)
     assert "1. main: `await step()`" in problem.notes[0]

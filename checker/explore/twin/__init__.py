@@ -1,7 +1,7 @@
 """Replays the real coroutines of a model with processes, to check the actions that they were lowered to.
 
-    replay: along a trace, and on samples ──► comparison: each step against the model ──► execution: real asyncio tasks
+    replay (one trace), coverage (a model) ──► comparison: each step against the model ──► execution: real asyncio tasks
 
-The coroutines run on one real state, on an event loop whose timers never fire by themselves. `checker.explore.twin.replay`
-is the entry point. It also reports what each step did, as the data classes of `records`.
+The coroutines run on one real state, on an event loop whose timers never fire by themselves. `replay` also reports what
+each step did, as the data classes of `records`. `sharing` makes the corresponding comparison for plain actions.
 """

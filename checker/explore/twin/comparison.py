@@ -27,7 +27,7 @@ from checker.frontend.lowering.bindings import ITEM
 from checker.frontend.lowering.lowered import Await, Join, Lowering, Outcome, ProcessStep
 from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.lang import source
-from checker.lang.errors import InternalError, Location, SpecError
+from checker.lang.errors import Location, SpecError
 from checker.lang.freezing import thaw
 from checker.lang.processes import snapshot
 
@@ -289,8 +289,8 @@ class Twin:
 
     # -- errors --
 
-    def mismatch(self, what: str, at: Location | None = None) -> Exception:
-        """Return the error for a difference. It is a mistake in the spec if a documented limit explains it."""
+    def mismatch(self, what: str, at: Location | None = None) -> SpecError:
+        """Return the error for a difference, with its cause if that is known."""
         for error in self.real.loop.errors:
             place = source.at_raise(error, is_spec_file)
             if place and not isinstance(_statement(place.file, place.line), ast.Raise | ast.Assert):
@@ -298,7 +298,7 @@ class Twin:
                 return self._spec_error(
                     "process/raised",
                     f"this raises {describe_exception(error)} when the real coroutine runs",
-                    "The model does not evaluate what no step needs, such as the arguments of a log message.",
+                    "No `raise` statement causes it, and nothing catches it.",
                     "Fix the expression, or test for this case first.",
                 )
         if self._has_raced:
@@ -308,8 +308,14 @@ class Twin:
                 "Python 3.11 handles that differently from later versions, which the checker follows.",
                 "Write `async with asyncio.timeout(...)`, or use Python 3.12 or later.",
             )
-        where = at or self._at or "the start"
-        return InternalError(f"the model and the real coroutines differ at {where}: {what}\n{self._steps()}")
+        self._at = at or self._at or source.at_class(self.lowering.original)
+        return self._spec_error(
+            "process/inexact",
+            f"the step that starts here cannot be checked exactly: {what}",
+            "The checker translates each process into actions, and here they differ from the real coroutine.",
+            "Up to the next await, do not rely on the identity of a value, the order of a dict or the details of "
+            "a stored exception. If the code does none of that, please report it as a bug in Quorate.",
+        )
 
     def _spec_error(self, code: str, what: str, why: str, instead: str) -> SpecError:
         return SpecError(code, what, why=why, instead=instead, at=self._at, notes=[self._steps()])

@@ -130,6 +130,7 @@ class Lowering:
     The objects at the `pinned` paths must never be replaced, because processes hold on to them. `inlined` is
     the set of the user's functions that the generated source contains, and `constants` are the user's global
     values that it reads, by name. `failure_invariant` names the invariant that no process fails, if one can.
+    `unchecked` are the expressions that may fail for some values only, and that only the replay evaluates.
     """
 
     original: type[Any]
@@ -143,6 +144,7 @@ class Lowering:
     notes: tuple[Problem, ...]
     constants: Mapping[str, Any]
     failure_invariant: str | None
+    unchecked: tuple[Location, ...] = ()
 
 
 def lowering_of(model: object) -> Lowering | None:

@@ -1,0 +1,154 @@
+"""Compares a model with the Python that it stands for, before a search or a proof of it counts as a pass.
+
+A difference is an error. Whatever the comparison could not reach is a warning.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Callable, Iterator
+from typing import TYPE_CHECKING, Any
+
+from attrs import evolve
+
+from checker.checking.task import Explored
+from checker.diagnostics import Diagnostic, WarningCode
+from checker.display.process_view import ProcessView, format_place
+from checker.explore.system import OutOfBudget
+from checker.explore.twin.replay import can_replay
+from checker.frontend.declarations import Declaration
+from checker.frontend.lowering.lowered import Lowering, lowering_of
+from checker.lang import source
+from checker.lang.cluster import Cluster
+from checker.lang.errors import Location, SpecError
+from checker.lang.plain import is_mutable
+from checker.lang.type_parts import direct_parts
+from checker.lang.types import FiniteType, MapType, SeqType
+from checker.lang.wrappers import as_written
+
+if TYPE_CHECKING:
+    from checker.explore.twin.coverage import Coverage
+
+_replayed: deque[tuple[Any, Coverage]] = deque(maxlen=32)
+"""The latest replays, because `diff` and `prove` search one model many times. A model need not be hashable."""
+
+
+def check_exactness(
+    declaration: Declaration, explored: Explored | None = None, poll: Callable[[], None] = lambda: None
+) -> tuple[Diagnostic, ...]:
+    """Return the warnings for a search, or without one, for a proof. Raises SpecError if the model is not exact."""
+    adapter, search = declaration.adapter, explored and explored.exploration
+    if adapter is None or not adapter.plain or declaration.first is not None:
+        return ()
+    try:
+        with adapter.without_widening():  # the verdict is about the current types
+            if (lowering := lowering_of(declaration.model)) is None:
+                return tuple(_check_sharing(declaration, explored, poll))
+            if search and search.violations and not search.complete:
+                return ()  # nothing has passed, and every counterexample is replayed
+            return tuple(_check_processes(declaration, lowering, explored, poll))
+    except OutOfBudget as spent:
+        text = f"the model was not compared with the real code. The reason: {spent.reason}."
+        return () if search and search.stopped else (Diagnostic(WarningCode.NOT_REPLAYED, text),)
+
+
+# -- processes --
+
+
+def _check_processes(
+    declaration: Declaration, lowering: Lowering, explored: Explored | None, poll: Callable[[], None]
+) -> Iterator[Diagnostic]:
+    if not can_replay(declaration):
+        return
+    view, transitions = ProcessView(declaration), 0
+    required = [action.name for action in declaration.actions if action.name in lowering.steps]
+    if explored is None:  # a proof cannot tell which replies and faults are reachable
+        required = list(view.missed(required))
+    else:
+        search = explored.exploration
+        required = [name for name in required if search.actions[name].taken]
+        transitions = 0 if search.behaviours else max(search.generated, search.represented or 0)
+    coverage = _replay(declaration, required, transitions, poll)
+    if coverage.is_complete:
+        return
+    advice = "Check smaller constants too: a small model is replayed completely."
+    missing = [name for name in required if name not in coverage.actions]
+    if missing and (explored or (missing := view.missed(lowering.steps.keys() - coverage.actions))):
+        titles, start = list(dict.fromkeys(map(view.title, missing))), lowering.steps[missing[0]].start
+        others = f" Nor were: {', '.join(titles[1:])}." if titles[1:] else ""
+        text = f"{titles[0]} was not replayed with the real coroutines.{others} {advice}"
+        yield Diagnostic(WarningCode.NOT_REPLAYED, text, start.at if start else None)
+    for at in lowering.unchecked:
+        text = (
+            f"an expression at {format_place(at)} was evaluated only on samples. It needs a value that the state "
+            f"does not store, so the search assumes that it raises nothing, and that a delay is positive. {advice}"
+        )
+        yield Diagnostic(WarningCode.NOT_REPLAYED, text, at)
+
+
+def _replay(
+    declaration: Declaration, required: list[str], transitions: int, poll: Callable[[], None]
+) -> Coverage:
+    from checker.explore.twin.coverage import replay_by_coverage  # most models never need asyncio
+
+    groups = (declaration.initial, declaration.actions, declaration.boundary)
+    key = (
+        declaration.model,
+        declaration.state,
+        [as_written(item.function) for group in groups for item in group],
+    )
+    for other, coverage in tuple(_replayed):
+        if other == key and (coverage.is_complete or coverage.actions.issuperset(required)):
+            return coverage
+    coverage = replay_by_coverage(declaration, required, transitions, poll)
+    _replayed.append((key, coverage))
+    return coverage
+
+
+# -- plain actions --
+
+
+def _check_sharing(
+    declaration: Declaration, explored: Explored | None, poll: Callable[[], None]
+) -> Iterator[Diagnostic]:
+    assert declaration.adapter is not None
+    if (function := declaration.adapter.sharing_step) is not None:
+        places = [source.at_class(function) if isinstance(function, type) else source.at_function(function)]
+    elif explored is not None and explored.engine == "python":
+        return  # the adapter has seen every step
+    elif not (places := _find_sharing_steps(declaration)):
+        return
+    from checker.explore.twin.sharing import compare_shared_objects  # few models share objects
+
+    if not compare_shared_objects(declaration, poll):
+        at = places[0]
+        text = (
+            f"{f'the step at {format_place(at)}' if at else 'a step'} may store one object in two places. The "
+            "search gives each place a copy, and the model is too large to confirm that no later step changes the "
+            "object. Store a copy, such as list(x) or copy.deepcopy(x)."
+        )
+        yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
+
+
+def _find_sharing_steps(declaration: Declaration) -> list[Location | None]:
+    """Return the steps after which, by the compiler's alias analysis, the state may hold an object twice."""
+    if (
+        isinstance(declaration.model, Cluster)
+        or max(_count_objects(declaration.state).values(), default=0) < 2
+    ):
+        return []
+    from checker.compiler.compile_model import ModelCompiler  # small models never need this import
+
+    try:
+        compiler = ModelCompiler(evolve(declaration, properties=(), lemmas=(), final=(), boundary=()))
+        compiler.unit.exclusive = True
+        compiler.program(None)
+    except SpecError as error:
+        return [problem.at for problem in error.problems if problem.code == "subset/aliasing"]
+    return []
+
+
+def _count_objects(kind: FiniteType) -> Counter[type[Any]]:
+    """Count the mutable objects of each class in a value of a type, with two items in every collection."""
+    parts = [*direct_parts(kind)] * (2 if isinstance(kind, SeqType | MapType) else 1)
+    return sum(map(_count_objects, parts), Counter([getattr(kind, "cls", type(kind))] * is_mutable(kind)))

@@ -1,0 +1,144 @@
+"""Selects the transitions to replay: all of a small model, and one for each action and branch of a large one.
+
+The budgets count transitions, so every run replays the same ones.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Collection, Hashable
+from contextlib import suppress
+from itertools import islice, pairwise
+from types import FrameType
+from typing import Any
+
+from attrs import frozen
+
+from checker.explore.exploration import Move
+from checker.explore.reference.system import ReferenceSystem
+from checker.explore.system import State
+from checker.explore.twin.frontier import Frontier
+from checker.explore.twin.paths import compare_path
+from checker.frontend.declared import Declaration
+from checker.frontend.owners import is_spec_file
+from checker.lang.errors import SpecError
+from checker.lang.freezing import thaw
+from checker.lang.wrappers import as_written
+
+SMALL_MODEL = 600
+"""Maximum number of transitions of a model that is replayed completely."""
+
+PATIENCE = 200
+"""The search for new branches ends after this many transitions without one."""
+
+MAX_TRANSITIONS = 6000
+"""Maximum number of transitions that are generated while a required action is missing."""
+
+
+@frozen
+class Coverage:
+    """The names of the actions that were replayed. `is_complete` if every reachable transition was."""
+
+    actions: frozenset[str]
+    is_complete: bool
+
+
+def replay_by_coverage(
+    declaration: Declaration,
+    required: Collection[str] = (),
+    transitions: int = 0,
+    poll: Callable[[], None] = lambda: None,
+) -> Coverage:
+    """Compare a model with its real coroutines, in both directions. Raises SpecError if they differ.
+
+    `required` are the actions to look for, and `transitions` is a lower bound on the size of the model.
+    """
+    graph, missing = _Graph(ReferenceSystem(declaration, poll=poll)), set(required)
+    minimum = SMALL_MODEL if transitions <= SMALL_MODEL else 0
+    while graph.frontier and graph.size < MAX_TRANSITIONS:
+        if graph.size > max(minimum, graph.last_discovery + PATIENCE) and missing <= graph.actions:
+            break
+        graph.expand(graph.frontier.pop())
+    is_complete = not graph.frontier and graph.size <= SMALL_MODEL
+    pending = {state: list(moves) for state, moves in (graph.moves if is_complete else graph.novel).items()}
+    for state in graph.moves:
+        while state in pending:
+            poll()
+            compare_path(declaration, *graph.take_path(state, pending))
+    return Coverage(frozenset(graph.actions), is_complete)
+
+
+class _Graph:
+    """A part of the state graph, with `size` transitions. The `novel` ones were the first to take some branch."""
+
+    def __init__(self, system: ReferenceSystem) -> None:
+        self._system = system
+        self._arrivals: dict[State, tuple[State | None, Move]] = {}
+        self._branches: set[Hashable] = set()
+        self.frontier: Frontier[State] = Frontier()
+        self.moves: dict[State, list[Move]] = {}
+        self.novel: dict[State, list[Move]] = {}
+        self.actions: set[str] = set()
+        self.size = self.last_discovery = 0
+        with suppress(SpecError):
+            for state in islice(system.initial(), SMALL_MODEL + 1):
+                self._add(None, Move(state))
+
+    def _add(self, before: State | None, move: Move) -> None:
+        self.size += 1
+        if move.state not in self._arrivals:
+            self._arrivals[move.state] = before, move
+            if self._system.fault(move.state, None) is None and self._system.inside(move.state):
+                self.frontier.add(move.state, move.state)
+
+    def expand(self, state: State) -> None:
+        """Add the transitions from a state."""
+        system = self._system
+        with suppress(SpecError):  # a search that gets this far reports it, with a shortest trace
+            moves = [Move(after, action, arguments) for action, arguments, after in system.successors(state)]
+            self.moves[state] = moves
+            for move in moves:
+                self._add(state, move)
+                if branches := _trace_branches(system.declaration, state, move) - self._branches:
+                    self._branches |= branches
+                    self.novel.setdefault(state, []).append(move)
+                    self.actions.add(system.action_names[move.action or 0])
+                    self.last_discovery = self.size
+
+    def take_path(
+        self, state: State, pending: dict[State, list[Move]]
+    ) -> tuple[list[Move], dict[int, list[Move]]]:
+        """Return the arguments of `compare_path` for a trace through a state. It removes its moves from `pending`."""
+        path, options = [], {}
+        while state is not None:
+            state, move = self._arrivals[state]
+            path.append(move)
+        path.reverse()
+        while (moves := pending.get(state := path[-1].state)) is not None:
+            options[len(path) - 1] = self.moves[state]
+            path += [moves.pop()] if moves else []
+            if not moves:
+                del pending[state]
+        return path, options
+
+
+def _trace_branches(declaration: Declaration, state: State, move: Move) -> set[Hashable]:
+    """Return the pairs of consecutive lines that a transition runs, in generated code and in the user's helpers."""
+    action = declaration.actions[move.action or 0]
+    kinds = [declaration.state, *(parameter.type for parameter in action.parameters)]
+    function, values = as_written(action.function), list(map(thaw, kinds, (state, *move.arguments)))
+    lines: list[Hashable] = [None, None]
+
+    def trace(frame: FrameType, event: str, argument: Any) -> Any:
+        if event == "call" and not is_spec_file(frame.f_code.co_filename):
+            return None
+        lines.append((frame.f_code.co_filename, frame.f_lineno))
+        return trace
+
+    previous = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        function(declaration.model, *values)
+    finally:
+        sys.settrace(previous)
+    return {(move.action, *pair) for pair in pairwise(lines)}
