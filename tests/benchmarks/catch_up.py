@@ -220,7 +220,7 @@ def _row(data: str, name: str, found: Sequence[CatchUp]) -> str:
         *(data, name),
         f"{median(one.seconds for one in found):.1f}",
         f"{median(shares):.2f}",
-        f"{min(shares):.2f} to {max(shares):.2f}",
+        f"{min(shares):.2f} to {max(shares):.2f}" if len(shares) > 1 else "-",
         f"{median(one.share_in_slowest_second for one in found):.2f}",
         f"{max(one.longest_pause_s for one in found):.2f}",
         str(sum(one.elections for one in found)),

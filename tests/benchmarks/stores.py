@@ -266,7 +266,7 @@ def _row(which: list[str], served: Sequence[Served], theirs: Sequence[Served]) -
         *which,
         f"{median(one.per_s for one in served):.0f}",
         f"{median(ratios):.2f}",
-        "-" if served is theirs else f"{min(ratios):.2f} to {max(ratios):.2f}",
+        "-" if served is theirs or len(ratios) == 1 else f"{min(ratios):.2f} to {max(ratios):.2f}",
         f"{median(one.median_ms for one in served):.1f}",
         f"{median(one.p99_ms for one in served):.1f}",
     ]

@@ -196,11 +196,15 @@ def test_the_page_of_commands_has_an_example_of_each() -> None:
     assert missing == []
 
 
-def test_every_page_is_in_the_table_of_the_readme() -> None:
-    """What no table names is not found."""
-    text = (ROOT / "README.md").read_text()
-    pages = [page.relative_to(ROOT) for page in (ROOT / "docs").glob("*.md")]
+def test_every_page_is_in_the_index() -> None:
+    text = (ROOT / "docs" / "index.md").read_text()
+    pages = [page.name for page in (ROOT / "docs").glob("*.md") if page.name != "index.md"]
     assert [page for page in pages if f"({page})" not in text] == []
+
+
+def test_the_readme_starts_with_its_commands() -> None:
+    first_screen = "\n".join((ROOT / "README.md").read_text().splitlines()[:20])
+    assert all(command in first_screen for command in ("pip install", "quorate check", "pytest -q"))
 
 
 @pytest.mark.slow
