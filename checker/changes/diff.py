@@ -1,10 +1,10 @@
 """Compares two versions of a model: their steps, their properties, and clusters that mix them.
 
-    the same program? ──► steps that only one has ──► properties of each ──► old properties on new steps ──► mixtures
-                                                                                   └──► does any property test the change?
+    the same program? ──► properties of each ──► old properties on new steps ──► gains with more faults
+                      ──► steps that only one has ──► mixtures ──► does any property test the change?
 
-Invariants: every verdict comes from a search of the version that it is reported for, and a change that no property
-tests is inconclusive.
+Invariants: every verdict comes from a search of the version that it is reported for, a violation that was found is
+always reported, and a change that no property tests is inconclusive.
 """
 
 from __future__ import annotations
@@ -24,8 +24,11 @@ from checker.changes.compared_constants import (
     select_assignments,
     with_bounds,
 )
+from checker.changes.confirmation import confirm_gains
 from checker.changes.counterparts import narrowed_fields
+from checker.changes.fault_model import FaultModel, find_weaker_faults
 from checker.changes.mixtures import explain_unmixable
+from checker.changes.moved_steps import find_moved_step
 from checker.changes.newly_needed import newly_needed
 from checker.changes.observation import observers
 from checker.changes.old_properties import check_old_properties
@@ -34,35 +37,37 @@ from checker.changes.rolling import UNDERSTOOD, Rolling
 from checker.changes.same_program import same_steps
 from checker.changes.same_property import Match, PropertyMatcher, properties_of
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
-from checker.changes.searching import Searching
+from checker.changes.searching import Searching, list_default_properties
 from checker.changes.shared_steps import SharedSteps
 from checker.changes.untested import untested_conditions
 from checker.changes.versions import Version
 from checker.changes.written import as_written, python_classes
 from checker.checking.larger_bounds import larger_models
 from checker.checking.selection import names_of
-from checker.diagnostics import NoteCode, WarningCode
+from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
 from checker.explore.search import DEADLOCK
-from checker.frontend.declarations import Declaration, Property, declare
-from checker.frontend.methods import is_protocol
+from checker.frontend.declarations import Property, declare
+from checker.frontend.methods import is_protocol, methods_reached
 from checker.frontend.same_code import SameCode
-from checker.lang.errors import CallError
+from checker.lang.errors import CallError, SpecError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of, identify
 from checker.lang.protocol import NodeProtocol, S
 from checker.library.constants import instantiate, unassigned_constants
 from checker.result.difference import (
-    LOSSES,
     ChangedMethod,
     ComparedProperty,
+    Confirmation,
     Difference,
     Mixture,
+    Obstacle,
     classify_outcome,
+    with_confirmation,
     with_old_definition,
 )
 from checker.result.larger import WithLarger
-from checker.result.result import Evidence, PropertyResult, Result
+from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 LOST_MAX_STATES = 500
 """State limit for comparing steps in CPython once a property is lost. The verdict no longer depends on them."""
@@ -85,6 +90,9 @@ UNREDUCED_FACTOR = 10
 That search may have to run without symmetry reduction, and so visit more states.
 """
 
+LIVENESS = ("temporal", "refinement")
+"""The kinds of property that depend on fairness."""
+
 
 def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> Difference:
     """Compare two versions of a model.
@@ -92,12 +100,15 @@ def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> 
     Raises SpecError for an error in either version, and CallError for an invalid request.
     """
     searching = Searching(request)
+    regressions: list[Difference] = []  # kept across restarts, which may have no time left to find them again
 
     @restart_if_outgrown
     def compare() -> Difference:
         while True:
-            comparison = _Comparison(old, new, searching)
+            comparison = _Comparison(old, new, searching, regressions)
             difference = comparison.difference()
+            if regressions and difference.exit_code != 1:
+                return regressions[-1]
             if comparison.knew_all_classes():
                 return difference
 
@@ -107,7 +118,10 @@ def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> 
 class _Comparison:
     """The state of one comparison in progress."""
 
-    def __init__(self, old: Version, new: Version, searching: Searching) -> None:
+    def __init__(
+        self, old: Version, new: Version, searching: Searching, regressions: list[Difference]
+    ) -> None:
+        self.regressions = regressions
         self.request = request = searching.request
         self.searching = searching
         self.old, self.new = old, new
@@ -121,6 +135,7 @@ class _Comparison:
         self.old_model = self._old_with({})
         self.declared = declare(self.old_model), declare(self.new_model)
         self.matcher = PropertyMatcher(*self.declared)
+        self.faults = FaultModel(self.matcher.code[0]), FaultModel(self.matcher.code[1])
         self.matches = self._matches()  # before any search, which may fill caches in the spec's globals
         # A copy, because these searches often end early however large the model is.
         self.one_sided = OneSidedSteps(self.old_model, self.new_model, self.free, attrs.evolve(searching))
@@ -175,10 +190,6 @@ class _Comparison:
             larger_bounds=False if self._is_unchanged(same) else self.free,
         )
         properties = self._properties(new)
-        # The properties came first, so that a timeout leaves the more important answer.
-        if self.shared is not None and any(prop.outcome in LOSSES for prop in properties):
-            self.shared.limit(LOST_MAX_STATES)
-        only_new, only_old, why = (None, None, None) if same else (self.shared or self.one_sided).compare()
         constants = dict(new.constants)
         found = Difference(
             old=_title(self.old, self.new),
@@ -187,29 +198,79 @@ class _Comparison:
             other_constants=other_constants(self.old_model, self.new_model),
             methods=methods,
             same_steps=same,
-            only_new=only_new,
-            only_old=only_old,
-            behaviours=why,
+            only_new=None,
+            only_old=None,
+            behaviours=None,
             properties=properties,
             narrowed=() if same else self._narrowed(new),
+            weakened=() if same else tuple(self.matcher.weakened_assertions),
+            warnings=tuple(warning for warning in new.warnings if warning.code in LIMIT_CODES),
             rolling=self.request.rolling,
             given_to_one=given_to_one(self.request.constants, self.old.cls, self.new.cls),
         )
-        tried = new.larger_bounds
         if found.still_failing and not found.lost and not self._is_unchanged(same):
-            found, tried = self._with_larger_bounds(found)
-        for larger in tried:
-            if not found.lost and larger.outcome in ("holds", "not finished", "skipped"):
-                found = self._with_old_definitions_at(larger, found)
+            found, new = self._with_larger_bounds(found, new)
+        for larger in new.larger_bounds:
+            if not found.lost and larger.outcome in ("holds", "not finished", "skipped", "sampled"):
+                found = self._with_old_definitions_at(larger, found, new)
+        if found.lost:
+            self.regressions.append(found)
+        found = attrs.evolve(found, cut_short=self.searching.is_over() and not self._is_unchanged(same))
+        found = self._with_confirmed_gains(found, new)
+        if not same:  # after the properties, so that a timeout leaves the more important answer
+            found = self._with_steps(found)
         if found.still_failing and self.original.model != self.old_model:
             found = attrs.evolve(found, exposed=self._exposed(found))
-        if self.request.rolling:
-            found = self._with_rolling_upgrade(found)
-        if self.request.assumptions and self.old_model != self.new_model:
-            found = self._with_new_assumptions(found)
-        if found.exit_code != 1 and not same and not found.gained:
+        try:
+            if self.request.rolling:
+                found = self._with_rolling_upgrade(found)
+            if self.request.assumptions and self.old_model != self.new_model:
+                found = self._with_new_assumptions(found)
+        except SpecError:
+            if not self.searching.failures:  # otherwise it may follow from a violation
+                raise
+            found = attrs.evolve(found, needs_decided=not self.request.assumptions)
+        if found.exit_code != 1 and not (same or found.gained or found.unconfirmed or found.weakened):
             found = self._with_evidence(found)
         return attrs.evolve(found, seconds=time.monotonic() - self.searching.began)
+
+    def _with_steps(self, diff: Difference) -> Difference:
+        """Add the first step that only the new version takes, and the first that only the old one takes."""
+        if self.searching.is_over():
+            return attrs.evolve(diff, behaviours="not all behaviours were compared: time ran out")
+        if self.shared is not None and (diff.lost or diff.unconfirmed):
+            self.shared.limit(LOST_MAX_STATES)
+        only_new, only_old, why = (self.shared or self.one_sided).compare()
+        return attrs.evolve(diff, only_new=only_new, only_old=only_old, behaviours=why)
+
+    def _with_confirmed_gains(self, diff: Difference, new: Result) -> Difference:
+        """Recheck the gained properties with more faults and time. A `sometimes` has its witness already."""
+        names = [p.name for p in diff.gained if p.outcome == "gained" and p.new and p.new.kind != "sometimes"]
+        if not names or diff.lost:
+            return diff
+        if diff.narrowed:
+            outcomes = dict.fromkeys(names, Confirmation(obstacle=Obstacle.NARROWED))
+        else:
+            outcomes = confirm_gains(names, *self.faults, new, self.searching)
+        liveness = [p.name for p in diff.gained if p.name in names and p.new and p.new.kind in LIVENESS]
+        if liveness and (action := self._find_moved_step(diff)):
+            outcomes |= dict.fromkeys(liveness, Confirmation(obstacle=Obstacle.MOVED_STEP, detail=action))
+        properties = (with_confirmation(prop, outcomes.get(prop.name)) for prop in diff.properties)
+        is_lifted = any(outcome.obstacle is None for outcome in outcomes.values())
+        return attrs.evolve(diff, properties=tuple(properties), warnings=() if is_lifted else diff.warnings)
+
+    def _find_moved_step(self, diff: Difference) -> str | None:
+        """Compare the spec's own actions that reach changed code. Those of a `Cluster` keep their events."""
+        edited = {method.name for method in diff.methods}
+        changed = [
+            name
+            for name in self.matcher.renaming.origins
+            if not (reached := methods_reached(self.new.cls, [name]))[0].is_of_language
+            and any(method.name in edited for method in reached)
+        ]
+        return find_moved_step(
+            declare(self.old_model), declare(self.new_model), changed, self.searching.is_over
+        )
 
     # -- properties --
 
@@ -251,10 +312,9 @@ class _Comparison:
         if self.old_model == self.new_model and not new.violated:
             old = new
         else:
-            old = self.searching.check(
+            old = self.searching.check_each(
                 self.old_model,
-                properties=self._select_properties(0),
-                keep_going=True,
+                self._select_properties(0),
                 max_states=MAX_STATES if new.violated else budget,
             )
         if new.violated and old.states is not None:
@@ -266,6 +326,16 @@ class _Comparison:
             before |= self._check_old_for_violations(results, new) | {
                 prop.name: prop for prop in old.violated if prop.trace
             }
+        failure = self.matcher.failure_invariant
+        if (
+            failure in before
+            and failure not in names_of(self.declared[1])
+            and self.matches[failure] is Match.SAME
+        ):
+            verdict = Verdict(Evidence.EXHAUSTIVE)
+            results[failure] = PropertyResult(
+                failure, "always", "", verdict, "no exception escapes a process"
+            )
         untested = {name for name in results if _is_vacuous(new, name) and not _is_vacuous(old, name)}
         compared = [
             _compare(name, before.get(name), results.get(name), untested=name in untested)
@@ -283,6 +353,14 @@ class _Comparison:
             if prop.outcome in ("kept", "gained", "vacuous", "removed")
             and self.matches[prop.name] is not Match.SAME
         ]
+        if self.matcher.failure_invariant in names:  # an assertion cannot run outside its own process
+            names.remove(self.matcher.failure_invariant)
+            compared = [
+                attrs.evolve(prop, outcome="restated")
+                if prop.name == self.matcher.failure_invariant and prop.new
+                else prop
+                for prop in compared
+            ]
         verdicts = (
             check_old_properties(names, self.original, self.matcher, self.searching, budget) if names else {}
         )
@@ -297,11 +375,11 @@ class _Comparison:
             )
             yield with_old_definition(one, verdicts[one.name], restated=is_weaker)
 
-    def _with_old_definitions_at(self, larger: WithLarger, diff: Difference) -> Difference:
+    def _with_old_definitions_at(self, larger: WithLarger, diff: Difference, new: Result) -> Difference:
         """Repeat the check of the old property definitions with larger bounds.
 
-        The bounds are those at which the new definitions were checked. Only definitions that hold so far are
-        rechecked.
+        The bounds are those at which the new definitions were checked, by a search or by random walks. Only
+        definitions that hold so far are rechecked.
         """
         names = [
             prop.name
@@ -326,9 +404,13 @@ class _Comparison:
         matcher = PropertyMatcher(old, declare(attrs.evolve(self.new_model, **constants)))  # type: ignore[misc]
         finished, states = larger.outcome == "holds", larger.states or MAX_STATES
         budget = max(MAX_STATES, UNREDUCED_FACTOR * states) if finished else states
-        verdicts = check_old_properties(names, original, matcher, self.searching, budget)
+        verdicts = check_old_properties(
+            names, original, matcher, self.searching, new if larger.sample else budget
+        )
         failing = {name: one for name, one in verdicts.items() if one.verdict.evidence is Evidence.VIOLATED}
-        before = self._check_old_to_same_depth(failing, constants)
+        before = self._check_old_to_same_depth(failing, constants, MAX_STATES if larger.sample else None)
+        if larger.sample:  # too deep to search for, so the old version keeps the verdict of its own check
+            before = {name: prop for name, prop in before.items() if prop.holds or prop.trace}
         properties = tuple(
             with_old_definition(
                 attrs.evolve(prop, old=before.get(prop.name, prop.old)), verdicts[prop.name], restated=False
@@ -341,15 +423,18 @@ class _Comparison:
             diff, properties=properties, constants=tuple(constants.items()) if failing else diff.constants
         )
 
-    def _with_larger_bounds(self, diff: Difference) -> tuple[Difference, tuple[WithLarger, ...]]:
+    def _with_larger_bounds(self, diff: Difference, first: Result) -> tuple[Difference, Result]:
         """Recheck the passing properties with larger bounds.
 
         The first search could not do so, because it stopped at a property that both versions violate.
         """
-        names = [prop.name for prop in diff.properties if prop.new is not None and prop.new.holds]
-        if not names or not any(True for _ in larger_models(self.new_model, self.free)):
-            return diff, ()
-        new = self.searching.check(self.new_model, properties=names, larger_bounds=self.free)
+        known = names_of(self.declared[1])
+        names = [prop.name for prop in diff.properties if prop.new and prop.name in known]
+        if any(prop.name == self.matcher.failure_invariant for prop in diff.still_failing):
+            names = [name for name in names if name != DEADLOCK]  # it would bring that invariant along
+        if not names or not (diff.gained or any(True for _ in larger_models(self.new_model, self.free))):
+            return diff, first
+        new = self.searching.check_each(self.new_model, names, larger_bounds=self.free, keep_going=False)
         failing = {prop.name: prop for prop in new.violated}
         before = self._check_old_for_violations(failing, new)
         properties = tuple(
@@ -358,24 +443,25 @@ class _Comparison:
         )
         if failing:
             diff = attrs.evolve(diff, properties=properties, constants=new.constants)
-        return diff, new.larger_bounds
+        return diff, new
 
     def _exposed(self, diff: Difference) -> tuple[str, ...]:
         """Return the properties that the old version was seen to violate only with the new version's bounds."""
         names = [one.name for one in diff.still_failing]
-        own = self.searching.check(
-            self.original.model, properties=names, keep_going=True, max_states=MAX_STATES
-        )
+        own = self.searching.check_each(self.original.model, names, max_states=MAX_STATES)
         violated = {prop.name for prop in own.violated}
         return tuple(name for name in names if name not in violated)
 
     def _narrowed(self, new: Result) -> tuple[str, ...]:
-        """Return the constants and fields whose new values exclude states that the old ones allow."""
+        """Return the constants, fields and faults by which the new version excludes states that the old one allows."""
         states = (
             declare(model).state for model in (self.old_model, self.new_model)
         )  # guesses may have grown
         fields = narrowed_fields(*states) if new.bounds_reached or _is_from_walk(new) else []
-        return *narrowed_constants(self.original.model, self.new_model), *fields
+        faults = find_weaker_faults(*self.faults, self.matcher.renaming, self.matcher.same)
+        return tuple(
+            dict.fromkeys((*narrowed_constants(self.original.model, self.new_model), *fields, *faults))
+        )
 
     def _check_old_for_violations(
         self, results: Mapping[str, PropertyResult], new: Result
@@ -390,8 +476,10 @@ class _Comparison:
         old = self._check_old_to_same_depth(results, dict(new.constants), MAX_STATES)
         failing = {name for name, prop in results.items() if prop.verdict.evidence is Evidence.VIOLATED}
         for name, prop in old.items():
-            if name in failing and classify_outcome(prop, results[name]) == "undecided":
-                result = self.searching.check(self.old_model, properties=[name], larger_bounds=self.free)
+            if name in failing and classify_outcome(prop, results[name]) == "violated":
+                result = self.searching.check_each(
+                    self.old_model, [name], larger_bounds=self.free, keep_going=False
+                )
                 old[name] = result[name]
         return old
 
@@ -413,16 +501,14 @@ class _Comparison:
             return {}
         model = self._old_with(constants)
         # A loop may close at any depth, so temporal properties and refinements get a whole search.
-        bounded = [name for name in known if new[name].kind not in ("temporal", "refinement")]
+        bounded = [name for name in known if new[name].kind not in LIVENESS]
         results: dict[str, PropertyResult] = {}
         if whole := [name for name in known if name not in bounded]:
-            result = self.searching.check(model, properties=whole, keep_going=True, max_states=max_states)
+            result = self.searching.check_each(model, whole, max_states=max_states)
             results = {prop.name: prop for prop in result.properties}
         if bounded:
             depth = max(failing[name] for name in bounded) + 1  # a deadlock needs the next level
-            result = self.searching.check(
-                model, properties=bounded, keep_going=True, max_depth=depth, max_states=max_states
-            )
+            result = self.searching.check_each(model, bounded, max_depth=depth, max_states=max_states)
             results |= {prop.name: prop for prop in result.properties}
         return results
 
@@ -432,7 +518,7 @@ class _Comparison:
             lemmas = [
                 lemma.name for lemma in self.declared[version].lemmas if lemma.name in self.request.lemmas
             ]
-            return [*_list_default_properties(self.declared[version]), *lemmas] if lemmas else None
+            return [*list_default_properties(self.declared[version]), *lemmas] if lemmas else None
         known = (*names_of(self.declared[version]), DEADLOCK)
         return [name for name in self.request.properties if name in known] or [*self.request.properties]
 
@@ -443,14 +529,14 @@ class _Comparison:
         decided = {prop.name for prop in first.properties if prop.verdict.evidence is not Evidence.UNKNOWN}
         undecided = [
             one
-            for one in self._select_properties(1) or _list_default_properties(self.declared[1])
+            for one in self._select_properties(1) or list_default_properties(self.declared[1])
             if one not in decided
         ]
         if not undecided:
             return {}
         model = attrs.evolve(self.new_model, **constants)  # type: ignore[misc]
-        result = self.searching.check(model, properties=undecided, keep_going=True, max_states=states)
-        return {prop.name: prop for prop in result.properties}
+        result = self.searching.check_each(model, undecided, max_states=states)
+        return {prop.name: prop for prop in result.properties if prop.name not in decided}
 
     def _with_evidence(self, diff: Difference) -> Difference:
         """Look for evidence that the properties actually test the change, and add it to the result.
@@ -458,7 +544,7 @@ class _Comparison:
         First look for a property that reads a field which the change affects. Failing that, remove each
         changed condition and see whether a property fails.
         """
-        holding = [prop for prop in diff.properties if prop.new is not None and prop.new.holds]
+        holding = [prop for prop in diff.properties if prop.new and prop.name in names_of(self.declared[1])]
         if not diff.undecided and not diff.still_failing and (diff.differs or diff.behaviours is not None):
             only_removes_steps = diff.only_new is None and diff.behaviours is None
             names = [
@@ -576,9 +662,3 @@ def _is_vacuous(result: Result, name: str) -> bool:
     return any(
         warning.code is WarningCode.VACUOUS_PROPERTY and warning.name == name for warning in result.warnings
     )
-
-
-def _list_default_properties(declaration: Declaration) -> list[str]:
-    """Return the names of the properties that are checked by default."""
-    groups = declaration.properties, declaration.temporal, declaration.refinements
-    return [*(one.name for group in groups for one in group), DEADLOCK]

@@ -72,15 +72,21 @@ def patchable(
     inlined = _inlined(cls)
     owners = [owner for one in _state_classes(cls) if _is_plain(one) for owner in user_classes(one)]
     methods = [function for owner in owners for function in methods_in(owner).values()]
-    called = _reached([*steps, *inlined], methods).intersection(methods)
-    observed = _reached(checks, [method for method in methods if not inspect.iscoroutinefunction(method)])
+    called = reached_functions([*steps, *inlined], methods).intersection(methods)
+    observed = reached_functions(
+        checks, [method for method in methods if not inspect.iscoroutinefunction(method)]
+    )
     functions = {
         function.__code__: function
         for function in {*inlined, *called} - observed
-        if is_user_function(function)
-        and not f"{function.__globals__['__name__']}.".startswith(f"{READY_MADE}.")
+        if is_user_function(function) and not is_ready_made(function)
     }
     return sorted(functions.values(), key=lambda one: (one.__code__.co_filename, one.__code__.co_firstlineno))
+
+
+def is_ready_made(function: FunctionType) -> bool:
+    """True for a function of the library's services."""
+    return f"{function.__globals__.get('__name__')}.".startswith(f"{READY_MADE}.")
 
 
 def _inlined(cls: type[Any]) -> frozenset[FunctionType]:
@@ -88,11 +94,11 @@ def _inlined(cls: type[Any]) -> frozenset[FunctionType]:
     return lowering.inlined if lowering else frozenset()
 
 
-def _reached(roots: Iterable[FunctionType], methods: Sequence[FunctionType]) -> set[FunctionType]:
+def reached_functions(roots: Iterable[FunctionType], methods: Sequence[FunctionType]) -> set[FunctionType]:
     """Return the user's functions that `roots` may call. A method counts as called if its name is mentioned."""
     reached = list(roots)
     for function in reached:
-        names = names_in(function.__code__)
+        names = set(names_in(function.__code__))
         callees: list[FunctionType | None] = [method for method in methods if method.__name__ in names]
         for name, *path in free_paths(function):
             values = itertools.accumulate(path, member, initial=lookup(function, name))

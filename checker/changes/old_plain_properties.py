@@ -24,11 +24,11 @@ from checker.lang.model import ROLE, Model, constants_of
 from checker.lang.plain import build, field_names
 from checker.lang.thawed import class_of
 from checker.lang.values import Bag, Map, Sort, number_of
-from checker.result.result import Evidence, PropertyResult, Verdict
+from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 
 def check_old_plain_property(
-    name: str, old: Declaration, shared: PropertyMatcher, searching: Searching, max_states: int
+    name: str, old: Declaration, shared: PropertyMatcher, searching: Searching, budget: int | Result
 ) -> PropertyResult:
     """Return the result of one old property on the new steps. It is unknown unless the property is a predicate."""
 
@@ -48,15 +48,16 @@ def check_old_plain_property(
     }
     cls = type(type(model).__name__, (type(model),), methods)
     try:
-        result = searching.check(
-            cls(**constants_of(model)),
-            properties=[alias],
-            max_states=max_states,
-            symmetry=False,
-            engine="python",
-        )[alias]
+        hybrid = cls(**constants_of(model))
+        if isinstance(budget, Result):
+            checked = searching.walk(hybrid, [alias], budget, "python")
+        else:
+            checked = searching.check(
+                hybrid, properties=[alias], max_states=budget, symmetry=False, engine="python"
+            )
     except QuorateError as error:
         return unknown(error.problem.what)
+    result = unknown("time ran out") if checked is None else checked[alias]
     why = (f"{name} is false as the old version defines it",) if result.why else ()
     return attrs.evolve(result, name=name, why=why)
 

@@ -25,6 +25,7 @@ from checker.changes.same_property import Match, PropertyMatcher, method_name, p
 from checker.changes.searching import Searching
 from checker.display.show import show
 from checker.explore.exploration import Move
+from checker.explore.options import Engine
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import (
     Action,
@@ -45,42 +46,50 @@ from checker.lang.hints import sort_sizes
 from checker.lang.model import constants_of
 from checker.lang.source import Definition
 from checker.lang.temporal import Fair, Formula, Now, Pattern, Taken, all_of, conjuncts
-from checker.result.result import Evidence, PropertyResult, Verdict
+from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.result.why.explain import explain_false, explain_step
 from checker.temporal.claims import action_fairness
 from checker.temporal.refinement.abstract import abstract_of
 
 
 def check_old_properties(
-    names: Sequence[str], old: Declaration, shared: PropertyMatcher, searching: Searching, max_states: int
+    names: Sequence[str],
+    old: Declaration,
+    shared: PropertyMatcher,
+    searching: Searching,
+    budget: int | Result,
 ) -> dict[str, PropertyResult]:
     """Check the old version's properties against the new version's steps, and return their results by name.
 
     A property that cannot be evaluated on those steps is `unknown`. `old` is the old version with its own
     constants. `shared` holds the old version with the new search bounds, which its `@final` and `@boundary`
-    predicates use.
+    predicates use. `budget` is a state limit, or else a search whose size determines that of random walks.
     """
     if old.adapter or shared.new.adapter:
-        return {name: check_old_plain_property(name, old, shared, searching, max_states) for name in names}
+        return {name: check_old_plain_property(name, old, shared, searching, budget) for name in names}
     try:
         hybrid = _Hybrid(old, shared)
         declaration = hybrid.declaration(names)
-        result = searching.check(
-            declaration,
-            properties=names,
-            keep_going=True,
-            max_states=max_states,
-            symmetry=hybrid.is_symmetric,
-            engine="auto" if hybrid.is_compilable else "python",
-        )
+        engine: Engine = "auto" if hybrid.is_compilable else "python"
+        if isinstance(budget, Result):
+            result = searching.walk(declaration, names, budget, engine)
+        else:
+            result = searching.check(
+                declaration,
+                properties=names,
+                keep_going=len(names) > 1,
+                max_states=budget,
+                symmetry=hybrid.is_symmetric,
+                engine=engine,
+            )
     except QuorateError as error:
         if len(names) > 1:  # one property that cannot be evaluated must not hide the others
-            each = (check_old_properties([name], old, shared, searching, max_states) for name in names)
+            each = (check_old_properties([name], old, shared, searching, budget) for name in names)
             return {name: verdict for verdicts in each for name, verdict in verdicts.items()}
         return {
             names[0]: PropertyResult(names[0], "always", "", Verdict(Evidence.UNKNOWN), error.problem.what)
         }
-    return {prop.name: hybrid.explain(prop) for prop in result.properties}
+    return {} if result is None else {prop.name: hybrid.explain(prop) for prop in result.properties}
 
 
 class _Hybrid:

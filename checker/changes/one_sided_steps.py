@@ -52,9 +52,7 @@ class OneSidedSteps:
         try:
             only_new = self._one_sided(self.new, self.old, **options[0])
             only_old = self._one_sided(self.old, self.new, **options[1])
-        except SpecError as error:
-            if not error.problem.code.startswith("refinement/"):
-                raise
+        except SpecError as error:  # a refinement that cannot be built, or an exception after a violation
             return None, None, f"behaviours were not compared: {error.problem.what}"
         caveat = next((outcome for outcome in (only_new, only_old) if isinstance(outcome, str)), None)
         return (

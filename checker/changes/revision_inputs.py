@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
@@ -13,6 +14,9 @@ from checker.library.dependencies import Dependencies
 from checker.library.inputs import Aspect, Input
 from checker.result.gaps import GapReason
 
+REQUIREMENTS = ("*requirements*.txt", "requirements/*.txt", "*.lock", "pylock*.toml", "pyproject.toml")
+"""The files that say which versions of packages are installed."""
+
 
 def has_changed(dependencies: Dependencies, snapshot: Snapshot) -> bool:
     """True unless every input that the spec has read is known to be identical in the git revision."""
@@ -21,6 +25,7 @@ def has_changed(dependencies: Dependencies, snapshot: Snapshot) -> bool:
         or not dependencies.is_current()
         or any(_differing(dependencies.inputs, snapshot, snapshot.repository))
         or any(_untracked(dependencies.inputs, snapshot))
+        or any(_changed_requirements(dependencies.inputs, snapshot, snapshot.repository))
     )
 
 
@@ -44,6 +49,7 @@ def caveats(versions: list[VersionModules], late: Dependencies) -> Iterator[tupl
         GapReason.READ_LATE: [
             path for other_snapshot in snapshots for path in _differing(late.inputs, other_snapshot, other)
         ],
+        GapReason.REQUIREMENTS: list(_changed_requirements(inputs, snapshot, other)),
         GapReason.NOT_REDIRECTED: [
             path for version in versions for path in _from_working_tree(version, versions)
         ],
@@ -52,6 +58,23 @@ def caveats(versions: list[VersionModules], late: Dependencies) -> Iterator[tupl
         if details:
             names = sorted(set(details))
             yield reason, ", ".join(names[:3]) + (f" and {len(names) - 3} more" if len(names) > 3 else "")
+
+
+def _changed_requirements(inputs: Iterable[Input], snapshot: Snapshot, other: Path) -> Iterator[str]:
+    """Yield the files whose pins differ, if the spec has read an installed package. Only one version of it is here."""
+
+    def read_pins(file: Path) -> list[bytes]:
+        text = file.read_bytes() if file.is_file() else b""
+        return re.findall(rb".*(?:[=~]=|[<>^@]).*", text) if file.name == "pyproject.toml" else [text]
+
+    if any(
+        source.aspect is Aspect.CONTENT and owner_of(source.subject) is Owner.INSTALLED for source in inputs
+    ):
+        for name in snapshot.files:
+            if any(map(Path(name).match, REQUIREMENTS)) and read_pins(snapshot.folder / name) != read_pins(
+                other / name
+            ):
+                yield name
 
 
 def _from_working_tree(version: VersionModules, versions: Iterable[VersionModules]) -> Iterator[str]:

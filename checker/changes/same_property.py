@@ -8,17 +8,20 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator
 from enum import IntEnum
+from functools import cached_property
 from itertools import product
 from math import prod
 from typing import Any
 
 import attrs
 
+from checker.changes.assertions import find_weakened_assertions
 from checker.changes.counterparts import pair_classes, translate
 from checker.changes.footprint import Footprint, footprint
 from checker.changes.renamed_actions import fairness_of, pair_actions
 from checker.changes.same_program import implies
-from checker.changes.written import as_written, assertions, process_roles, role_in
+from checker.changes.step_code import StepCode
+from checker.changes.written import as_written, process_roles, role_in
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, Property, Refinement, Temporal
 from checker.frontend.same_code import SameCode
@@ -58,6 +61,7 @@ class PropertyMatcher:
 
     def __init__(self, old: Declaration, new: Declaration) -> None:
         self.processes = process_roles(old), process_roles(new)
+        self.code = StepCode(old), StepCode(new)
         self.old, self.new = old, new = as_written(old), as_written(new)
         self.counterparts = pair_classes(old.state, new.state)
         self.same = SameCode(self.counterparts)
@@ -65,18 +69,29 @@ class PropertyMatcher:
         self.renaming = pair_actions(old, new)
         self.same_constants = self.same.values(constants_of(old.model), constants_of(new.model))
 
+    @cached_property
+    def weakened_assertions(self) -> list[str]:
+        """The assertions of the old version that the new one does not make."""
+        return find_weakened_assertions(*self.code, self.same)
+
+    @property
+    def failure_invariant(self) -> str | None:
+        """The name of the old version's invariant that no process fails, if one can."""
+        lowering = self.code[0].lowering
+        return None if lowering is None else lowering.failure_invariant
+
     def match(self, name: str) -> Match:
         """Compare the property with this name. Deadlock freedom is defined by the `@final` predicates."""
         if name == DEADLOCK:
             return self._group(self.old.final, self.new.final) if self.same_end() else Match.REWORDED
+        if name == self.failure_invariant:
+            return Match.REWORDED if self.weakened_assertions or not self.processes[1] else Match.SAME
         old, new = properties_of(self.old).get(name), properties_of(self.new).get(name)
         if old is None or new is None or not self._same_signature(old, new):
             return Match.REWORDED
         role = role_in(self.old, method_name(old))
         if role != role_in(self.new, method_name(new)) and any(self.processes):
             return Match.REWORDED
-        if role is None and isinstance(old, Property) and old.kind == "always":  # that no process fails
-            return Match.REWORDED if assertions(self.old) - assertions(self.new) else Match.SAME
         if role in (None, "at_end") and not self.same_end():
             return Match.REWORDED
         return Match.SAME if role is None else self._method(method_name(old))
@@ -143,6 +158,8 @@ class PropertyMatcher:
         old, new = footprint(self.old, name), footprint(self.new, name)
         if not self.same.values(self._reads(old), self._reads(new)):
             return Match.REWORDED
+        if self.old.plain and not old.attributes.isdisjoint(self._changed_fixed_fields):
+            return Match.REWORDED
         models = type(self.old.model), type(self.new.model)
         if old.enumerates:
             types = (list(all_type_arguments(cls).values()) for cls in models)
@@ -151,6 +168,17 @@ class PropertyMatcher:
         if (old.incomplete or new.incomplete) and not self.strict.values(self.old.model, self.new.model):
             return Match.UNKNOWN
         return Match.SAME
+
+    @cached_property
+    def _changed_fixed_fields(self) -> set[str]:
+        """The fields that act as constants, since no step assigns them, and have another value now."""
+        old, new = self.code
+        return {
+            path[-1]
+            for path, value in old.initial_values.items()
+            if path[-1] not in old.writes | new.writes
+            and not self.same.values(value, new.initial_values.get(path, value))
+        }
 
     def _reads(self, reads: Footprint) -> list[Any]:
         of_state = {

@@ -3,17 +3,23 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from typing import Any
 
-from attrs import define, field, frozen
+from attrs import define, evolve, field, frozen
 
 from checker.api import check
 from checker.checking.engines import TRIAL_STATES, skipping_trial
-from checker.explore.budget import ProgressSink
-from checker.frontend.declarations import Declaration
+from checker.checking.wide_walks import walk_widely
+from checker.explore.budget import Budget, ProgressSink, label_progress
+from checker.explore.options import CheckOptions, Engine
+from checker.explore.reference.watchdog import with_watchdog
+from checker.explore.search import DEADLOCK
+from checker.frontend.declarations import Declaration, declare
+from checker.lang.errors import SpecError
 from checker.lang.model import Model
-from checker.result.result import Result
+from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 
 @frozen
@@ -48,6 +54,24 @@ class Searching:
     engine: str = ""
     """The engine that the last search used."""
 
+    label: str = ""
+    """The name of the current phase, for the progress line."""
+    failures: dict[type[Any], Result] = field(factory=dict)
+    """The first search with a counterexample, for each class of model."""
+
+    @contextmanager
+    def phase(self, label: str) -> Iterator[None]:
+        """Name the searches of this block in the progress line."""
+        before, self.label = self.label, label
+        try:
+            yield
+        finally:
+            self.label = before
+
+    @property
+    def _progress(self) -> ProgressSink | None:
+        return label_progress(self.request.progress, self.label) if self.label else self.request.progress
+
     def left(self) -> float | None:
         """Return the remaining seconds, or None if there is no time limit."""
         limit = self.request.timeout_s
@@ -72,11 +96,73 @@ class Searching:
                 model,
                 timeout_s=self.left(),
                 workers=None if options.get("engine") == "python" else self.request.workers,
-                progress=self.request.progress,
+                progress=self._progress,
                 stopped=self.request.stopped,
                 **options,
             )
         self.engine = result.engine
         if result.states is not None:
             self.most = max(self.most, result.states.distinct)
+        if isinstance(model, Model) and any(prop.trace for prop in result.violated):
+            self.failures.setdefault(type(model), result)
         return result
+
+    def check_each(self, model: Model[Any], properties: Sequence[str] | None, **options: Any) -> Result:
+        """Check a model, and continue after a violation.
+
+        Code often raises once an invariant is broken. In a model with a violation, an exception therefore only
+        leaves the other properties unknown.
+        """
+        try:
+            return self.check(model, properties=properties, **{"keep_going": True, **options})
+        except SpecError as error:
+            return self._check_until_error(model, properties, error, options)
+
+    def _check_until_error(
+        self, model: Model[Any], names: Sequence[str] | None, error: SpecError, options: dict[str, Any]
+    ) -> Result:
+        """Find the violations that come before an exception, with one search for each."""
+        violated: dict[str, PropertyResult] = {}
+        remaining = names
+        with suppress(SpecError):
+            while remaining is None or remaining:
+                result = self.check(model, properties=remaining, **options)
+                if all(prop.name in violated for prop in result.violated):
+                    break
+                violated |= {prop.name: prop for prop in result.violated}
+                remaining = [prop.name for prop in result.properties if prop.name not in violated]
+        if type(model) not in self.failures:
+            raise error
+        unknown = {
+            name: PropertyResult(name, "always", "", Verdict(Evidence.UNKNOWN), error.problem.what)
+            for name in names or list_default_properties(declare(model))
+        }
+        return evolve(self.failures[type(model)], properties=tuple((unknown | violated).values()))
+
+    @with_watchdog
+    def walk(
+        self, model: Model[Any] | Declaration, names: Sequence[str], like: Result, engine: Engine = "auto"
+    ) -> Result | None:
+        """Check the safety properties among `names` on random walks; None if there are none.
+
+        The size of the search `like` determines the number and the length of the walks.
+        """
+        temporal = {prop.name for prop in (declare(model) if isinstance(model, Model) else model).temporal}
+        safety = [name for name in names if name not in temporal]
+        if not safety or like.states is None or self.is_over():
+            return None
+        options = CheckOptions(
+            properties=safety,
+            budget=Budget(timeout_s=self.left()),
+            engine=engine,
+            workers=None if engine == "python" else self.request.workers,
+            progress=self._progress,
+            stopped=self.request.stopped,
+        )
+        return walk_widely(model, (), options, like.states)[0]
+
+
+def list_default_properties(declaration: Declaration) -> list[str]:
+    """Return the names of the properties that are checked by default."""
+    groups = declaration.properties, declaration.temporal, declaration.refinements
+    return [*(prop.name for group in groups for prop in group), DEADLOCK]

@@ -11,6 +11,8 @@ from attrs import frozen
 
 from checker.changes.mutants import Mutant, applied, in_place_methods, mutants_of
 from checker.changes.operators import REMOVE_CONDITION
+from checker.checking.selection import names_of
+from checker.frontend.declarations import declare
 from checker.frontend.methods import find_method, steps_of
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, constants_of
@@ -53,7 +55,9 @@ def _test_condition(
     for mutant in mutants:
         try:
             with applied(type(model), mutant) as changed:
-                result = check(changed(**constants), properties=properties, larger_bounds=True)
+                instance = changed(**constants)
+                known = names_of(declare(instance))  # without the condition, no process may be able to fail
+                result = check(instance, properties=[p for p in properties if p in known], larger_bounds=True)
         except SpecError:
             return "raises"  # it guards something like `s.queue[0]`: needed, but that tests no property
         if result.stopped and not result.violated:

@@ -4,15 +4,12 @@ generated actions and frames change with every `await`.
 
 from __future__ import annotations
 
-import ast
 import sys
-from collections import Counter
 from typing import Any
 
 from attrs import evolve
 
 from checker.changes.counterparts import classes_in
-from checker.changes.in_place import lowering_for
 from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import marked_methods
@@ -64,13 +61,3 @@ def process_roles(declaration: Declaration) -> dict[str, Role]:
     """Return the options of each process, by name."""
     marked = marked_methods(written_class(declaration))
     return {name: role for name, (_, role) in marked.items() if role.kind == "process"}
-
-
-def assertions(declaration: Declaration) -> Counter[str]:
-    """Return the conditions that the processes assert."""
-    lowering = lowering_for(written_class(declaration))
-    codes = {function.__code__ for function in lowering.inlined} if lowering else ()
-    nodes = filter(None, map(source.code_node, codes))
-    return Counter(
-        ast.dump(inner.test) for node in nodes for inner in ast.walk(node) if isinstance(inner, ast.Assert)
-    )

@@ -15,20 +15,24 @@ from attrs import evolve, frozen
 
 from checker.checking.engines import explore, is_native_obstacle
 from checker.checking.random_behaviours import RandomBehaviours
+from checker.checking.selection import select
 from checker.checking.shortening import Moves, Shortener
-from checker.checking.task import Explored
+from checker.checking.task import Explored, Task
 from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, NoteCode
+from checker.explore.budget import Meter
 from checker.explore.exploration import ActionCount, Exploration, Violation
 from checker.explore.options import CheckOptions, Engine, Walks
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
+from checker.frontend.declarations import Declaration
 from checker.lang.errors import CallError, SpecError, counted
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
 from checker.result.larger import Larger, Sample, WithLarger
 from checker.result.result import Counts, Result
+from checker.temporal.refinement.check import refining
 
 MIN_STEPS = {"native": 400_000, "python": 4_000}
 """The step budget on each engine. It is raised to the number of states of the original search."""
@@ -39,13 +43,15 @@ DEPTHS = range(40, 1001)
 RETRIES = 4
 """Maximum number of times that shorter walks look for a violation again."""
 
+Subject = Model[Any] | Declaration
+
 
 def walk_widely(
-    model: Model[Any], larger: Larger, options: CheckOptions, searched: Counts
+    model: Subject, larger: Larger, options: CheckOptions, searched: Counts
 ) -> tuple[Result, WithLarger]:
     """Walk at random in `model` with larger constants. `searched` has the size of the original search.
 
-    The model's class must accept the constants. Raises SpecError and CallError.
+    The model's class must accept the constants; a declaration is walked as it is. Raises SpecError and CallError.
     """
     in_python = _with_walks(evolve(options, workers=None), "python", searched)
     if options.engine == "python" or sys.platform == "emscripten":  # a browser has no compiler
@@ -66,18 +72,19 @@ def _with_walks(options: CheckOptions, engine: Engine, searched: Counts) -> Chec
     return evolve(options, engine=engine, walks=walks, compact_bits=None, keep_going=False)
 
 
-def _walk(model: Model[Any], larger: Larger, options: CheckOptions) -> tuple[Result, WithLarger]:
+def _walk(model: Subject, larger: Larger, options: CheckOptions) -> tuple[Result, WithLarger]:
     start_meter = cache(options.start_meter)  # all attempts share one budget
-    wide = raise_bounds(model, larger)
+    base = model.model if isinstance(model, Declaration) else model
+    wide = raise_bounds(base, larger) if larger else model
     assert wide is not None
 
     @restart_if_outgrown
     def attempt() -> tuple[Result, WithLarger]:
-        simulation = RandomBehaviours.of(wide, options, start_meter())
+        simulation = _prepare(wide, options, start_meter())
         explored = simulation.walk()
         exploration = simulation.refined.added_to(explored.exploration)
         if exploration.violations:
-            return _Finding(model, larger, simulation, exploration.violations[0]).minimise().report(explored)
+            return _Finding(base, larger, simulation, exploration.violations[0]).minimise().report(explored)
         sample = Sample(
             options.seed or 0, exploration.behaviours, exploration.generated, exploration.abandoned
         )
@@ -88,6 +95,23 @@ def _walk(model: Model[Any], larger: Larger, options: CheckOptions) -> tuple[Res
         return simulation.build_result(explored), outcome
 
     return attempt()
+
+
+def _prepare(model: Subject, options: CheckOptions, meter: Meter) -> RandomBehaviours:
+    if isinstance(model, Model):
+        return RandomBehaviours.of(model, options, meter)
+    chosen = select(model, options.properties, options.deadlock)
+    refined = refining(model, chosen.refinements, meter.poll)
+    options = evolve(options, symmetry=False)
+    task = Task(
+        refined.declaration,
+        chosen.properties,
+        options,
+        meter,
+        deadlock=chosen.deadlock,
+        refinements=refined.steps,
+    )
+    return RandomBehaviours(task, chosen, refined, ())
 
 
 def raise_bounds(model: Model[Any], larger: Larger) -> Model[Any] | None:

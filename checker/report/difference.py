@@ -14,12 +14,14 @@ from checker.report.behaviour import trace_lines
 from checker.report.layout import lines_of, table_of, to_text
 from checker.report.text import WIDTH, outline
 from checker.report.trace import Line, line, wrapped
-from checker.result.difference import ComparedProperty, Difference, OneSided, Unnoticed
+from checker.result.difference import ComparedProperty, Difference, OneSided, Unnoticed, format_limits
 from checker.result.result import Evidence, PropertyResult
 
 _STYLES = {
     "lost": "bold red",
     "added and violated": "bold red",
+    "violated": "bold red",
+    "unconfirmed": "yellow",
     "removed": "yellow",
     "restated": "yellow",
     "violated in both": "bold red",
@@ -40,13 +42,14 @@ def render(diff: Difference, *, width: int = WIDTH, colour: bool = False) -> str
     ]
     parts += [Text(), lines_of(_format_scope(diff, width)), Text(), _build_table(diff)]
     lines = [
+        *_format_caveats(diff, width),
         *_format_one_sided_steps(diff, width),
         *_format_release_order(diff, width),
         *_format_new_assumptions(diff, width),
         *_format_untested(diff, width),
     ]
     parts.append(lines_of(lines))
-    for prop in (*diff.lost, *(one for one in diff.properties if one.mixed is not None)):
+    for prop in (*diff.lost, *diff.unconfirmed, *(one for one in diff.properties if one.mixed is not None)):
         parts.append(lines_of(_format_counterexample(prop, diff, width)))
     return to_text(parts, width, colour)
 
@@ -101,6 +104,40 @@ def _format_scope(diff: Difference, width: int) -> list[Line]:
             for one in wrapped(f"only the {version} version has the constant {name}", width, 0, "yellow")
         ),
     ]
+
+
+def _format_caveats(diff: Difference, width: int) -> Iterator[Line]:
+    texts = [f"{prop.name}: {text}" for prop in diff.properties if (text := describe_recheck(prop))]
+    texts += [
+        f"inconclusive: {reason}"
+        for reason in diff.open[1:]
+        if diff.exit_code == 3 and reason != diff.behaviours
+    ]
+    texts += [f"warning: {warning}" for warning in diff.warnings]
+    if texts:
+        yield line()
+    for text in texts:
+        yield from wrapped(text, width)
+
+
+def describe_recheck(prop: ComparedProperty) -> str:
+    """Describe the evidence for a property's outcome that the two verdicts do not show; often there is none."""
+    if prop.outcome == "violated" and prop.old is not None:
+        return f"the old version may fail too, since its search did not finish ({prop.old.evidence})"
+    recheck = prop.confirmation
+    if recheck is None:
+        return ""
+    if recheck.violation is not None:
+        return (
+            f"fails again with {format_limits(recheck.limits)}. If the design tolerates only so many faults, "
+            "state that in the constant's type, as in Annotated[int, Between(0, 1)]"
+        )
+    parts = {
+        "also holds with": recheck.limits,
+        "random walks find no violation with": recheck.sampled,
+        "the spec allows no more than": recheck.assumed,
+    }
+    return "; ".join(f"{text} {format_limits(limits)}" for text, limits in parts.items() if limits)
 
 
 def _build_table(diff: Difference) -> RenderableType:
@@ -228,7 +265,12 @@ def describe_unnoticed(gap: Unnoticed) -> str:
 
 def describe_verdicts(prop: ComparedProperty) -> str:
     """Format a property's verdicts in the old and the new version as plain text."""
-    return f"old: {_format_cell(prop.old).plain}; new: {_format_cell(prop.new).plain}"
+    parts = (
+        f"old: {_format_cell(prop.old).plain}",
+        f"new: {_format_cell(prop.new).plain}",
+        describe_recheck(prop),
+    )
+    return "; ".join(filter(None, parts))
 
 
 def render_counterexample(prop: ComparedProperty, diff: Difference, width: int = WIDTH) -> str:
@@ -237,16 +279,21 @@ def render_counterexample(prop: ComparedProperty, diff: Difference, width: int =
 
 
 def _format_counterexample(prop: ComparedProperty, diff: Difference, width: int) -> Iterator[Line]:
-    """Format the counterexample of a property that has regressed, or that a mixed-version cluster violates."""
+    """Format the counterexample of a property that has regressed or is not fixed, or that a mixed-version cluster violates."""
     result = prop.new if prop.mixed is None else prop.mixed
-    assert result is not None
+    if prop.confirmation is not None:
+        result = prop.confirmation.violation
+    if result is None:
+        return
     nodes = diff.mixture.old_nodes if prop.mixed is not None and diff.mixture is not None else ()
     old = "" if not nodes else f", {' and '.join(map(show, nodes))} {'is' if len(nodes) == 1 else 'are'} old"
     where = f"a mixture{old}" if nodes else "the new version"
     if nodes and diff.mixture is not None and diff.mixture.upgraded:
         where = "a cluster during a rolling upgrade"
+    if prop.confirmation is not None:
+        where += f" with {format_limits(prop.confirmation.limits)}"
     yield line()
-    name = prop.name if result is not prop.old_on_new else f"{prop.name}, as the old version defines it,"
+    name = result.name if result is not prop.old_on_new else f"{prop.name}, as the old version defines it,"
     yield from wrapped(f"{name} fails in {where}:", width, 0, "bold red")
     if result.doc:
         yield from wrapped(result.doc, width, 2, hang=0)

@@ -8,7 +8,7 @@ from checker.display.show import call, show
 from checker.report.as_json import trace_data
 from checker.report.difference import format_headline
 from checker.result.codec import encode_plain
-from checker.result.difference import ComparedProperty, Difference, OneSided
+from checker.result.difference import ComparedProperty, Confirmation, Difference, OneSided
 from checker.result.result import Evidence, PropertyResult
 
 SCHEMA = "quorate.difference/1"
@@ -32,6 +32,8 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "open": list(diff.open),
             "observed_by": list(diff.observed_by),
             "narrowed": list(diff.narrowed),
+            "weakened": list(diff.weakened),
+            "warnings": [{"code": warning.code.value, "message": str(warning)} for warning in diff.warnings],
             "only_new": _encode_side(diff.only_new),
             "only_old": _encode_side(diff.only_old),
             "properties": [_encode_property(one) for one in diff.properties],
@@ -70,6 +72,17 @@ def _encode_property(prop: ComparedProperty) -> dict[str, Any]:
         "name": prop.name,
         "outcome": prop.outcome,
         **{name: None if side is None else _encode_verdict(side) for name, side in sides.items()},
+        "confirmation": prop.confirmation and _encode_confirmation(prop.confirmation),
+    }
+
+
+def _encode_confirmation(recheck: Confirmation) -> dict[str, Any]:
+    return {
+        "limits": dict(recheck.limits),
+        "sampled": dict(recheck.sampled),
+        "assumed": dict(recheck.assumed),
+        "obstacle": recheck.obstacle and recheck.obstacle.value,
+        "violation": None if recheck.violation is None else _encode_verdict(recheck.violation),
     }
 
 

@@ -55,6 +55,9 @@ class DifferenceReport(Report):
             parts = []
         if self.left_out:
             parts.append(f"{counted(len(self.left_out), 'change')} not compared")
+        if self.exit_code == 0:
+            warnings = (warning for diff in self.differences for warning in diff.warnings)
+            parts += dict.fromkeys(f"but {warning.partition('. ')[0].rstrip('.')}" for warning in warnings)
         if self.exit_code == 2:
             parts.append("a spec has an error")
         return "; ".join(parts) or "no spec has changed"
@@ -97,7 +100,9 @@ def _collect_findings(diff: Difference) -> Iterator[Finding]:
     headline = difference.format_headline(diff)
     for prop in diff.properties:
         level = _level(prop)
-        details = difference.render_counterexample(prop, diff) if level == "error" else ""
+        details = (
+            difference.render_counterexample(prop, diff) if level == "error" or prop.confirmation else ""
+        )
         mixed = prop.mixed is not None
         message = "fails while nodes of both versions run" if mixed else difference.describe_verdicts(prop)
         yield Finding(
@@ -112,6 +117,8 @@ def _collect_findings(diff: Difference) -> Iterator[Finding]:
         )
     for why in diff.open:
         yield Finding(subject, "open", "warning", "inconclusive", why, file, line)
+    for warning in diff.warnings:
+        yield Finding(subject, warning.code.value, "warning", "limit", warning, file, line)
     for condition in diff.unnoticed:
         at = place(condition.at)
         yield Finding(

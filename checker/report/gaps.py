@@ -27,6 +27,7 @@ MESSAGES = {
     GapReason.ESCAPED: "uses {}, so the old version may have read files of the working tree",
     GapReason.PATCHED: "assigns to {}, which both versions share. Override it in a subclass instead",
     GapReason.READ_LATE: "reads {} during the search, and that has changed. Read or import it at module level",
+    GapReason.REQUIREMENTS: "uses an installed package, and {} has changed. Both versions ran with the packages that are installed now",
     GapReason.NOT_REDIRECTED: "reads {} from the working tree in the old version too. Build the path from __file__",
 }
 

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from enum import Enum
 from typing import Any, Literal
 
 from attrs import evolve, frozen
 
+from checker.diagnostics import Diagnostic
 from checker.display.notebook import InNotebook
 from checker.lang.errors import Location
 from checker.result.assumptions import AssumptionKind
@@ -13,16 +15,18 @@ from checker.result.result import Evidence, PropertyResult
 from checker.result.trace import Trace
 
 Outcome = Literal[
-    "kept", "lost", "gained", "violated in both", "vacuous", "added", "added and violated", "removed", "restated", "undecided"
+    "kept", "lost", "gained", "violated in both", "vacuous", "added", "added and violated", "removed", "restated", "undecided",
+    "violated", "unconfirmed",
 ]  # fmt: skip
 """The effect of a change on a property.
 
 "vacuous" means that the property holds, but nothing tests it any more. For a "restated" or "removed"
 property, the old definition is also checked against the new steps. If that check fails, the outcome is
-"lost".
+"lost". A "violated" property fails in the new version, and is not decided in the old one. An "unconfirmed" one
+would be gained, but perhaps only within the limits of the search.
 """
 
-LOSSES: tuple[Outcome, ...] = ("lost", "added and violated")
+LOSSES: tuple[Outcome, ...] = ("lost", "added and violated", "violated")
 
 
 @frozen
@@ -50,6 +54,56 @@ class OneSided:
         return len(self.trace.steps) - 1
 
 
+class Obstacle(Enum):
+    """Why a gain is not confirmed."""
+
+    VIOLATED = "violated"
+    NARROWED = "narrowed"
+    WARNING = "warning"
+    OUT_OF_REACH = "out-of-reach"
+    FIXED_LIMIT = "fixed-limit"
+    MOVED_STEP = "moved-step"
+    STOPPED = "stopped"
+    ERROR = "error"
+
+
+_OBSTACLES = {
+    Obstacle.VIOLATED: "{name} still fails with {limits}",
+    Obstacle.NARROWED: "{name} may hold only because of the tighter limits",
+    Obstacle.WARNING: "{name} may hold only because {detail}",
+    Obstacle.OUT_OF_REACH: "{name} could not be searched up to {detail}, a number that the new version uses",
+    Obstacle.FIXED_LIMIT: "{name} may hold only within the limit on `{detail}`; compare that field with a constant of the "
+    "model, so that the limit can be raised",
+    Obstacle.MOVED_STEP: "{name} may hold only because steps of another action now have the fairness of `{detail}`",
+    Obstacle.STOPPED: "the run stopped before {name} was rechecked with more faults or time",
+    Obstacle.ERROR: "{name} could not be rechecked with more faults or time: {detail}",
+}
+
+Limits = tuple[tuple[str, int], ...]
+"""Budgets of faults and horizons, with their values."""
+
+
+def format_limits(limits: Limits) -> str:
+    """Format limits as `timeouts=2 clock.horizon=4`."""
+    return " ".join(f"{name}={value}" for name, value in limits)
+
+
+@frozen
+class Confirmation:
+    """The recheck of a gained property with more faults and a later horizon. It succeeded if `obstacle` is None.
+
+    `limits` are those of the `violation`, or else the largest that were searched. Random walks had the `sampled`
+    ones. The spec allows no more than the `assumed` ones.
+    """
+
+    limits: Limits = ()
+    sampled: Limits = ()
+    assumed: Limits = ()
+    obstacle: Obstacle | None = None
+    detail: str = ""
+    violation: PropertyResult | None = None
+
+
 @frozen
 class ComparedProperty:
     """A property's result in the old version, the new version and a mixed cluster; None where it was not checked.
@@ -64,6 +118,7 @@ class ComparedProperty:
     new: PropertyResult | None
     mixed: PropertyResult | None = None
     old_on_new: PropertyResult | None = None
+    confirmation: Confirmation | None = None
 
     @property
     def is_decided(self) -> bool:
@@ -156,9 +211,15 @@ class Difference(InNotebook):
     observed_by: tuple[str, ...] = ()
     """Properties that hold in both versions, and read a field that the change affects."""
     narrowed: tuple[str, ...] = ()
-    """Constants and fields whose bounds or assumptions are tighter in the new version."""
+    """Constants, fields and faults that allow less in the new version."""
     exposed: tuple[str, ...] = ()
     """Properties that the old version was seen to violate only when given the new version's bounds."""
+    weakened: tuple[str, ...] = ()
+    """Assertions of the old version that the new one has removed, changed or bypassed."""
+    warnings: tuple[Diagnostic, ...] = ()
+    """Limits of the checker that may hide a bug in the new version."""
+    cut_short: bool = False
+    """True if the time limit or an interrupt ended the checks of the properties."""
 
     def __str__(self) -> str:
         lost = [prop.name for prop in self.lost] + ["safety during a rolling upgrade"] * self.unsafe_together
@@ -173,8 +234,13 @@ class Difference(InNotebook):
             prop
             for prop in self.properties
             if prop.outcome == "gained"
-            or (_is_violated(prop.old) and prop.old_on_new and prop.old_on_new.holds)
+            or (_is_violated(prop.old) and prop.old_on_new and prop.outcome != "unconfirmed")
         )
+
+    @property
+    def unconfirmed(self) -> tuple[ComparedProperty, ...]:
+        """The properties that only the new version satisfies, but perhaps only within the limits of the search."""
+        return tuple(prop for prop in self.properties if prop.outcome == "unconfirmed")
 
     @property
     def still_failing(self) -> tuple[ComparedProperty, ...]:
@@ -194,7 +260,7 @@ class Difference(InNotebook):
     @property
     def is_decided(self) -> bool:
         """True if any regression would have been detected."""
-        return not (self.undecided or self.narrowed or self.exposed)
+        return not (self.undecided or self.narrowed or self.exposed or self.weakened or self.cut_short)
 
     @property
     def lost(self) -> tuple[ComparedProperty, ...]:
@@ -224,6 +290,16 @@ class Difference(InNotebook):
         ]
         if self.narrowed:
             reasons.append(f"the new version is searched within tighter limits ({', '.join(self.narrowed)})")
+        reasons += [f"`{text}` is removed, changed or bypassed in the new version" for text in self.weakened]
+        reasons += [
+            _OBSTACLES[recheck.obstacle].format(
+                name=prop.name, limits=format_limits(recheck.limits), detail=recheck.detail
+            )
+            for prop in self.unconfirmed
+            if (recheck := prop.confirmation) and recheck.obstacle
+        ]
+        if self.cut_short:
+            reasons.append("the run stopped before every recheck had finished")
         if self.exposed:
             exposed = ", ".join(self.exposed)
             reasons.append(f"the old version violates {exposed} only within the bounds of the new one")
@@ -240,7 +316,8 @@ class Difference(InNotebook):
             reasons.append(f"not every mix of old and new nodes was searched{why}")
         if not self.needs_decided:
             reasons.append("not every assumption was tested")
-        if not (self.same_steps or self.lost or self.unsafe_together or self.gained or self.observed_by):
+        has_effect = self.lost or self.unsafe_together or self.gained or self.unconfirmed or self.weakened
+        if not (self.same_steps or has_effect or self.observed_by):
             if self.behaviours is not None:
                 reasons.append(self.behaviours)
             elif not self.differs:
@@ -282,7 +359,16 @@ def classify_outcome(
         return "undecided"
     if old.verdict.evidence is Evidence.VIOLATED:
         return "violated in both"
-    return "lost" if old.holds or _is_searched_as_deep(old, new) else "undecided"
+    return "lost" if old.holds or _is_searched_as_deep(old, new) else "violated"
+
+
+def with_confirmation(prop: ComparedProperty, confirmation: Confirmation | None) -> ComparedProperty:
+    """Revise a gained property's outcome with the result of its recheck, if it had one."""
+    if confirmation is None:
+        return prop
+    return evolve(
+        prop, confirmation=confirmation, outcome="unconfirmed" if confirmation.obstacle else "gained"
+    )
 
 
 def with_old_definition(

@@ -27,6 +27,7 @@ class GapReason(Enum):
     ESCAPED = "unknown input"
     PATCHED = "shared module"
     READ_LATE = "changed input"
+    REQUIREMENTS = "requirements changed"
     NOT_REDIRECTED = "input from the working tree"
 
 

@@ -1,0 +1,169 @@
+"""Confirms gained properties with more faults and a later horizon.
+
+One more retry or a longer lease makes a search pass by moving the bug beyond its limits. So every limit is raised:
+first by one, then beyond the numbers that the change has introduced. An instance that is too large gets random walks,
+which confirm a gain only if no such number exceeds what was searched.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import evolve
+
+from checker.changes.fault_model import FaultModel, format_limit
+from checker.changes.raised_limits import with_limits
+from checker.changes.searching import Searching
+from checker.changes.step_code import Path
+from checker.checking.selection import names_of
+from checker.diagnostics import LIMIT_CODES, StopReason, WarningCode
+from checker.explore.search import DEADLOCK
+from checker.frontend.declarations import declare
+from checker.frontend.relaxed import relaxed_constants
+from checker.lang.errors import QuorateError
+from checker.lang.model import Model
+from checker.lang.plain import is_guessed
+from checker.lang.types import IntType
+from checker.result.difference import Confirmation, Obstacle
+from checker.result.result import Result
+
+MARGIN = 8
+"""The least that a limit is raised by. It covers retries that are written out, and so have no number."""
+
+SMALL_NUMBER = 2
+"""Numbers up to this one occur in any code, so they alone do not call for an exhaustive search."""
+
+MAX_STATES = {"python": 10_000, "native": 1_000_000}
+"""State limit of each search, by the engine that can run the model."""
+
+Limits = dict[str | Path, int]
+
+
+def confirm_gains(
+    names: Sequence[str], old: FaultModel, new: FaultModel, first: Result, searching: Searching
+) -> dict[str, Confirmation]:
+    """Recheck properties that hold in `first`, the search of the new version, and return the outcome for each."""
+    return _Recheck(names, old, new, first, searching).run()
+
+
+class _Recheck:
+    def __init__(
+        self, names: Sequence[str], old: FaultModel, new: FaultModel, first: Result, searching: Searching
+    ) -> None:
+        self.names, self.old, self.new, self.first, self.searching = list(names), old, new, first, searching
+        self.warnings = [warning for warning in first.warnings if warning.code in LIMIT_CODES]
+        codes = {warning.code for warning in self.warnings}
+        limits = {limit: value for limit, value in new.limits.items() if value > 0}
+        if WarningCode.FAULT_NOT_INJECTED in codes and new.code.lowering:
+            limits.setdefault("timeouts", 0)
+        self.assumed = {key: value for key, value in limits.items() if self._clamp(key, value + 1) == value}
+        self.base = {limit: value for limit, value in limits.items() if limit not in self.assumed}
+        self.searched = dict(self.base)
+        """The largest value of each limit in a search that finished."""
+        self.failed: dict[str, Confirmation] = {}
+        self.added, self.removed = new.code.numbers - old.code.numbers, old.code.numbers - new.code.numbers
+        is_late = bool(codes & {WarningCode.CLOCK_HORIZON, WarningCode.NO_EXPIRY})
+        self.number = max(new.code.numbers if is_late else self.added, default=0)
+
+    def run(self) -> dict[str, Confirmation]:
+        outcome = Confirmation(assumed=_format(self.assumed))
+        try:
+            outcome = evolve(outcome, sampled=_format(self._explore()))
+            obstacle, detail = next(self._find_obstacles(), (None, ""))
+        except QuorateError as error:
+            obstacle, detail = Obstacle.ERROR, error.problem.what
+        except ValueError as error:  # the class validates its own constants
+            obstacle, detail = Obstacle.ERROR, str(error)
+        raised = {limit: value for limit, value in self.searched.items() if value > self.base[limit]}
+        outcome = evolve(outcome, limits=_format(raised), obstacle=obstacle, detail=detail)
+        return dict.fromkeys(self.names, outcome) | self.failed
+
+    def _explore(self) -> Limits:
+        """Search ever larger instances. Return the limits of the random walks, if any were needed."""
+        near = {limit: value + 1 for limit, value in self.base.items()}
+        # The change may add its number to an old one, which the old limit covered, or multiply them.
+        far = {
+            limit: self._clamp(limit, max(value + MARGIN, (value + 1) * (self.number + 1)))
+            for limit, value in self.base.items()
+        }
+        if not near or (self._search(near) and (far == near or self._search(far))):
+            return {}
+        for limit, value in self.base.items() if self.number > SMALL_NUMBER else ():
+            self._search({limit: self._clamp(limit, value + self.number + 1)})
+        model, names = self._instantiate(far)
+        result = self.searching.walk(model, names, self.first)
+        if result is None:
+            return {}
+        self._record(result, far)
+        return far
+
+    def _instantiate(self, limits: Limits) -> tuple[Model[Any], list[str]]:
+        """Return an instance, and its properties that are still to be confirmed."""
+        model = with_limits(self.new.code.model, limits)
+        known = names_of(declare(model))
+        return model, [name for name in self.names if name in known and name not in self.failed]
+
+    def _search(self, limits: Limits) -> bool:
+        """Search one instance. Return False if it is too large."""
+        if len(self.failed) == len(self.names) or self.searching.is_over():
+            return True
+        model, names = self._instantiate(limits)
+        if not names:
+            return True
+        with self.searching.phase("confirming the fix"):
+            result = self.searching.check(model, properties=names, max_states=MAX_STATES["python"])
+            if (
+                result.stop_reason is StopReason.STATE_LIMIT
+                and result.engine == "native"
+                and not result.violated
+            ):
+                result = self.searching.check(model, properties=names, max_states=MAX_STATES["native"])
+        if result.violated:
+            self._record(result, limits)
+            return self._search(limits)
+        codes = {warning.code for warning in result.warnings}
+        if not result.holds or WarningCode.GUESSED_BOUND in codes:
+            return False
+        self.warnings = [warning for warning in self.warnings if warning.code in codes]
+        self.searched |= {limit: max(value, self.searched[limit]) for limit, value in limits.items()}
+        return True
+
+    def _record(self, result: Result, limits: Limits) -> None:
+        for prop in result.violated:
+            # A check for deadlocks also reports a process that fails instead.
+            name = prop.name if prop.name in self.names and prop.name not in self.failed else DEADLOCK
+            self.failed[name] = Confirmation(_format(limits), obstacle=Obstacle.VIOLATED, violation=prop)
+
+    def _find_obstacles(self) -> Iterator[tuple[Obstacle, str]]:
+        if self.base and self.searching.is_over():
+            yield Obstacle.STOPPED, ""
+        for warning in self.warnings:
+            yield Obstacle.WARNING, warning
+        for limit, value in self.searched.items():
+            if self.number > max(value, SMALL_NUMBER) and self.has_subject:
+                yield Obstacle.OUT_OF_REACH, f"{format_limit(limit)}={self.number}"
+        if self.number > SMALL_NUMBER or (self.removed and self.number > min(self.removed)):
+            for counter in self.new.fixed_counters:
+                yield Obstacle.FIXED_LIMIT, counter
+
+    @property
+    def has_subject(self) -> bool:
+        """False if the only gain is that no process can fail any more, which needs no search."""
+        return not {*self.names}.isdisjoint(names_of(self.new.code.declaration))
+
+    def _clamp(self, limit: str | Path, wanted: int) -> int:
+        """Return the largest value up to `wanted` that a constant's type and its `Relaxed` marker allow."""
+        for constant in self.new.code.declaration.constants:
+            if constant.name != limit:
+                continue
+            kind, mark = constant.type, relaxed_constants(type(self.new.code.model)).get(constant.name)
+            if isinstance(kind, IntType) and kind.high is not None and not is_guessed(kind):
+                wanted = min(wanted, kind.high)
+            if mark is not None and constant.value < mark.value:
+                wanted = min(wanted, mark.value - 1)
+        return wanted
+
+
+def _format(limits: Limits) -> tuple[tuple[str, int], ...]:
+    return tuple((format_limit(limit), value) for limit, value in limits.items())

@@ -1,0 +1,199 @@
+"""Identifies the faults and the passing of time in a model, their limits, and what a change has taken from them."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from functools import cached_property
+from typing import Any
+
+from checker.changes.conditions import find_effects, find_guards, list_inputs
+from checker.changes.renamed_actions import Renaming
+from checker.changes.step_code import Path, Routine, StepCode, has_word, last_name
+from checker.changes.written import process_roles
+from checker.frontend.bytecode import names_in
+from checker.frontend.marks import marked_methods
+from checker.frontend.same_code import SameCode
+from checker.lang.cluster import Cluster
+from checker.lang.model import constants_of
+
+_EVENTS = "crash|reboot|fail|fault|lose|loss|drop|duplicate|partition|tick|drift|time"
+"""Words that identify an action as part of the environment, since specs often omit `fault=True`."""
+
+_COUNTERS = f"{_EVENTS}|failure|lost|dropped|timeout|now|clock"
+
+_SERVICE_EVENTS = frozenset({"tick", "drift", "evict"})
+"""The methods by which an action drives a ready-made service."""
+
+_CLUSTER_HOOKS = ("may_fire", "deliverable", "interruptible")
+"""The methods of a `Cluster` that say what its environment may do."""
+
+
+class FaultModel:
+    """The environment of one version."""
+
+    def __init__(self, code: StepCode) -> None:
+        self.code = code
+        self.constants = constants_of(code.model)
+        self.roles = {name: role for name, (_, role) in marked_methods(type(code.model)).items()}
+
+    @cached_property
+    def events(self) -> list[Routine]:
+        """The spec's own actions and processes that inject a fault or advance time."""
+        return [
+            routine
+            for name, role in self.roles.items()
+            for routine in self.code.find_routines(name)
+            if role.kind in ("action", "process")
+            and any(vars(base).get(name) is routine.function for base in type(self.code.model).__mro__)
+            and (
+                role.fault
+                or (has_word(name, _EVENTS) and not name.endswith(("_out", "_over")))
+                or "tick" in names_in(routine.function.__code__)
+                or (role.kind == "action" and _SERVICE_EVENTS & {*names_in(routine.function.__code__)})
+            )
+        ]
+
+    @cached_property
+    def counters(self) -> dict[str, type[ast.operator]]:
+        """The fields that count faults or ticks in one direction, each with `ast.Add` or `ast.Sub`."""
+        counters = {}
+        for name, writes in self.code.writes.items():
+            operator, *others = {_find_count_operator(name, value) for _, value in writes}
+            if operator and not others and (has_word(name, _COUNTERS) or {*dict(writes)} <= {*self.events}):
+                counters[name] = operator
+        return counters
+
+    @cached_property
+    def _caps(self) -> dict[str, set[str]]:
+        """For each counter, the names of the attributes that limit it."""
+        caps: dict[str, set[str]] = {}
+        for counter, operator in self.counters.items():
+            caps[counter] = {counter} if operator is ast.Sub else set()
+            for routine in {*self.events, *dict(self.code.writes[counter])}:
+                for write in find_effects(self.code, routine.node.body):
+                    if {counter, "tick", "evolve"} & {
+                        last_name(write),
+                        last_name(getattr(write, "func", write)),
+                    }:
+                        tests = (guard.test for guard in find_guards(routine, write))
+                        caps[counter].update(name for test in tests for name in _list_compared(test, counter))
+        return caps
+
+    @cached_property
+    def limits(self) -> dict[str | Path, int]:
+        """The budgets of faults and the horizons that can be raised: constants by name, and fields by path."""
+        names = {name for caps in self._caps.values() for name in caps} | {"horizon"}
+        values: dict[str | Path, Any] = {
+            path: value
+            for path, value in (self.code.initial_values.items() if self.code.declaration.plain else ())
+            if path[-1] in names
+            if path[-1] in self.counters or path[-1] not in self.code.writes
+        }
+        if self.code.lowering:
+            names |= {"timeouts", "crashes"}
+        elif isinstance(self.code.model, Cluster) and self.code.model.restarts:
+            names.add("crashes")  # without restarts, it is the number of failures that the protocol tolerates
+        values |= {name: value for name, value in self.constants.items() if name in names}
+        return {limit: value for limit, value in values.items() if type(value) is int}
+
+    @property
+    def limit_names(self) -> set[str]:
+        """The attribute names of `limits`."""
+        return {limit if isinstance(limit, str) else limit[-1] for limit in self.limits}
+
+    @property
+    def fixed_counters(self) -> list[str]:
+        """The counters whose limit cannot be raised, because it is a literal or part of a type."""
+        return [
+            name
+            for name, caps in self._caps.items()
+            if has_word(name, _COUNTERS) and not (caps and caps <= self.limit_names)
+        ]
+
+    def list_conditions(self, name: str) -> list[Any]:
+        """Return the conditions without which an event has no effect at all."""
+        conditions = []
+        for routine in (event for event in self.events if event.name == name):
+            effects: list[ast.AST] = [*find_effects(self.code, routine.node.body)]
+            effects = effects or [node for node in routine.parents if isinstance(node, ast.Call)][-1:]
+            each = [{(guard.test, guard.wanted) for guard in find_guards(routine, node)} for node in effects]
+            conditions += [
+                [wanted, *list_inputs(self.code, routine, test, self.limit_names)]
+                for test, wanted in (set.intersection(*each) if each else [(ast.Constant(False), True)])
+            ]
+        return conditions
+
+    def list_injections(self) -> Iterator[tuple[str, Any]]:
+        """Yield each call that drives a service, and each `if choose(...)`, with a name and its inputs."""
+        for routine, node in self.code.nodes:
+            if (
+                isinstance(node, ast.Call)
+                and routine in self.events
+                and last_name(node.func) in _SERVICE_EVENTS
+            ):
+                guards = [(guard.wanted, ast.unparse(guard.test)) for guard in find_guards(routine, node)]
+                yield routine.name, [ast.unparse(node.func), *guards]
+            elif isinstance(node, ast.If) and "choose" in map(last_name, ast.walk(node.test)):
+                yield routine.name, list_inputs(self.code, routine, node.test, self.limit_names)
+
+
+def _find_count_operator(name: str, value: ast.expr) -> type[ast.operator] | None:
+    match value:
+        case ast.BinOp(left, ast.Add() | ast.Sub() as operator, ast.Constant(1)) if last_name(left) == name:
+            return type(operator)
+        case ast.Call(ast.Name("min" | "max"), arguments):
+            return next(filter(None, (_find_count_operator(name, part) for part in arguments)), None)
+    return None
+
+
+def _list_compared(test: ast.AST, counter: str) -> list[str]:
+    """Return the names of what a test compares a counter with. A literal other than 0 has an empty name."""
+    operands = [test.left, *test.comparators] if isinstance(test, ast.Compare) else []
+    names = [last_name(operand) for operand in operands if ast.unparse(operand) != "0"]
+    return [name for name in names if name != counter] if counter in names else []
+
+
+def format_limit(limit: str | Path) -> str:
+    """Format a constant's name or a field's path."""
+    return limit if isinstance(limit, str) else ".".join(limit).replace(".[]", "[]")
+
+
+def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, same: SameCode) -> Iterator[str]:
+    """Yield the limits, actions and options by which the new version's environment can do less."""
+    for limit, value in old.limits.items():
+        if new.limits.get(limit, value) < value:
+            yield format_limit(limit)
+    for path, value in old.code.initial_values.items() if old.code.declaration.plain else ():
+        if path[-1] == "max_drift" and new.code.initial_values.get(path, value) < value:
+            yield format_limit(path)
+
+    before, after = (
+        {name for name, role in process_roles(model.code.declaration).items() if role.restart}
+        for model in (old, new)
+    )
+    for name in sorted(before - after) if old.constants.get("crashes") else ():
+        if name in new.roles or len(after) < len(before):
+            yield f"restart of {name}"
+
+    successors = {origin.name: name for name, origin in renaming.origins.items()}
+    events, new_events = ([event.name for event in model.events] for model in (old, new))
+    for action in renaming.removed:  # beside processes, every action is part of the environment
+        if action.name in events or old.code.lowering or (action.fault and action.name not in new.roles):
+            yield action.name
+    for name in events:
+        successor, known = successors.get(name, name), old.list_conditions(name)
+        if successor not in new_events or _lacks_any(known, new.list_conditions(successor), same):
+            yield name
+    injections = [inputs for _, inputs in new.list_injections()]
+    for name, inputs in old.list_injections():
+        if not any(same.values(inputs, other) for other in injections):
+            yield name
+    for name in _CLUSTER_HOOKS if isinstance(new.code.model, Cluster) else ():
+        hooks = [getattr(type(model.code.model), name, None) for model in (old, new)]
+        if hooks[1] is not getattr(Cluster, name) and not same.values(*hooks):
+            yield name
+
+
+def _lacks_any(old: list[Any], new: list[Any], same: SameCode) -> bool:
+    return not all(any(same.values(known, item) for known in old) for item in new)

@@ -1,0 +1,236 @@
+"""Collects the source that the steps of one version can run, and the values that its names refer to.
+
+Methods and fields of objects are resolved by name alone, so every answer may include too much.
+"""
+
+from __future__ import annotations
+
+import ast
+import dis
+import inspect
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator
+from enum import Enum
+from functools import cached_property
+from itertools import accumulate
+from math import ceil, isfinite
+from types import FunctionType
+from typing import Any
+
+from attrs import frozen
+
+from checker.changes.in_place import is_ready_made, lowering_for, reached_functions
+from checker.changes.written import as_written, python_classes
+from checker.explore.reference.projection import shared_fields
+from checker.explore.reference.system import ReferenceSystem
+from checker.frontend.bytecode import names_in, nested_code
+from checker.frontend.classes import declared_attributes, methods_in, unwrap, user_classes
+from checker.frontend.declarations import Declaration, redeclare
+from checker.frontend.definitions import body_nodes
+from checker.frontend.methods import steps_of
+from checker.frontend.references import free_paths, lookup, member
+from checker.lang import source
+from checker.lang.guesses import restart_if_outgrown
+from checker.lang.introspection import is_record_class
+from checker.lang.model import constants_of
+from checker.lang.plain import field_names
+from checker.lang.values import Sort
+
+Path = tuple[str, ...]
+"""The fields that lead to a value in the state. `ITEM` stands for every key or index of a collection."""
+
+ITEM = "[]"
+
+
+@frozen(eq=False)
+class Routine:
+    """A function with its syntax: each node of the body, and its parent."""
+
+    function: Any  # a FunctionType; with that annotation, type checkers would treat it as a bound method
+    node: source.Definition
+    parents: dict[ast.AST, ast.AST]
+
+    @property
+    def name(self) -> str:
+        """The name by which other code calls the function: for a constructor, that of its class."""
+        *outer, name = str(self.function.__code__.co_qualname).split(".")
+        return outer[-1] if name == "__init__" and outer else name
+
+    def ancestors(self, node: ast.AST) -> Iterator[tuple[ast.AST, ast.AST]]:
+        """Yield each node around `node`, innermost first, with the child that leads there."""
+        while node in self.parents:
+            yield self.parents[node], node
+            node = self.parents[node]
+
+    def outer_values(self) -> dict[Path, Any]:
+        """Return the globals and closure variables that the function reads, such as `("limits", "MOST")`."""
+        values = {}
+        for path in free_paths(self.function):
+            chain = [*accumulate(path[1:], member, initial=lookup(self.function, path[0]))]
+            values[path] = next(
+                (v for v in chain if not inspect.ismodule(v) and not inspect.isclass(v)), None
+            )
+        return values
+
+
+class StepCode:
+    """The code of one version's steps."""
+
+    def __init__(self, declaration: Declaration) -> None:
+        self.declaration = declaration
+        self.model = as_written(declaration).model
+        self.lowering = lowering_for(type(self.model))
+        self._classes = python_classes(declaration)
+
+    @cached_property
+    def _methods(self) -> list[FunctionType]:
+        """The methods of the state's classes, without those that an override hides."""
+        methods = []
+        for cls in self._classes:
+            hidden = set()
+            for name, function in (item for owner in user_classes(cls) for item in methods_in(owner).items()):
+                if name not in hidden:
+                    methods.append(function)
+                if name not in names_in(function.__code__):
+                    hidden.add(name)
+        return methods
+
+    @cached_property
+    def routines(self) -> list[Routine]:
+        """The functions that a step may run, in source order."""
+        roots = [unwrap(method.function) for method in steps_of(type(self.model))]
+        roots += self.lowering.inlined if self.lowering else ()
+        functions = {f.__code__: f for f in reached_functions(filter(None, roots), self._methods)}
+        return [
+            Routine(functions[code], node, {child: parent for parent, child in body_nodes(node)})
+            for code in sorted(functions, key=lambda code: (code.co_filename, code.co_firstlineno))
+            if isinstance(node := source.code_node(code), source.Definition)
+        ]
+
+    @cached_property
+    def nodes(self) -> list[tuple[Routine, ast.AST]]:
+        """Every syntax node of the steps, except those of the ready-made services."""
+        own = (routine for routine in self.routines if not is_ready_made(routine.function))
+        return [(routine, node) for routine in own for node in routine.parents]
+
+    def find_routines(self, name: str) -> list[Routine]:
+        """Return the functions that a call of this name may run."""
+        return [routine for routine in self.routines if routine.name == name]
+
+    def find_calls(self, name: str) -> list[tuple[Routine, ast.Call]]:
+        """Return the calls of a function or method with this name."""
+        calls = ((routine, node) for routine, node in self.nodes if isinstance(node, ast.Call))
+        return [(routine, call) for routine, call in calls if last_name(call.func) == name]
+
+    @cached_property
+    def writes(self) -> dict[str, list[tuple[Routine, ast.expr]]]:
+        """The values that the steps assign to each attribute, directly or through `evolve`."""
+        initial = {step.name for step in self.declaration.initial}
+        writes: dict[str, list[tuple[Routine, ast.expr]]] = defaultdict(list)
+        for routine in self.routines:
+            for node, parent in () if routine.name in initial else routine.parents.items():
+                match node, parent:
+                    case ast.Attribute(attr=name, ctx=ast.Store()), _:
+                        writes[name].append((routine, assigned_value(routine, node)))
+                    case ast.keyword(arg=str(name), value=value), ast.Call(func=function):
+                        if last_name(function) in ("evolve", "replace", *(c.__name__ for c in self._classes)):
+                            writes[name].append((routine, value))
+        return dict(writes)
+
+    @cached_property
+    def initial_values(self) -> dict[Path, Any]:
+        """The scalars in the first initial state."""
+
+        @restart_if_outgrown
+        def build() -> Any:
+            declaration = redeclare(self.declaration)
+            return declaration.thaw(next(ReferenceSystem(declaration).initial()))
+
+        state, fields = build(), shared_fields(self.declaration)
+        return {path: value for name in fields for path, value in _leaves(getattr(state, name), (name,))}
+
+    @cached_property
+    def settings(self) -> dict[str, list[Any]]:
+        """The values of the attributes that no step changes: constants, class attributes and such fields."""
+        settings = defaultdict(list, {name: [value] for name, value in constants_of(self.model).items()})
+        for cls in (type(self.model), *self._classes):
+            attributes = dict(
+                item for owner in user_classes(cls)[::-1] for item in declared_attributes(owner)
+            )
+            for name, value in attributes.items():
+                settings[name] += [] if unwrap(value) else [value]
+        for path, value in self.initial_values.items():
+            settings[path[-1]] += [] if path[-1] in self.writes else [value]
+        return dict(settings)
+
+    @cached_property
+    def numbers(self) -> Counter[int]:
+        """The integers that the steps use, and the lengths of their tables. Any may count retries or ticks."""
+        values = [*self.initial_values.values()]
+        for routine in dict.fromkeys(routine for routine, _ in self.nodes):
+            function = routine.function
+            values += [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
+            values += routine.outer_values().values()
+            values += [value for name in names_in(function.__code__) for value in self.settings.get(name, ())]
+            classes = filter(inspect.isclass, (lookup(function, path[0]) for path in free_paths(function)))
+            values += [
+                value
+                for cls in classes
+                for base in user_classes(cls)
+                for _, value in declared_attributes(base)
+            ]
+            values += [  # in bytecode, `5 * 60` is 300
+                instruction.argval
+                for code in nested_code(function.__code__)
+                for instruction in dis.get_instructions(code)
+                if instruction.opname in ("LOAD_CONST", "LOAD_SMALL_INT", "RETURN_CONST")
+            ]
+        values += [len(value) for value in values if _is_table(value)]
+        leaves = (leaf for value in values for _, leaf in _leaves(value, ()))
+        return Counter(ceil(abs(leaf)) for leaf in leaves if type(leaf) in (int, float) and isfinite(leaf))
+
+
+def _is_table(value: Any) -> bool:
+    return isinstance(value, tuple | list | range) and all(isinstance(item, int | float) for item in value)
+
+
+def _leaves(value: Any, path: Path, depth: int = 6) -> Iterator[tuple[Path, Any]]:
+    """Yield the scalars in a value. The limit on the depth ends cycles."""
+    parts: Iterable[tuple[str, Any]] = ()
+    if isinstance(value, int | float | str | Enum | Sort):
+        yield path, value
+    elif isinstance(value, dict | list) or type(value) is tuple:
+        parts = ((ITEM, item) for item in (dict.values(value) if isinstance(value, dict) else value))
+    elif user_classes(type(value)):
+        names = field_names(type(value)) if is_record_class(type(value)) else getattr(value, "__dict__", ())
+        parts = ((name, getattr(value, name, None)) for name in names)
+    for name, part in parts if depth else ():
+        yield from _leaves(part, (*path, name), depth - 1)
+
+
+def assigned_value(routine: Routine, target: ast.AST) -> ast.expr:
+    """Return the expression from which a target gets its value; `...` if there is none."""
+    for node, _ in routine.ancestors(target):
+        match node:
+            case ast.AugAssign():
+                return ast.BinOp(node.target, node.op, node.value)
+            case ast.Assign() | ast.AnnAssign() | ast.NamedExpr() if node.value is not None:
+                return node.value
+            case ast.For() | ast.comprehension():
+                return node.iter
+            case ast.stmt():
+                break
+    return ast.Constant(...)
+
+
+def last_name(node: ast.AST) -> str:
+    """Return `c` for `c`, `a.b.c` and `a.c[k]`; an empty string for any other expression."""
+    if isinstance(node, ast.Subscript):
+        return last_name(node.value)
+    return node.attr if isinstance(node, ast.Attribute) else node.id if isinstance(node, ast.Name) else ""
+
+
+def has_word(name: str, words: str) -> bool:
+    """True if a part of an identifier matches the pattern `words`, in the singular or the plural."""
+    return any(re.fullmatch(f"({words})(e?s)?", part) for part in name.split("_"))

@@ -1,0 +1,264 @@
+"""`diff` approves real fixes, and no change that only moves a bug out of the search."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from checker.changes import confirmation
+from checker.report.difference_report import DifferenceReport
+from checker.result.difference import Difference, Obstacle
+from tests.changes.comparing import compare, edited, outcomes
+
+pytestmark = pytest.mark.slow
+
+RETRY = """
+ATTEMPTS = 1
+
+class Store(Service):
+    saved: bool = False
+    #field
+
+    async def save(self) -> None:
+        self.saved = True
+
+class State(Shared):
+    store: Store
+
+@frozen
+class Spec(Model[State]):
+    timeouts: int = 1
+
+    @process
+    async def client(self, s: State) -> None:
+        for _ in range(ATTEMPTS):
+            try:
+                await s.store.save()
+                return
+            except TimeoutError:
+                pass
+
+    @at_end
+    def saved(self, s: State) -> bool:
+        return s.store.saved
+"""
+FOREVER = ("for _ in range(ATTEMPTS)", "while True")
+FLAKY = edited(
+    RETRY,
+    ("    timeouts: int = 1\n", ""),
+    ("#field", "failures_left: int = 1"),
+    ("self.saved = True", "if self.failures_left > 0 and choose([True, False]):\n"
+     "            self.failures_left -= 1\n            raise TimeoutError\n        self.saved = True"),
+)  # fmt: skip
+
+LEASE = """
+from quorate import Clock
+
+class State(Shared):
+    clock: Clock
+    revoked: bool = False
+    stale: bool = False
+
+@frozen
+class Spec(Model[State]):
+    lease: int = 1
+    #model
+
+    @process
+    async def holder(self, s: State) -> None:
+        s.stale = s.revoked
+
+    @process
+    async def reaper(self, s: State) -> None:
+        s.revoked = s.clock.time() > self.lease
+
+    @action
+    def advance(self, s: State) -> None:
+        s.clock.tick()
+
+    @always
+    def fresh(self, s: State) -> bool:
+        return not s.stale
+"""
+LONGER = ("lease: int = 1", "lease: int = 12")
+FENCED = ("s.stale = s.revoked", "s.stale = False")
+OWN_TIME = (("clock: Clock", "now: int = 0"), ("s.clock.time()", "s.now"))
+CLOCKS = {
+    "default": LEASE,
+    "draft initial": edited(
+        LEASE, ("#model", "@initial\n    def begin(self, s: State) -> None:\n        s.clock.horizon = 2")
+    ),
+    "returned initial": edited(
+        LEASE, ("#model", "@initial\n    def begin(self, stale: bool) -> State | None:\n"
+                "        return None if stale else State(clock=Clock(horizon=2))")
+    ),
+    "in a dict": edited(
+        LEASE, ("clock: Clock", "clocks: dict[str, Clock] = {'a': Clock()}"), ("s.clock.", "s.clocks['a'].")
+    ),
+    "own constant": edited(
+        LEASE, *OWN_TIME, ("#model", "end: int = 2"), ("s.clock.tick()", "if s.now < self.end:\n            s.now += 1")
+    ),
+}  # fmt: skip
+
+RESEND = """
+@frozen
+class State:
+    sent: Annotated[int, Between(0, 30)] = 0
+    over: bool = False
+    lost: Annotated[int, Between(0, 30)] = 0
+
+@frozen
+class Spec(Model[State]):
+    copies: int = 1
+    budget: int = 1
+
+    @action
+    def send(self, s: State) -> State | None:
+        return evolve(s, sent=s.sent + 1, over=s.sent + 1 == self.copies) if s.sent < self.copies else None
+
+    @action(fault=True)
+    def eat(self, s: State) -> State | None:
+        if s.lost >= self.budget or s.lost == s.sent:
+            return None
+        return evolve(s, lost=s.lost + 1)
+
+    @final
+    def done(self, s: State) -> bool:
+        return True
+
+    @always
+    def arrives(self, s: State) -> bool:
+        return s.lost < s.sent or not s.over
+"""
+
+
+def change(folder: Path, text: str, *edits: tuple[str, str]) -> Difference:
+    """Compare a spec with an edited copy."""
+    return compare(folder, text, edited(text, *edits), "Spec")
+
+
+def obstacles(diff: Difference) -> list[Obstacle | None]:
+    """The outcome of each recheck."""
+    return [prop.confirmation.obstacle for prop in diff.properties if prop.confirmation]
+
+
+MOVED = {
+    "one more retry": (RETRY, ("ATTEMPTS = 1", "ATTEMPTS = 2")),
+    "twelve retries": (RETRY, ("ATTEMPTS = 1", "ATTEMPTS = 12")),
+    "a table of delays": (RETRY, ("range(ATTEMPTS)", "(1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1)")),
+    "a service with its own budget": (FLAKY, ("ATTEMPTS = 1", "ATTEMPTS = 3")),
+    "a fault action with its own budget": (RESEND, ("copies: int = 1", "copies: int = 6")),
+    **{f"a longer lease, {name}": (text, LONGER) for name, text in CLOCKS.items()},
+}
+
+
+@pytest.mark.parametrize("case", MOVED)
+def test_moved_bug_is_found_again(tmp_path: Path, case: str) -> None:
+    diff = change(tmp_path, *MOVED[case])
+    assert (diff.exit_code, diff.gained, obstacles(diff)) == (3, (), [Obstacle.VIOLATED]), diff.open
+
+
+FIXES = {
+    "unlimited retries": (RETRY, FOREVER),
+    "unlimited retries of a flaky service": (FLAKY, FOREVER),
+    "fencing": (LEASE, FENCED),
+    "fencing with its own time": (CLOCKS["own constant"], FENCED),
+    "a handler": (edited(RETRY, FOREVER, ("TimeoutError", "KeyError")), ("KeyError", "TimeoutError")),
+    "no more giving up": (
+        edited(RETRY, ("    pass", "    pass\n        raise RuntimeError")),
+        FOREVER,
+        ("raise RuntimeError", ""),
+    ),
+    "a declared tolerance": (
+        edited(RETRY, ("timeouts: int", "timeouts: Annotated[int, Between(0, 1)]")),
+        ("ATTEMPTS = 1", "ATTEMPTS = 2"),
+    ),
+}
+
+
+@pytest.mark.parametrize("case", FIXES)
+def test_real_fix_is_confirmed(tmp_path: Path, case: str) -> None:
+    diff = change(tmp_path, *FIXES[case])
+    assert (diff.exit_code, obstacles(diff)) == (0, [None]), diff.open
+
+
+WEAKER = {
+    "no tick": ("advance", LEASE, ("@action\n", "\n")),
+    "a guarded tick": ("advance", LEASE, ("s.clock.tick()", "if s.revoked:\n            s.clock.tick()")),
+    "an earlier horizon": ("clock.horizon", LEASE, ("clock: Clock", "clock: Clock = Clock(horizon=1)")),
+    "a lower budget": ("budget", RESEND, ("budget: int = 1", "budget: int = 0")),
+    "a guarded fault": ("eat", RESEND, ("if s.lost >=", "if s.over or s.lost >=")),
+    "a disabled fault": ("eat", RESEND, ("fault=True", "fault=True, when='copies > 1'")),
+    "a reliable service": ("save", FLAKY, ("[True, False]", "[False]")),
+    "a spent budget": ("store.failures_left", FLAKY, ("left: int = 1", "left: int = 0")),
+}
+
+
+@pytest.mark.parametrize("case", WEAKER)
+def test_weaker_fault_model_is_not_a_fix(tmp_path: Path, case: str) -> None:
+    name, text, edit = WEAKER[case]
+    diff = change(tmp_path, text, edit)
+    assert (diff.exit_code, diff.gained, diff.narrowed) == (3, (), (name,))
+
+
+def test_literal_horizon_leaves_gain_unconfirmed(tmp_path: Path) -> None:
+    diff = change(tmp_path, edited(CLOCKS["own constant"], ("self.end", "2")), LONGER)
+    assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.FIXED_LIMIT])
+
+
+def test_number_beyond_the_budget_leaves_gain_unconfirmed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(confirmation, "MAX_STATES", {"python": 50, "native": 50})
+    monkeypatch.setattr("checker.changes.searching.Searching.walk", lambda *_: None)
+    diff = change(tmp_path, RETRY, ("ATTEMPTS = 1", "ATTEMPTS = 100"))
+    assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.OUT_OF_REACH])
+
+
+def test_field_that_no_step_changes_belongs_to_the_property(tmp_path: Path) -> None:
+    old = edited(
+        RETRY,
+        ("#field", "lax: bool = False"),
+        ("return s.store.saved", "return s.store.saved or s.store.lax"),
+    )
+    diff = change(tmp_path, old, ("lax: bool = False", "lax: bool = True"))
+    assert (diff.exit_code, outcomes(diff)) == (3, {"saved": "restated"})
+
+
+def test_formats_agree(tmp_path: Path) -> None:
+    report = DifferenceReport((change(tmp_path, *MOVED["one more retry"]),))
+    data, finding = json.loads(report.json()), report.findings[0]
+    assert (data["exit_code"], data["open"]) == (3, ["saved still fails with timeouts=2"])
+    assert data["properties"][0]["confirmation"]["violation"]["trace"]
+    assert finding.level == "warning"
+    assert all(
+        "saved fails in the new version with timeouts=2" in text for text in (report.text(), finding.details)
+    )
+
+
+FAIRNESS = """
+@frozen
+class State:
+    x: Annotated[int, Between(0, 2)] = 0
+
+@frozen
+class Spec(Model[State]):
+    @action(fair="weak")
+    def must(self, s: State) -> State | None:
+        return State(s.x + 1) if s.x < 1 else None
+
+    @action
+    def may(self, s: State) -> State | None:
+        return State((s.x + 1) % 3) if s.x >= 1 else None
+
+    @temporal
+    def ends(self) -> Formula:
+        return eventually(lambda s: s.x == 2)
+"""
+
+
+def test_step_moved_to_a_fair_action_is_not_a_fix(tmp_path: Path) -> None:
+    diff = change(tmp_path, FAIRNESS, ("< 1", "< 2"), (">= 1", ">= 2"))
+    assert (outcomes(diff), obstacles(diff)) == ({"ends": "unconfirmed"}, [Obstacle.MOVED_STEP])
