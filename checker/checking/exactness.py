@@ -58,6 +58,12 @@ def check_exactness(
 def _check_processes(
     declaration: Declaration, lowering: Lowering, explored: Explored | None, poll: Callable[[], None]
 ) -> Iterator[Diagnostic]:
+    for at in lowering.lost_reads:
+        text = (
+            f"{format_place(at)} may read an attribute of a stored exception. The state keeps only the class of "
+            "an exception, so store the attribute in a field of its own."
+        )
+        yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
     if not can_replay(declaration):
         return
     view, transitions = ProcessView(declaration), 0

@@ -14,6 +14,7 @@ from typing import Any, TypeVar, cast
 
 from checker.frontend import misuse
 from checker.frontend.lowering.lowered import GUARD, lowering_of
+from checker.frontend.lowering.support import Inexact
 from checker.frontend.outside_state import Outside, OutsideFinder, call_confined
 from checker.frontend.parameters import Parameter
 from checker.lang import source
@@ -149,7 +150,7 @@ class Adapter:
         def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration) -> Any:
             values = self._thaw_all(kinds, frozen, iteration)
             pinned = list(self._pinned(values[0]))
-            result = self._call(function, model, values)
+            result = self._call(function, model, values, frozen[0])
             for position in mutable:
                 if _has_changed(kinds[position], values[position], frozen[position]):
                     raise misuse.changed_argument(function, parameters[position - 1].name, frozen[0])
@@ -326,11 +327,14 @@ class Adapter:
             values.append(value)
         return values
 
-    def _call(self, function: Function, model: Any, values: Sequence[Any]) -> Any:
+    def _call(self, function: Function, model: Any, values: Sequence[Any], state: Any = None) -> Any:
         isolated = self._isolated
-        result = call_confined(
-            function, [isolated if model is self._model else model, *values], self._outside
-        )
+        try:
+            result = call_confined(
+                function, [isolated if model is self._model else model, *values], self._outside
+            )
+        except Inexact as error:
+            raise misuse.inexact(error, state) from None
         for name in self._mutable:
             if getattr(isolated, name) != getattr(self._model, name):
                 del self._isolated

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Callable
+from traceback import extract_tb
 from typing import Any
 
 from checker.frontend.lowering.lowered import GUARD
@@ -114,6 +115,15 @@ def changed_shared(
     )
     error.add("\n".join(["Steps:", *(f"{number}. {step}" for number, step in enumerate(steps, start=1))]))
     return error
+
+
+def inexact(error: Exception, state: Any) -> MisuseError:
+    """Return the error for a generated step that has raised `Inexact`."""
+    what, why, instead = error.args
+    frames = [frame for frame in extract_tb(error.__traceback__) if source.is_generated(frame.filename)]
+    frame = [frame for frame in frames if not frame.name.endswith("_intact")][-1]
+    at = source.origin_of(Location(frame.filename, frame.lineno or 1))
+    return _error("process/inexact", what, why, instead, at, state)
 
 
 def outside_parameter(function: Function, name: str, error: Misfit, state: Any) -> MisuseError:

@@ -71,16 +71,15 @@ else:
     items = s.right
 items.append(1)
 """,
+    "a subclass of a caught exception, from a method of an item": (
+        "try:\n    s.jobs[0].validate()\nexcept Rejected:\n    s.bad = True\nexcept ValueError:\n    pass"
+    ),
     "a set that is computed from a global": "rest = PEERS - {3}\nrest.discard(1)\ns.bad = len(rest) == 1",
     "a list that is computed from a constant": "rest = 2 * self.menu\nrest.pop()\ns.bad = len(rest) == 1",
     "a division of constants": "try:\n    share = 1 // self.zero\nexcept ZeroDivisionError:\n    s.bad = True",
 }
 
 REFUSED = {
-    "a subclass of a caught exception, from a method that is not inlined": (
-        "try:\n    s.jobs[0].validate()\nexcept Rejected:\n    s.bad = True\nexcept ValueError:\n    pass",
-        "raises",
-    ),
     "a choice in a method that is not inlined": ("s.bad = s.jobs[0].pick() == 50", "nondeterministic"),
     "a choice in a comprehension": ("s.bad = [flip() for _ in s.jobs] == [50]", "nondeterministic"),
     "a class attribute without an annotation": ("await s.db.record()", "nondeterministic"),

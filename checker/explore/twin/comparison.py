@@ -95,7 +95,11 @@ class Twin:
             if value is not None
             or len(getattr(self.real.model, domain)(self.expected, *arguments[:position])) > 1
         ]
-        return RealMove(index, Address(field, *keys), step.outcome, step.timeout), choices
+        address, timeout = Address(field, *keys), step.timeout
+        if timeout and step.start:  # a timeout whose delay is None has no timer
+            frame = self._frames(self.real.instances[index])[address]
+            timeout -= sum(getattr(frame, flag) for flag in step.start.timeouts[:timeout] if flag)
+        return RealMove(index, address, step.outcome, timeout), choices
 
     def location_of(self, move: RealMove) -> Location | None:
         """Return the await at which a real move begins, if it belongs to a thread."""

@@ -116,6 +116,7 @@ class ProcessWriter:
             for outcome in point.outcomes:
                 self._write_action(point, outcome)
         self._write_has_ended()
+        self._write_intact()
         if "crashes" in self.setting.faults:
             self._write_crash()
         if self.role.fair is not None:
@@ -174,7 +175,8 @@ class ProcessWriter:
         """Return the code for the frame of a thread that is at `point`, after any code that nothing can observe."""
         layout = self.analysis.layouts[point]
         stored = [
-            f"{self.code(snapshot)}({name})" if name in layout.parts else name for name in layout.stored
+            f"{self.code(snapshot)}({name})" if name in (*layout.parts, *layout.copies) else name
+            for name in layout.stored
         ]
         if point in self.analysis.folded:
             return f"self._{self.names[point]}({', '.join(['s', *filter(None, [self.setting.identity]), *stored])})"
@@ -294,6 +296,13 @@ class ProcessWriter:
         code = f"return frozenset(task for task, frame in {tasks}.items() if isinstance(frame, {frames}))"
         return [group, self._domain(name, "task", [group], lines(code, at), at)]
 
+    def _write_intact(self) -> None:
+        """Write the method that returns its argument, unless that is an exception that has lost its details."""
+        if classes := self.builder.lossy_exceptions():
+            test = f"isinstance(value, ({', '.join(map(self.code, classes))},))"
+            code = f"{self.code(support.require_details)}(not {test})\nreturn value"
+            self.module.method(f"_{self.setting.field}_intact(self, value)", lines(code, self.at), self.at)
+
     # -- faults --
 
     def _spend(self, budget: str, disabled: str) -> str:
@@ -399,10 +408,11 @@ class ProcessWriter:
             tuple(
                 Local(name, depth, fields[slot.variable])
                 for depth, name, slot in point.locals
-                if slot.variable in fields
+                if slot.variable in fields and fields[slot.variable] not in layout.copies
             ),
             point.label,
             None if gather is None else self.setting.field + gather.suffix,
             point.service,
             point.join and evolve(point.join, group=fields[point.join.group]),
+            tuple(map(fields.get, point.timeouts)),
         )

@@ -13,14 +13,16 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Hashable, Mapping
-from functools import cache
+from functools import cache, cached_property
 
 from attrs import frozen
 
-from checker.frontend.lowering.bindings import Path
+from checker.frontend.lowering.bindings import Path, Value
 from checker.frontend.lowering.builder import Builder
+from checker.frontend.lowering.dataflow import Dataflow
 from checker.frontend.lowering.graph import (
     Assign,
+    Check,
     Choose,
     End,
     Fork,
@@ -60,13 +62,14 @@ class Layout:
     """The variables of a frame: those that are `stored`, their `aliases`, and those that refer to `places`.
 
     `parts` has the code for the stored ones that are a field or an item of another. The frame holds a copy of
-    each, for reports, and the next step looks it up again.
+    each, for reports, and the next step looks it up again. It also holds `copies` of those that only checks read.
     """
 
     stored: tuple[str, ...]
     parts: dict[str, str]
     aliases: dict[str, str]
     places: Facts
+    copies: frozenset[str]
 
 
 class Analysis:
@@ -87,13 +90,24 @@ class Analysis:
         self._live = self._liveness(set())
         self._facts = self._available()
         self._references = self._possible_references()
-        self.folded = {p: i for p, i in waits.items() if p.kind == "start" and not self._is_observable(p, i)}
+        self.folded: dict[Point, int] = {}
+        for point, index in waits.items():
+            if (
+                point.kind == "start"
+                and not self._is_observable(point, index)
+                and not self._overtakes(point, index)
+            ):
+                self.folded[point] = index
         self.points = {
             point: index
             for point, index in waits.items()
-            if point.required or point.kind not in ("start", "reply") or self._is_observable(point, index)
+            if point not in self.folded
+            and (point.required or point.kind != "reply" or self._is_observable(point, index))
         }
-        self._live = self._liveness({*self.points.values(), *self.folded.values()})
+        ends = {*self.points.values(), *self.folded.values()}
+        self._live = self._used = self._liveness(ends)
+        if any(isinstance(operation, Check) for operation in self.operations):
+            self._used = self._liveness(ends, with_checks=False)
         self.layouts = {point: self._layout(index) for point, index in (self.folded | self.points).items()}
 
     def exit_flag(self, top: int) -> str:
@@ -104,7 +118,7 @@ class Analysis:
 
     # -- liveness --
 
-    def _liveness(self, waits: set[int]) -> dict[int, frozenset[str]]:
+    def _liveness(self, waits: set[int], *, with_checks: bool = True) -> dict[int, frozenset[str]]:
         """Return the variables that are live after each operation. A read by dead code does not count."""
         before: dict[int, frozenset[str]] = dict.fromkeys(self.graph.reachable, frozenset())
         after = dict(before)
@@ -116,7 +130,9 @@ class Analysis:
                 live = after[index] = frozenset().union(*(before[i] for i in self.graph.successors(index)))
                 if index in waits:
                     live = self._needed(index, live)
-                elif not self._is_removable(operation, live):
+                elif not self._is_removable(operation, live) and (
+                    with_checks or not isinstance(operation, Check)
+                ):
                     live = live.difference(writes(operation)) | self._reads[index]
                 changed |= live != before[index]
                 before[index] = live
@@ -134,6 +150,10 @@ class Analysis:
         if effects & impure:  # no step can evaluate it, so its attributes are skipped like those of a delay
             effects -= {"."}
         return is_field or all(name in _ARITHMETIC or name in impure for name in effects)
+
+    def live_after(self, index: int) -> frozenset[str]:
+        """Return the variables that are live after an operation."""
+        return self._live[index]
 
     def is_dead(self, index: int) -> bool:
         """True for an assignment that has no effect."""
@@ -157,7 +177,10 @@ class Analysis:
         aliases = {name: first[same] for name, same in objects.items() if first[same] != name}
         stored = tuple(name for name in objects if name not in aliases)
         parts = {name: code for name in stored if stored[1:] and (code := self._as_part(name, index, stored))}
-        return Layout(stored, parts, aliases, self._places(index, self._live[index]))
+        used = {aliases.get(name, name) for name in self._needed(index, self._used[index])}
+        return Layout(
+            stored, parts, aliases, self._places(index, self._live[index]), frozenset(stored) - used
+        )
 
     # -- parts of a reply --
 
@@ -165,7 +188,7 @@ class Analysis:
         """Return code such as `message.body` if, at an operation, a variable is that part of a stored one."""
         since: set[int] = set()
         while True:
-            sources, between = self._sources(name, index)
+            sources, between = self.sources(name, index)
             since |= between
             if len(sources) != 1 or not isinstance(source := self.operations[index := sources[0]], Assign):
                 return None
@@ -181,7 +204,7 @@ class Analysis:
                     return holders[0] + ast.unparse(part).removeprefix(whole)
         return None
 
-    def _sources(self, name: str, index: int) -> tuple[list[int], set[int]]:
+    def sources(self, name: str, index: int) -> tuple[list[int], set[int]]:
         """Return the assignments to a variable that can reach an operation, and the operations in between."""
         before = self.graph.predecessors
         region = reach(before[index], lambda i: () if name in writes(self.operations[i]) else before[i])
@@ -197,7 +220,7 @@ class Analysis:
         while more := {other for pair in pairs if pair & names for other in pair} - names:
             names |= more
         copy = self._builder.globals.code(snapshot)
-        for operation in (op for op in operations if op not in copies):
+        for operation in (op for op in operations if op not in copies and not isinstance(op, Check)):
             for variable in names.intersection(writes(operation)):
                 fields = self._builder.replies.get(variable)
                 if operation.code.strip("()") != "None" and (fields is None or field not in (None, *fields)):
@@ -256,14 +279,45 @@ class Analysis:
 
     def _is_observable(self, point: Point, start: int) -> bool:
         """True if other processes could notice when the code from a wait to the next one runs."""
+        return any(self._is_visible(index, point) for index in self._until_wait(start))
+
+    def _overtakes(self, point: Point, start: int) -> bool:
+        """True if the first lines of a task must not run when it is created, because Python runs other code first:
+        the rest of the arguments of its `gather`, and the first lines of the earlier tasks.
+        """
+        if (gather := point.thread.gather) is None:
+            return False
+        (fork,) = self.graph.predecessors[start - 1]
+        earlier = self._until_wait(fork, within=gather.setup)
+        for index, other in enumerate(self.operations[:start]):
+            sibling = other.point if isinstance(other, Wait) and other.point.thread.gather is gather else None
+            if sibling and sibling.kind == "start" and sibling not in self.folded:
+                earlier |= self._until_wait(index)
+
+        def select(indices: set[int]) -> list[Operation]:
+            operations = (self.operations[index] for index in indices if not self.is_dead(index))
+            return [
+                op
+                for op in operations
+                if not isinstance(op, Fork) and getattr(op, "value", Value("")).path is None
+            ]
+
+        return self._dataflow.conflict(select(earlier), select(self._until_wait(start)))
+
+    @cached_property
+    def _dataflow(self) -> Dataflow:
+        return Dataflow(self._builder)
+
+    def _until_wait(self, start: int, within: set[Operation] | None = None) -> set[int]:
+        """Return the operations that a thread can run after one, up to its next waits."""
 
         def successors(index: int) -> tuple[int, ...]:
             operation = self.operations[index]
             if isinstance(operation, Wait | Fork):
                 return (index + 1,) if isinstance(operation, Fork) else ()
-            return self.graph.successors(index)
+            return self.graph.successors(index) if within is None or operation in within else ()
 
-        return any(self._is_visible(index, point) for index in reach([start + 1], successors))
+        return reach([start + 1], successors)
 
     def _is_visible(self, index: int, point: Point) -> bool:
         """True if an operation must not be merged into a reply, or into the creation of a thread."""

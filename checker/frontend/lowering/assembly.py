@@ -23,12 +23,15 @@ from checker.frontend.lowering.actions import Generated, Module, ProcessWriter
 from checker.frontend.lowering.analysis import Analysis
 from checker.frontend.lowering.bindings import Path
 from checker.frontend.lowering.builder import Setting
-from checker.frontend.lowering.graph import names_in
+from checker.frontend.lowering.exceptions import find_holders, guard_reads
+from checker.frontend.lowering.graph import Graph, names_in
 from checker.frontend.lowering.lowered import GUARD, LOWERING, Lowering, Outcome, ProcessStep, lowering_of
 from checker.frontend.lowering.names import RESERVED, Globals, unique
 from checker.frontend.lowering.objects import class_of, is_frozen_class
 from checker.frontend.lowering.process import build_process
+from checker.frontend.lowering.reachable import Reachable
 from checker.frontend.lowering.steps import Line, indent, lines
+from checker.frontend.lowering.unused import add_checks
 from checker.frontend.marks import marked_methods
 from checker.lang import source
 from checker.lang.errors import Errors, Location, SpecError
@@ -73,6 +76,9 @@ class _Assembly:
         self.name = self.globals.reserve(cls.__name__)
         self.module = Module(self.globals, self.globals.reserve(self.state.__name__), set(dir(cls)))
         self.faults = self._faults()
+        self.reachable = Reachable(
+            [self.state_hint, *(function for function, _ in self.marked.values())], [cls]
+        )
         self.writers: list[ProcessWriter] = []
 
     def _state_class(self) -> type[Any]:
@@ -128,14 +134,20 @@ class _Assembly:
         field = unique(name, stems, dir(self.state))
         me = identity and unique(identity, self.globals, RESERVED)
         self.globals.locals.add(me or "")
-        setting = Setting(self.cls, self.state_hint, field, me, self.faults, self.globals)
+        setting = Setting(self.cls, self.state_hint, field, me, self.faults, self.globals, self.reachable)
         builder, graph = build_process(setting, function, at)
-        analysis = Analysis(builder, graph, end_is_visible=role.restart and "crashes" in self.faults)
+        analyse = partial(Analysis, builder, end_is_visible=role.restart and "crashes" in self.faults)
+        analysis = analyse(graph)
         live = [graph.operations[index] for index in graph.reachable if not analysis.is_dead(index)]
         impure = [
             self.globals.impure.get(name) for operation in live for name in sorted(names_in(operation.code))
         ]
         Errors([*builder.errors, *filter(None, impure)]).raise_all()
+        holders = find_holders(builder)
+        operations = add_checks(builder, analysis, holders)
+        guard_reads(builder, analysis, holders)
+        if len(operations) > len(graph.operations):
+            analysis = analyse(Graph(operations))
         writer = ProcessWriter(self.module, name, role, self.code(hint, "Identity"), builder, analysis)
         writer.write()
         self.writers.append(writer)
@@ -311,6 +323,10 @@ class _Assembly:
             notes=tuple(dict.fromkeys(note for writer in self.writers for note in writer.builder.notes)),
             constants=self.globals.constants,
             failure_invariant=self.failure_invariant,
+            unchecked=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.unchecked)),
+            lost_reads=tuple(
+                dict.fromkeys(at for writer in self.writers for at in writer.builder.lost_reads)
+            ),
         )
 
 

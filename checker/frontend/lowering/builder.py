@@ -12,7 +12,7 @@ import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import contextmanager
-from inspect import iscoroutinefunction
+from inspect import iscoroutinefunction, ismemberdescriptor
 from types import FunctionType
 from typing import Annotated, Any, get_origin
 
@@ -60,6 +60,7 @@ from checker.frontend.lowering.graph import (
     writes,
 )
 from checker.frontend.lowering.names import Globals, parse, unique
+from checker.frontend.lowering.reachable import Reachable
 from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, Problem, SpecError
@@ -86,6 +87,8 @@ class Decisions:
     A `dynamic` slot has several bindings, so it is always a variable. A `checked` one may be read before it is
     assigned. A `shared` one is used by several tasks, so it lives in the state; it is `rebound` if it can be
     assigned more than once. `exceptions` are the classes of the exceptions that are kept in variables.
+    `changing` has the loops whose dict may change. A pass that `is_cautious` reads no local for an unused
+    expression, and inlines no method just for its exceptions, because an earlier pass had to refuse that.
     """
 
     dynamic: set[SlotKey] = field(factory=set)
@@ -93,10 +96,14 @@ class Decisions:
     shared: set[SlotKey] = field(factory=set)
     rebound: set[SlotKey] = field(factory=set)
     exceptions: dict[type[BaseException], None] = field(factory=dict)
+    changing: set[Hashable] = field(factory=set)
+    is_cautious: bool = False
 
     def count(self) -> int:
         """Return the number of decisions, which only grows."""
-        return sum(map(len, (self.dynamic, self.checked, self.shared, self.rebound, self.exceptions)))
+        return sum(
+            map(len, (self.dynamic, self.checked, self.shared, self.rebound, self.exceptions, self.changing))
+        )
 
 
 @frozen
@@ -113,6 +120,7 @@ class Setting:
     identity: str | None
     faults: frozenset[str]
     globals: Globals
+    reachable: Reachable
 
     def own(self, suffix: str = "") -> str:
         """Return the code for this process's part of the field `field + suffix`."""
@@ -132,12 +140,14 @@ Way = object
 class Timeout:
     """An `asyncio.timeout` or `wait_for`. It can expire if `condition` is true, and only once, which `expired` checks.
 
-    `outer` holds the timeouts that had already expired when it was entered.
+    `outer` holds the timeouts that had already expired when it was entered. The variable `flag`, if it has one,
+    is true if its delay is None.
     """
 
     condition: str
     expired: Slot
     outer: tuple[object, ...]
+    flag: str = ""
 
 
 @define(eq=False)
@@ -159,6 +169,8 @@ class Builder(ABC):
     `enclosed` holds the slots that the lambdas and comprehensions of the current statement read. They become
     `captured` if that code may run after the statement, as a stored generator does. `replies` has the
     variables that receive a copy of a service's result, each with the fields that its annotation declares.
+    `outcomes` are the variables that receive the exceptions of tasks, and `details` has the attributes that storing
+    an exception loses, by class. `dict_loops` has the first operation of each loop over a dict, and its variable.
     """
 
     scope: Scope
@@ -175,6 +187,11 @@ class Builder(ABC):
         self.shared: dict[str, Slot] = {}
         self.replies: dict[str, list[str]] = {}
         self.replaced: set[Path] = set()
+        self.outcomes: list[str] = []
+        self.details: dict[type[Any], set[str]] = {}
+        self.dict_loops: list[tuple[Hashable, Operation, str]] = []
+        self.unchecked: list[Location] = []
+        self.lost_reads: list[Location] = []
         self.inlined: set[FunctionType] = set()
         self.stack: list[Scope] = []
         self.regions: list[Region] = []
@@ -272,6 +289,7 @@ class Builder(ABC):
             lines += [f"except {cls.__name__}:", f"    {raised} = {number}"]
         self.emit(Do((*written, raised), code="\n".join(lines)))
         for number, cls in enumerate(caught):
+            self.add_details(cls)
             with self.when(f"{raised} == {number}"):
                 self.leave(self.exception(cls))
 
@@ -562,7 +580,20 @@ class Builder(ABC):
                     why="The state has only the class of an exception, so the class attribute would be read instead.",
                 )
         self.decisions.exceptions[exception.cls] = None
+        if own := [name for name in exception.slots if not hasattr(exception.cls, name)]:
+            self.add_details(exception.cls, *own)
         return Value(f"{self.globals.code(support.bare_exception)}({self.globals.code(exception.cls)})")
+
+    def add_details(self, cls: type[Any], *names: str) -> None:
+        """Record that an exception of a class has arguments or attributes."""
+        built_in = (name for name in dir(cls) if ismemberdescriptor(getattr(cls, name, None)))
+        self.details.setdefault(cls, set()).update(
+            names, built_in, ("args", "__cause__", "__context__", "__dict__")
+        )
+
+    def lossy_exceptions(self) -> list[type[Any]]:
+        """Return the classes of the stored exceptions that had more than their class."""
+        return [cls for cls in self.decisions.exceptions if cls in self.details]
 
     def _variable_of(self, slot: Slot, name: str = "") -> str:
         if not slot.variable:

@@ -31,9 +31,11 @@ from checker.frontend.lowering.bindings import (
     is_exception_class,
 )
 from checker.frontend.lowering.builder import Builder, Operands, Region
-from checker.frontend.lowering.expressions import discard, is_static
+from checker.frontend.lowering.discarding import discard, outline
+from checker.frontend.lowering.dispatch import dispatch, raises_to_handler, raising_classes
+from checker.frontend.lowering.expressions import is_static
 from checker.frontend.lowering.gather import lower_gather
-from checker.frontend.lowering.graph import Jump, Wait
+from checker.frontend.lowering.graph import Jump, Unused, Wait
 from checker.frontend.lowering.inlining import (
     Named,
     bind_arguments,
@@ -99,7 +101,19 @@ def lower_call(b: Builder, node: ast.Call) -> Binding:
             _add_argument(b, operands, argument, is_gather=head == Known(asyncio.gather))
         head, *values = operands.finish()
         arguments, named = _unpack(b, node, values)
-        return invoke(b, head if name is None else attribute(b, head, name), arguments, named, node)
+        if name is None:
+            return invoke(b, head, arguments, named, node)
+        return _call_method(b, head, name, arguments, named, node)
+
+
+def _call_method(
+    b: Builder, owner: Binding, name: str, arguments: Sequence[Binding], named: Named, node: ast.Call
+) -> Binding:
+    def call(receiver: Binding) -> Binding:
+        return invoke(b, attribute(b, receiver, name), arguments, named, node)
+
+    classes = raising_classes(b, owner, name, FunctionType)
+    return dispatch(b, b.spill(b.value(owner)), classes, call) if classes else call(owner)
 
 
 def _lookup(table: dict[Any, T], callee: object) -> T | None:
@@ -179,8 +193,10 @@ def _is_inlined(b: Builder, function: FunctionType, arguments: Sequence[Binding]
     node = source.code_node(function.__code__)
     if b.pure or node is None or any(scope.node is node for scope in b.stack):
         return False
-    return needs_inlining(function) or any(
-        getattr(argument, "path", None) is not None for argument in arguments
+    return (
+        needs_inlining(function)
+        or raises_to_handler(b, function)
+        or any(getattr(argument, "path", None) is not None for argument in arguments)
     )
 
 
@@ -263,16 +279,16 @@ def _is_logging(function: ast.expr) -> bool:
 
 
 def _ignore_arguments(b: Builder, node: ast.Call) -> Binding:
-    for argument in (*node.args, *node.keywords):
-        discard(b, argument, with_lookups=True)
+    for argument in (*node.args, *(keyword.value for keyword in node.keywords)):
+        discard(b, argument)
     return Known(logging.getLogger()) if getattr(node.func, "attr", "") in ("getLogger", "getChild") else NONE
 
 
 def _sleep(b: Builder, node: ast.Call) -> Binding:
     if len(node.args) + len(node.keywords) > 1:
         return b.refuse("asyncio", "`sleep` with a result is not supported", "Assign the result afterwards.")
-    for argument in (*node.args, *node.keywords):
-        discard(b, argument)
+    for argument in (*node.args, *(keyword.value for keyword in node.keywords)):
+        discard(b, argument, "sleep")
     return pause(b, "sleep")
 
 
@@ -282,16 +298,25 @@ def _block_loop(b: Builder, node: ast.Call) -> Binding:
 
 
 def _delay(b: Builder, delays: Sequence[ast.expr]) -> Binding:
-    """Lower the delay of a timeout. All that matters is whether it is None, so one that varies becomes a number."""
+    """Lower the delay of a timeout. All that matters is whether it is None, so one that varies becomes a flag for that."""
     if len(delays) != 1:
         return b.refuse("arguments", "a timeout takes exactly one delay", "Pass the seconds, or None.")
-    if not isinstance(delays[0], ast.Constant | ast.Name | ast.Attribute | ast.UnaryOp):
-        discard(b, delays[0])
-        return Known(1)
-    delay = b.expression(delays[0])
-    if isinstance(delay, Known) and isinstance(delay.value, int | float) and delay.value <= 0:
-        return b.refuse("asyncio", "this timeout has expired before it starts", "Give it a positive delay.")
-    return Known(1) if isinstance(delay, Value) and not b.is_constant(delay) else delay
+    if isinstance(delays[0], ast.Constant | ast.Name | ast.Attribute | ast.UnaryOp):
+        delay = b.expression(delays[0])
+        if isinstance(delay, Known) and isinstance(delay.value, int | float) and delay.value <= 0:
+            return b.refuse(
+                "asyncio", "this timeout has expired before it starts", "Give it a positive delay."
+            )
+        # The replay needs the flag of an inner timeout to find the timer of an outer one.
+        is_nested = any(region.timeout for region in b.regions)
+        if not isinstance(delay, Value) or (b.is_constant(delay) and not is_nested):
+            return delay
+        code = delay.code
+    else:
+        code = outline(b, delays[0])
+    b.assign_variable(flag := b.variable("has_no_deadline"), Value("False"))
+    b.emit(Unused(code, "timeout", flag))
+    return Value(flag)
 
 
 def _timeout(b: Builder, node: ast.Call) -> Binding:

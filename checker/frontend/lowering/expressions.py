@@ -12,6 +12,7 @@ from enum import Enum
 
 from attrs import evolve
 
+from checker.frontend.lowering import support
 from checker.frontend.lowering.bindings import (
     INVALID,
     NONE,
@@ -27,14 +28,13 @@ from checker.frontend.lowering.bindings import (
     is_exception_class,
 )
 from checker.frontend.lowering.builder import Builder, Operands
+from checker.frontend.lowering.dispatch import dispatch, raising_classes
 from checker.frontend.lowering.graph import Jump, Label
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import attribute, holds_services, is_service, item, lower_name, slot_of
 from checker.lang.processes import snapshot
 
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
-
-_HARMLESS = frozenset({"str", "repr", "len", "type", "abs", "round", "float", "int"})
 
 _ACCUMULATORS = {
     ast.ListComp: ("[]", "append"),
@@ -51,7 +51,10 @@ def lower_expression(b: Builder, node: ast.expr) -> Binding:
         case ast.Name():
             return lower_name(b, node)
         case ast.Attribute(owner, name):
-            member = attribute(b, b.expression(owner), name)
+            holder = b.expression(owner)
+            if classes := raising_classes(b, holder, name, property):
+                return dispatch(b, b.spill(b.value(holder)), classes, lambda typed: attribute(b, typed, name))
+            member = attribute(b, holder, name)
             if isinstance(member, Method) and not b.pure:  # it keeps its object, whenever it is called
                 return evolve(member, receiver=b.settle(member.receiver))
             return member
@@ -120,50 +123,16 @@ def needs_statements(b: Builder, node: ast.AST) -> bool:
     """True if lowering an expression may emit operations."""
     return any(
         isinstance(part, ast.Await | ast.NamedExpr | ast.Yield)
-        or (isinstance(part, ast.Call) and _builtin_name(b, part) is None)
+        or (isinstance(part, ast.Call) and builtin_name(b, part) is None)
         for part in ast.walk(node)
     )
 
 
-def _builtin_name(b: Builder, call: ast.Call) -> str | None:
+def builtin_name(b: Builder, call: ast.Call) -> str | None:
+    """Return the name of the built-in that is called; None for any other function."""
     name = call.func.id if isinstance(call.func, ast.Name) else ""
     is_hidden = slot_of(b.scope, name) is not None or name in b.scope.function.__globals__
     return name if name in vars(builtins) and not is_hidden else None
-
-
-def discard(b: Builder, node: ast.AST, *, with_lookups: bool = False) -> None:
-    """Lower only the side effects of an expression whose value the model ignores, such as a delay or a log text.
-
-    `with_lookups` also evaluates each `x[key]` of a variable that is sure to run, because it may raise.
-    """
-    is_conditional = isinstance(node, ast.BoolOp | ast.IfExp | Comprehension)
-    is_call = isinstance(node, ast.Call) and not _is_harmless(b, node)
-    if (
-        is_call
-        or (with_lookups and _is_lookup(b, node))
-        or isinstance(node, ast.Await | ast.NamedExpr)
-        or (is_conditional and needs_statements(b, node))
-    ):
-        assert isinstance(node, ast.expr)
-        b.settle(b.expression(node))
-    elif not isinstance(node, ast.Lambda):
-        for child in ast.iter_child_nodes(node):
-            discard(b, child, with_lookups=with_lookups and not is_conditional)
-
-
-def _is_harmless(b: Builder, call: ast.Call) -> bool:
-    """True for a built-in that need not be called if its result is unused. It must not consume an iterator."""
-    name = _builtin_name(b, call)
-    return name in _HARMLESS or (name in ("min", "max") and len(call.args) > 1)
-
-
-def _is_lookup(b: Builder, node: ast.AST) -> bool:
-    """True for `x[key]` in a local or in the state. An exception's `args` do not count, since they are not kept."""
-    if not isinstance(node, ast.Subscript) or isinstance(node.slice, ast.Slice):
-        return False
-    while isinstance(node, ast.Subscript | ast.Attribute) and getattr(node, "attr", "") != "args":
-        node = node.value
-    return isinstance(node, ast.Name) and slot_of(b.scope, node.id) is not None
 
 
 # -- operators and displays --
@@ -206,6 +175,9 @@ def rebuild(b: Builder, node: ast.expr, operands: list[Binding]) -> Binding:
         ]
         if NONE in operands and any(exists):
             return Known(isinstance(node.ops[0], ast.IsNot))
+        if not any(map(_has_identity, operands)):
+            call = f"{b.globals.code(support.is_same)}({', '.join(b.value(one).code for one in operands)})"
+            return Value(call if isinstance(node.ops[0], ast.Is) else f"(not {call})")
     if isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.Not):
         truth = b.truth(operands[0])
         return Value(f"(not {truth.code})") if isinstance(truth, Value) else Known(not truth)
@@ -216,6 +188,13 @@ def rebuild(b: Builder, node: ast.expr, operands: list[Binding]) -> Binding:
         with suppress(ArithmeticError, TypeError, ValueError):  # the step reports these, if it is ever taken
             return Known(eval(_with_leaves(node, list(values)), values))  # noqa: S307 - an operator on literals
     return Value(_with_leaves(node, [b.value(operand).code for operand in operands]))
+
+
+def _has_identity(binding: Binding) -> bool:
+    """True for a singleton and for a mutable part of the state, for which `is` means the same in the model."""
+    if isinstance(binding, Known):
+        return type(binding.value) is object or isinstance(binding.value, bool | Enum | type | None)
+    return not isinstance(binding, Value) or binding.path is not None or binding.code.startswith("type(")
 
 
 def _with_leaves(node: ast.expr, codes: list[str]) -> str:
@@ -329,7 +308,7 @@ def inner_scope(b: Builder, parent: Scope, names: list[str]) -> Scope:
     )
 
 
-def _bound_scope(b: Builder, parent: Scope, names: list[str]) -> Scope:
+def bound_scope(b: Builder, parent: Scope, names: list[str]) -> Scope:
     """Return a scope for a comprehension or lambda that stays one in the generated code."""
     scope = inner_scope(b, parent, names)
     for name in dict.fromkeys(names):
@@ -349,7 +328,7 @@ def lambda_value(b: Builder, closure: Closure) -> Value:
         b.refuse(
             "syntax", "this lambda has defaults or special parameters", "Give it plain parameters.", node
         )
-    with b.setting_attributes(scope=_bound_scope(b, closure.scope, names)):
+    with b.setting_attributes(scope=bound_scope(b, closure.scope, names)):
         listed = ", ".join(pure(b, ast.Name(name)).code for name in names)
         return Value(f"(lambda {listed}: {pure(b, node.body).code})")
 
@@ -374,11 +353,11 @@ def _comprehension(b: Builder, node: Comprehension) -> Binding:
     if awaits and not isinstance(node, ast.GeneratorExp):
         return _as_loop(b, node)
     first = b.value(b.expression(node.generators[0].iter))
-    with b.setting_attributes(scope=_bound_scope(b, b.scope, target_names(node))):
+    with b.setting_attributes(scope=bound_scope(b, b.scope, target_names(node))):
         clauses = ""
         for clause in node.generators:
             over = first if clause is node.generators[0] else pure(b, clause.iter)
-            clauses += f" for {_target_code(b, clause.target)} in {over.code}"
+            clauses += f" for {target_code(b, clause.target)} in {over.code}"
             clauses += "".join(f" if {pure(b, test).code}" for test in clause.ifs)
         if isinstance(node, ast.DictComp):
             return Value(f"{{{pure(b, node.key).code}: {pure(b, node.value).code}{clauses}}}")
@@ -387,10 +366,11 @@ def _comprehension(b: Builder, node: Comprehension) -> Binding:
     return Value(form.format(element + clauses))
 
 
-def _target_code(b: Builder, target: ast.expr) -> str:
+def target_code(b: Builder, target: ast.expr) -> str:
+    """Return the code for the target of a comprehension."""
     if isinstance(target, ast.Tuple | ast.List):
-        return f"({''.join(f'{_target_code(b, element)}, ' for element in target.elts)})"
-    return f"*{_target_code(b, target.value)}" if isinstance(target, ast.Starred) else pure(b, target).code
+        return f"({''.join(f'{target_code(b, element)}, ' for element in target.elts)})"
+    return f"*{target_code(b, target.value)}" if isinstance(target, ast.Starred) else pure(b, target).code
 
 
 def _as_loop(b: Builder, node: ast.ListComp | ast.SetComp | ast.DictComp) -> Binding:

@@ -93,6 +93,7 @@ class _Gathering:
                 self._start_family(task, is_alone=len(tasks) == 1)
             else:
                 self._start(task, None)
+        self.site.setup = set(b.operations[self.position :])
         self.site.can_be_abandoned = bool(self.errors)
         if any(isinstance(task, Family) for task in tasks):
             with b.when(f"{self.group}.running", private=True):  # without tasks, asyncio does not suspend
@@ -230,6 +231,7 @@ class _Gathering:
                 b.leave(b.exception(error.cls))
         copy, results = b.globals.code(snapshot), b.variable("results")
         key = b.bound_name("key")
+        b.outcomes += [results] * self.returns_exceptions
         keys = f"range(len({group}.results))" if self.is_ordered else f"{group}.results"
         b.do(f"{results} = [{copy}({group}.results[{key}]) for {key} in {keys}]", results, private=True)
         b.do(f"del {group}", private=True)

@@ -8,6 +8,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Iterable, Sequence
 from functools import lru_cache
+from typing import Literal
 
 from attrs import define, field
 
@@ -26,11 +27,15 @@ class Label:
 
 @define(eq=False)
 class Gather:
-    """One `gather` in the source. The process's field with this `suffix` holds its groups, of the class `record`."""
+    """One `gather` in the source. The process's field with this `suffix` holds its groups, of the class `record`.
+
+    `setup` has the operations that create its tasks, and those of the tasks.
+    """
 
     suffix: str
     record: str
     can_be_abandoned: bool = False
+    setup: set[Operation] = field(factory=set)
 
 
 @define(eq=False)
@@ -48,6 +53,7 @@ class Point:
 
     A `start` or `reply` point is dropped if no other process could observe it, unless it is `required`.
     `locals` are the user's names whose variables may hold their values here, each with its index in `stack`.
+    `timeouts` has the `Timeout.flag` of each timeout that has not expired, innermost first.
     """
 
     kind: WaitKind
@@ -60,6 +66,7 @@ class Point:
     required: bool = False
     locals: tuple[tuple[int, str, Slot], ...] = ()
     join: Join | None = None
+    timeouts: tuple[str, ...] = ()
     outcomes: list[tuple[Outcome, int]] = field(factory=lambda: [(Outcome.NORMAL, 0)])
 
 
@@ -77,6 +84,11 @@ class Do(Operation):
 
     writes: tuple[str, ...] = ()
     private: bool = False
+
+
+@define(eq=False)
+class Check(Do):
+    """Run statements that change nothing, and raise if an unused expression would."""
 
 
 @define(eq=False)
@@ -190,6 +202,19 @@ class Use(Note):
 
     slot: Slot
     binding: Binding
+
+
+CONSTANT, UNKNOWN = "...", "NotImplemented"
+"""In an unused expression, these stand for a value that the steps do not have: a fixed one, and any one."""
+
+
+@define(eq=False)
+class Unused(Note):
+    """Python evaluates an expression here, whose value the model ignores. `flag` is set to whether it is None."""
+
+    expression: str
+    use: Literal["message", "sleep", "timeout"]
+    flag: str = ""
 
 
 class Graph:

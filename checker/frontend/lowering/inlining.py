@@ -31,7 +31,7 @@ from checker.frontend.lowering.bindings import (
 )
 from checker.frontend.lowering.builder import Builder, Region, Way
 from checker.frontend.lowering.expressions import branch
-from checker.frontend.lowering.graph import Label
+from checker.frontend.lowering.graph import Label, names_in
 from checker.frontend.lowering.objects import attribute, is_frozen_class, is_immutable
 from checker.frontend.owners import is_user_class, is_user_function
 from checker.frontend.references import free_paths, lookup
@@ -81,11 +81,16 @@ def manager_generator(function: Any) -> FunctionType | None:
 
 
 def needs_inlining(function: FunctionType, seen: frozenset[FunctionType] = frozenset()) -> bool:
-    """True if a plain function raises, asserts, chooses, logs or makes an object that awaits, perhaps indirectly."""
+    """True if a plain function raises, asserts, chooses, logs, compares objects with `is` or makes an object that
+    awaits, perhaps indirectly.
+    """
     node = source.code_node(function.__code__)
     if node is None or function in seen or not is_user_function(function):
         return False
-    if any(isinstance(part, ast.Raise | ast.Assert) for part in ast.walk(node)):
+    if any(
+        isinstance(part, ast.Raise | ast.Assert) or _compares_objects(function, part)
+        for part in ast.walk(node)
+    ):
         return True
     return any(
         value in (choose, print, logging)
@@ -95,6 +100,16 @@ def needs_inlining(function: FunctionType, seen: frozenset[FunctionType] = froze
         or (isinstance(value, FunctionType) and needs_inlining(value, seen | {function}))
         for value in (lookup(function, path[0]) for path in free_paths(function))
     )
+
+
+def _compares_objects(function: FunctionType, node: ast.AST) -> bool:
+    """True for `is` between two expressions that both depend on locals, so that neither is a fixed singleton."""
+    match node:
+        case ast.Compare(left, [ast.Is() | ast.IsNot()], [right]):
+            return all(
+                names_in(ast.unparse(side)) & {*function.__code__.co_varnames} for side in (left, right)
+            )
+    return False
 
 
 # -- calls --
@@ -343,6 +358,8 @@ def instantiate(b: Builder, cls: type[Any], arguments: Sequence[Binding], named:
         if not name.startswith("__") and not hasattr(type(value), "__get__"):
             b.assign(instance.slot(name), Known(value, name))
     constructor = cls.__init__
+    if issubclass(cls, BaseException) and (arguments or named or isinstance(constructor, FunctionType)):
+        b.add_details(cls)
     if not isinstance(constructor, FunctionType):
         for argument in (*arguments, *named.values()):  # the message of an exception
             b.settle(argument)

@@ -233,13 +233,13 @@ def _dict_view(b: Builder, node: ast.expr, view: str, body: list[ast.stmt]) -> I
     if isinstance(owner, Invalid):
         return owner
     table = b.value(owner)
+    parts: dict[str, Callable[[Value], Binding]] = {
+        "keys": lambda key: key,
+        "values": lambda key: item(b, table, key),
+        "items": lambda key: _pack(b, [key, item(b, table, key)]),
+    }
     if table.total:
         table = b.spill(table, "table")
-        parts: dict[str, Callable[[Value], Binding]] = {
-            "keys": lambda key: key,
-            "values": lambda key: item(b, table, key),
-            "items": lambda key: _pack(b, [key, item(b, table, key)]),
-        }
         return _keys(b, table, parts[view])
     is_changed = any(
         isinstance(part, ast.Attribute | ast.Subscript)
@@ -253,7 +253,16 @@ def _dict_view(b: Builder, node: ast.expr, view: str, body: list[ast.stmt]) -> I
         return b.refuse(
             "order", "this dict could change during the loop", f"Iterate over sorted({text}).", node
         )
-    return _indexed(b, Value(f"tuple({table.code}.{view}())"))
+    table, site = b.spill(table, "table"), (b.scope.key, b.locate(node))
+    if site not in b.decisions.changing:
+        cursor = _indexed(b, Value(f"tuple({table.code}.{view}())"))
+        b.dict_loops.append((site, b.operations[-1], table.code))
+        return cursor
+    # As in Python, each iteration reads the current value, and fails if the keys have changed.
+    keys = b.spill(Value(f"tuple({table.code})"), "keys")
+    cursor = _indexed(b, keys)
+    test = f"{b.globals.code(support.require_unchanged)}({table.code}, {keys.code})"
+    return Cursor(f"{test} and {cursor.has_next}", lambda: parts[view](b.value(cursor.advance())))
 
 
 def _pack(b: Builder, items: list[Binding]) -> Binding:

@@ -88,7 +88,8 @@ class Await:
     """A place where a process or one of its tasks can be suspended, and the class of its frames.
 
     `stack` has the function name and location of each suspended coroutine of the task, outermost first. `gather`
-    is the field of the task's `gather`, and `service` the path of the service that is being called.
+    is the field of the task's `gather`, and `service` the path of the service that is being called. `timeouts`
+    has, for each enclosing timeout from the innermost, the field that is true if its delay is None.
     """
 
     name: str
@@ -102,6 +103,7 @@ class Await:
     gather: str | None
     service: Path | None
     join: Join | None = None
+    timeouts: tuple[str | None, ...] = ()
 
 
 @frozen
@@ -131,6 +133,7 @@ class Lowering:
     the set of the user's functions that the generated source contains, and `constants` are the user's global
     values that it reads, by name. `failure_invariant` names the invariant that no process fails, if one can.
     `unchecked` are the expressions that may fail for some values only, and that only the replay evaluates.
+    `lost_reads` may read an attribute of an exception that a process has put into the state.
     """
 
     original: type[Any]
@@ -145,6 +148,7 @@ class Lowering:
     constants: Mapping[str, Any]
     failure_invariant: str | None
     unchecked: tuple[Location, ...] = ()
+    lost_reads: tuple[Location, ...] = ()
 
 
 def lowering_of(model: object) -> Lowering | None:

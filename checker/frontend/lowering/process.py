@@ -22,6 +22,7 @@ from checker.frontend.lowering.bindings import (
 )
 from checker.frontend.lowering.builder import Builder, Decisions, Setting
 from checker.frontend.lowering.calls import invoke, lower_call
+from checker.frontend.lowering.dataflow import Dataflow
 from checker.frontend.lowering.expressions import lambda_value, lower_expression
 from checker.frontend.lowering.graph import Bind, End, Enter, Graph, Use, reach
 from checker.frontend.lowering.inlining import RESULT, inline
@@ -57,7 +58,13 @@ class ProcessBuilder(Builder):
 
 def build_process(setting: Setting, function: FunctionType, at: Location) -> tuple[Builder, Graph]:
     """Lower the coroutine of a process to a graph. The builder holds the errors."""
-    decisions = Decisions()
+    b, graph = _build(setting, function, at, Decisions())
+    return _build(setting, function, at, Decisions(is_cautious=True)) if b.errors else (b, graph)
+
+
+def _build(
+    setting: Setting, function: FunctionType, at: Location, decisions: Decisions
+) -> tuple[Builder, Graph]:
     while True:
         before = decisions.count()
         b = ProcessBuilder(setting, decisions, at)
@@ -70,9 +77,19 @@ def build_process(setting: Setting, function: FunctionType, at: Location) -> tup
         b.emit(End())
         graph = Graph(b.operations)
         _verify_bindings(b, graph)
+        _find_changing_dicts(b, graph)
         if decisions.count() == before:
             _check_sharing(b)
             return b, graph
+
+
+def _find_changing_dicts(b: Builder, graph: Graph) -> None:
+    """Find the loops that cannot iterate over a copy, because this or another process may change their dict."""
+    for site, start, table in b.dict_loops:
+        flow, operations = Dataflow(b), graph.operations
+        later = [operations[index] for index in reach([operations.index(start)], graph.successors)]
+        if flow.origins([table]) & {"s", *flow.changes(operations if b.gathers else later)}:
+            b.decisions.changing.add(site)
 
 
 def _verify_bindings(b: Builder, graph: Graph) -> None:

@@ -21,7 +21,8 @@ from checker.frontend.lowering.bindings import (
     is_exception_class,
 )
 from checker.frontend.lowering.builder import Builder, Region, Way
-from checker.frontend.lowering.expressions import await_binding, branch, discard, make_closure
+from checker.frontend.lowering.discarding import discard
+from checker.frontend.lowering.expressions import await_binding, branch, make_closure
 from checker.frontend.lowering.graph import End, Jump, Label
 from checker.frontend.lowering.inlining import RESULT
 from checker.frontend.lowering.loops import lower_for, lower_while, static_callee
@@ -145,6 +146,8 @@ def _raise(b: Builder, node: ast.Raise) -> None:
         error = b.call(error)
     if node.cause is not None:
         discard(b, node.cause)
+        if isinstance(error, Instance):
+            b.add_details(error.cls)
     if isinstance(error, Instance):
         if node.exc and error.raised_at:  # one object may be raised in several places
             error.raised_at.add(b.at)

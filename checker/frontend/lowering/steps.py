@@ -15,6 +15,7 @@ from checker.frontend.lowering.analysis import Analysis
 from checker.frontend.lowering.graph import (
     Assign,
     Branch,
+    Check,
     Choose,
     Do,
     For,
@@ -187,7 +188,7 @@ class Step:
     def blocked(self) -> list[Line]:
         """Return statements that return True if the step waits for a false condition; none if it has no condition."""
         index, result, length = self._start, [], 0
-        while isinstance(operation := self._operations[index], Assign | Guard):
+        while isinstance(operation := self._operations[index], Assign | Check | Guard):
             if isinstance(operation, Guard):
                 result += lines(f"if not ({operation.code}):\n    return True", operation.at)
                 length = len(result)

@@ -3,10 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from enum import Enum
 from typing import Any, TypeVar
+
+from checker.lang.plain import is_mutable_value
+from checker.lang.values import Sort
 
 T = TypeVar("T")
 E = TypeVar("E", bound=BaseException)
+
+
+class Inexact(Exception):
+    """A step needs something that the state does not store. The arguments say what, why, and what to write instead."""
 
 
 def free_key(table: Collection[int]) -> int:
@@ -28,6 +36,43 @@ def require_sequence(items: Any) -> None:
             "a loop that awaits needs a list, a tuple or a range: iterate over list(...), or for a set or a "
             "dict over sorted(...) or any_order(...)"
         )
+
+
+def require_unchanged(table: Collection[Any], keys: Collection[Any]) -> bool:
+    """Return True if a dict still has the keys that it had when a loop over it began, and raise otherwise."""
+    if len(table) != len(keys) or not all(key in table for key in keys):
+        raise RuntimeError("dictionary keys changed during iteration")
+    return True
+
+
+def require_details(are_kept: bool) -> None:
+    """Check that a value whose text or attribute a step reads is not a stored exception."""
+    if not are_kept:
+        raise Inexact(
+            "this reads the message or an attribute of a stored exception",
+            "The state keeps only the class of an exception from `gather`, or of one in a variable such as `last`.",
+            "Read it in the `except` clause that first catches the exception, or raise a class for each case.",
+        )
+
+
+def is_same(left: Any, right: Any) -> bool:
+    """Return `left is right`, unless that depends on the identity of immutable values, which the state lacks."""
+    if left is None or isinstance(left, (bool, Enum, Sort)):
+        return left is right
+    if right is None or isinstance(right, (bool, Enum, Sort)):
+        return left is right
+    if (
+        left is not right
+        and type(left) is type(right)
+        and not is_mutable_value(left)
+        and (left == right or type(left).__eq__ is object.__eq__)
+    ):
+        raise Inexact(
+            "`is` compares two equal values here",
+            "The state stores values, so it cannot tell whether they are one object.",
+            "Write == or !=. To notice that a value was replaced by an equal one, give it a version number.",
+        )
+    return left is right
 
 
 def bare_exception(cls: type[E]) -> E:

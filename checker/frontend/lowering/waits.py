@@ -88,6 +88,7 @@ def wait(
     enclosing, expired = [region.timeout for region in b.regions if region.timeout], _expired(b)
     for number, timeout in enumerate(timeout for timeout in reversed(enclosing) if timeout not in expired):
         point.required = True
+        point.timeouts += (timeout.flag,)
         b.emit(Use(timeout.expired, Known(False)))
         with on_outcome(b, point, Outcome.EXPIRES, number):
             if timeout.condition:
@@ -330,7 +331,10 @@ def _is_scalar(hint: Any) -> bool:
 
 
 def timeout(b: Builder, delay: Binding) -> Manager:
-    """Lower `asyncio.timeout(delay)`. It can expire at any await inside, whatever the delay."""
+    """Lower `asyncio.timeout(delay)`. It can expire at any await inside, unless the delay is None.
+
+    `delay` is a constant, or the variable that says whether a computed delay is None.
+    """
 
     def wrap(body: Callable[[Binding], None]) -> None:
         if delay == NONE or "timeouts" not in b.setting.faults:
@@ -341,7 +345,9 @@ def timeout(b: Builder, delay: Binding) -> Manager:
         expired = Namespace(*b.origin()).slot(EXPIRED)
         expired.sites.add(b.at)
         b.emit(Bind(expired, Known(False)))
-        this = Timeout(f"{delay.code} is not None" if isinstance(delay, Value) else "", expired, _expired(b))
+        code = delay.code if isinstance(delay, Value) else ""
+        flag = code if code in b.variables else ""
+        this = Timeout(f"not {flag}" if flag else code and f"{code} is not None", expired, _expired(b), flag)
         region = Region(lambda way: isinstance(way, Instance) and way.timeout is this, timeout=this)
         return b.region(region, lambda: body(NONE), lambda way: b.leave(b.exception(TimeoutError)))
 

@@ -1,0 +1,159 @@
+"""Lowers the side effects of an expression whose value the model ignores, and leaves the rest to `unused`."""
+
+from __future__ import annotations
+
+import ast
+import copy
+import inspect
+from enum import Enum
+from typing import Literal
+
+from checker.frontend.lowering.bindings import Binding, Instance, Known, Slot, Value
+from checker.frontend.lowering.builder import Builder
+from checker.frontend.lowering.expressions import (
+    Comprehension,
+    bound_scope,
+    builtin_name,
+    needs_statements,
+    target_code,
+    target_names,
+)
+from checker.frontend.lowering.graph import CONSTANT, UNKNOWN, Unused
+from checker.frontend.lowering.names import parse
+from checker.frontend.lowering.objects import mangle, slot_of
+from checker.frontend.references import lookup
+
+_HARMLESS = frozenset({"str", "repr", "len", "type", "abs", "round", "float", "int"})
+
+_FIXED = Known(...)
+
+
+def discard(b: Builder, node: ast.expr, use: Literal["message", "sleep"] = "message") -> None:
+    """Lower a log argument, or the delay of a sleep."""
+    code = outline(b, node, with_lookups=use == "message")
+    if not b.pure:
+        b.emit(Unused(code, use))
+
+
+def outline(b: Builder, node: ast.expr, *, with_lookups: bool = False) -> str:
+    """Lower the calls in an expression, and return code for what remains.
+
+    `with_lookups` also evaluates each `x[key]` of a variable that is sure to run, so that a handler sees its error.
+    """
+    match _lower(b, node, with_lookups):
+        case Value(code):
+            return code
+        case Known(value) if type(value) is float:
+            return f"({min(value, 1e300)!r})"  # infinity has no literal
+        case Known(int() | str() | Enum() | None | list() | tuple() | dict() as value, name):
+            return b.globals.code(value, name)
+    return CONSTANT
+
+
+def _lower(b: Builder, node: ast.expr, with_lookups: bool) -> Binding:
+    if _has_effect(b, node) or (with_lookups and (_is_lookup(b, node) or _is_caught_division(b, node))):
+        return b.settle(b.expression(node))
+    with_lookups &= not isinstance(node, ast.BoolOp | ast.IfExp)
+    match node:
+        case ast.Constant(value):
+            return Known(value)
+        case ast.Lambda():
+            return _FIXED
+        case ast.Name(name):
+            slot, function = slot_of(b.scope, name), b.scope.function
+            return _read(b, slot) if slot else Known(b.globals.look_up(lambda: lookup(function, name)), name)
+        case ast.Attribute(owner, name):
+            return _attribute(b, _lower(b, owner, with_lookups), mangle(b, name))
+        case ast.Starred(value) | ast.FormattedValue(value):
+            code = outline(b, value, with_lookups=with_lookups)
+            takes_none = isinstance(node, ast.FormattedValue) and (
+                not node.format_spec or node.conversion > 0
+            )
+            return Value(code if takes_none else f"(+{code})")
+        case ast.JoinedStr(parts):
+            return Value(
+                f"str(({', '.join([CONSTANT, *(outline(b, p, with_lookups=with_lookups) for p in parts)])}))"
+            )
+        case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
+            return _comprehension(b, node)
+    replacements = {id(part): parse(outline(b, part, with_lookups=with_lookups)) for part in _operands(node)}
+    return Value(f"({ast.unparse(copy.deepcopy(node, replacements))})")
+
+
+def _operands(node: ast.AST) -> list[ast.expr]:
+    children = [child for child in ast.iter_child_nodes(node) if child is not getattr(node, "func", None)]
+    return [
+        part
+        for child in children
+        for part in (
+            [child] if isinstance(child, ast.expr) and not isinstance(child, ast.Slice) else _operands(child)
+        )
+    ]
+
+
+def _read(b: Builder, slot: Slot) -> Binding:
+    """Read a local, unless tasks would have to share it only for this."""
+    binding = slot.binding
+    if not isinstance(binding, Value | Known | Instance | None):
+        return _FIXED
+    if b.pure or b.decisions.is_cautious:
+        return Value(UNKNOWN)
+    if slot.owner.thread == b.thread.number or slot.key in b.decisions.shared:
+        return b.read(slot)
+    is_data = isinstance(binding, Value) and binding.path is None and not b.is_constant(binding)
+    return Value(UNKNOWN) if binding is None or is_data or len(slot.sites) > 1 else b.read(slot)
+
+
+def _attribute(b: Builder, owner: Binding, name: str) -> Binding:
+    match owner:
+        case Value() | Known(None):
+            return Value(f"{b.value(owner).code}.{name}")
+        case Instance(slots=slots) if name in slots:
+            return _read(b, slots[name])
+        case Instance(cls=cls) if isinstance(getattr(cls, name, None), property):
+            return Value(f"{UNKNOWN}.{name}")
+        case Known(value) if not isinstance(inspect.getattr_static(value, name, None), property):
+            return Known(getattr(value, name, ...), name)
+    return _FIXED
+
+
+def _comprehension(b: Builder, node: Comprehension) -> Value:
+    first, clauses = outline(b, node.generators[0].iter), ""
+    with b.setting_attributes(scope=bound_scope(b, b.scope, target_names(node))):
+        for clause in node.generators:
+            clauses += (
+                f" for {target_code(b, clause.target)} in {outline(b, clause.iter) if clauses else first}"
+            )
+            clauses += "".join(f" if {outline(b, test)}" for test in clause.ifs)
+        element = ast.Tuple([node.key, node.value]) if isinstance(node, ast.DictComp) else node.elt
+        return Value(f"[{outline(b, element)}{clauses}]")
+
+
+def _has_effect(b: Builder, node: ast.AST) -> bool:
+    """True if an expression must be evaluated as a whole."""
+    if isinstance(node, ast.BoolOp | ast.IfExp | Comprehension):
+        calls = (part for part in ast.walk(node) if isinstance(part, ast.Call))
+        return needs_statements(b, node) or not all(_is_harmless(b, call) for call in calls)
+    return isinstance(node, ast.Await | ast.NamedExpr) or (
+        isinstance(node, ast.Call) and not _is_harmless(b, node)
+    )
+
+
+def _is_caught_division(b: Builder, node: ast.expr) -> bool:
+    divides = isinstance(node, ast.BinOp) and isinstance(node.op, ast.Div | ast.FloorDiv)
+    return divides and ZeroDivisionError in b.catchable(ast.unparse(node))
+
+
+def _is_harmless(b: Builder, call: ast.Call) -> bool:
+    """True for a built-in that need not be called if its result is unused. It must not consume an iterator."""
+    name = builtin_name(b, call)
+    return name in _HARMLESS or (name in ("min", "max") and len(call.args) > 1)
+
+
+def _is_lookup(b: Builder, node: ast.AST) -> bool:
+    """True for `x[key]` in a local or in the state. An exception's `args` do not count, since they are not kept."""
+    if not isinstance(node, ast.Subscript) or isinstance(node.slice, ast.Slice):
+        return False
+    while isinstance(node, ast.Subscript | ast.Attribute) and getattr(node, "attr", "") != "args":
+        node = node.value
+    return isinstance(node, ast.Name) and slot_of(b.scope, node.id) is not None

@@ -1,0 +1,51 @@
+"""The user's classes and functions that generated code may run without inlining them."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from types import FunctionType
+from typing import Any
+
+from checker.frontend.owners import is_user_class, is_user_function
+from checker.frontend.walker import Origin, Walker
+from checker.lang import source
+from checker.lang.errors import SpecError
+from checker.lang.hints import field_hints
+from checker.lang.model import Model
+
+
+class Reachable(Walker):
+    """Everything that some values lead to. A method call may go to any of these or of the given `classes`."""
+
+    def __init__(self, roots: Iterable[Any], classes: Iterable[type[Any]] = ()) -> None:
+        super().__init__()
+        self.classes: dict[type[Any], None] = {}
+        self.functions: list[FunctionType] = []
+        self.holds_float = False
+        for cls in classes:
+            self.add_namespace(cls)
+        self.follow(roots, Origin())
+        self.run()
+
+    def add_class(self, cls: type[Any]) -> None:
+        """Record a class, and follow the types of its fields."""
+        if is_user_class(cls) and cls not in self.classes and not issubclass(cls, Model):
+            self.classes[cls] = None
+            with suppress(SpecError):  # reported if the state needs the class
+                self.follow(field_hints(cls).values(), Origin())
+        super().add_class(cls)
+
+    def visit(self, value: Any, origin: Origin) -> None:
+        """Record a function or a float. The objects of libraries, such as loggers, are not searched."""
+        self.holds_float |= value is float or type(value) is float
+        if isinstance(value, FunctionType) and is_user_function(value):
+            self.functions.append(value)
+        if type(value).__module__ not in ("logging", "asyncio.locks"):
+            super().visit(value, origin)
+
+    def nodes(self) -> Iterator[ast.AST]:
+        """Yield the syntax nodes of all functions."""
+        for function in self.functions:
+            yield from ast.walk(source.code_node(function.__code__) or ast.Pass())

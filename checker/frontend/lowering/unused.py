@@ -1,0 +1,366 @@
+"""Adds the tests under which an expression that no step uses would raise: a log argument, a delay, dead arithmetic.
+
+Evaluating all of it would put floats, clock readings and unbounded retry counters into the state. So only the
+errors that depend on the data are tested. The others occur whenever their line runs, and the replay finds them.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from textwrap import indent
+from typing import Any, Literal, get_args, get_origin
+
+from checker.frontend.lowering import support
+from checker.frontend.lowering.analysis import Analysis
+from checker.frontend.lowering.bindings import Value
+from checker.frontend.lowering.builder import Builder
+from checker.frontend.lowering.graph import (
+    CONSTANT,
+    UNKNOWN,
+    Assign,
+    Check,
+    Operation,
+    Unused,
+    names_in,
+    writes,
+)
+from checker.frontend.lowering.names import parse
+from checker.frontend.lowering.objects import class_of
+from checker.frontend.lowering.reachable import Reachable
+from checker.lang.errors import SpecError
+from checker.lang.hints import field_hints_of
+
+_NUMERIC = frozenset({"abs", "float", "int", "max", "min", "round"})
+_CONVERSIONS = frozenset({"float", "repr", "round", "str", "type"})
+
+_MAY_VARY = (ast.Name, ast.Attribute, ast.Subscript, ast.Call, ast.IfExp, ast.BoolOp)
+"""The expressions whose class may depend on the data."""
+
+
+def add_checks(b: Builder, analysis: Analysis, exceptions: set[str]) -> list[Operation]:
+    """Return the operations of a process with its checks. The variables `exceptions` may hold a stored exception."""
+    return _Checks(b, analysis, exceptions).insert()
+
+
+class _Checks:
+    """Writes the checks of one process. `index` is the operation at which expressions are being evaluated."""
+
+    def __init__(self, b: Builder, analysis: Analysis, exceptions: set[str]) -> None:
+        self.b, self.analysis, self.exceptions = b, analysis, exceptions
+        self.operations, self.index = analysis.operations, 0
+        self.assigned = b.globals.code(support.assigned)
+        self.definitions: defaultdict[str, list[int]] = defaultdict(list)
+        for index in analysis.graph.reachable:
+            for name in writes(self.operations[index]):
+                self.definitions[name].append(index)
+        self.added: defaultdict[int, list[Operation]] = defaultdict(list)
+        self.flags: dict[str, str] = {}
+
+    def insert(self) -> list[Operation]:
+        for self.index in self.analysis.graph.reachable:  # noqa: B020 - only an attribute is assigned
+            operation = self.operations[self.index]
+            if isinstance(operation, Unused):
+                self._check_unused(operation)
+            elif self.analysis.is_dead(self.index) and operation.code not in self.b.variables:
+                self._add_check(self._errors(parse(operation.code)))
+        return [new for index, op in enumerate(self.operations) for new in (*self.added[index], op)]
+
+    def _check_unused(self, operation: Unused) -> None:
+        node = parse(operation.expression)
+        self._add_check(self._errors(node))
+        if operation.use == "sleep":
+            self._add_check(self._operand(node))
+        elif operation.use == "timeout":
+            self._add_check(self._positive(node))
+        if operation.flag:
+            self._assign_after(operation.flag, self._is_none(node))
+
+    def _add_check(self, lines: Iterable[str]) -> None:
+        if code := "\n".join(dict.fromkeys(lines)):
+            self.added[self.index].append(check := Check(code=code))
+            check.at = self.operations[self.index].at
+
+    def _assign_after(self, variable: str, code: str) -> None:
+        self.added[self.index + 1].insert(0, assignment := Assign(variable, Value(code), code=code))
+        assignment.at = self.operations[self.index].at
+
+    # -- tests --
+
+    def _errors(self, node: ast.AST) -> Iterator[str]:
+        """Yield statements that raise if an expression would."""
+        match node:
+            case ast.Lambda():
+                return
+            case ast.IfExp(test, body, other):
+                yield from self._errors(test)
+                yield from self._under("if {}", test, self._errors(body))
+                yield from self._under("if not {}", test, self._errors(other))
+            case ast.BoolOp(operator, [first, *rest]):
+                yield from self._errors(first)
+                header = "if {}" if isinstance(operator, ast.And) else "if not {}"
+                yield from self._under(header, first, self._errors(ast.BoolOp(operator, rest)))
+            case ast.ListComp(element, [clause, *others]):
+                inner = ast.BoolOp(ast.And(), [*clause.ifs, ast.ListComp(element, others)])
+                yield from self._errors(clause.iter)
+                yield from self._operand(clause.iter)
+                yield from self._under(
+                    f"for {ast.unparse(clause.target)} in {{}}", clause.iter, self._errors(inner)
+                )
+            case _:
+                for child in ast.iter_child_nodes(node):
+                    yield from self._errors(child)
+                yield from self._own_errors(node)
+
+    def _own_errors(self, node: ast.AST) -> Iterator[str]:
+        match node:
+            case ast.Attribute(owner, name) if not name.startswith("__"):
+                is_property = isinstance(getattr(self._class(owner), name, None), property)
+                if is_property or not self._is_fixed(owner):
+                    is_kept = self.exceptions.isdisjoint(names_in(ast.unparse(owner)) - {"s"})
+                    yield from (
+                        [ast.unparse(node)] if is_kept and self._can_evaluate(node) else self._operand(owner)
+                    )
+            case ast.Subscript(owner, ast.Slice()) | ast.UnaryOp(
+                ast.USub() | ast.UAdd() | ast.Invert(), owner
+            ):
+                yield from self._operand(owner)
+            case ast.Subscript(owner, key) if ast.unparse(owner) != CONSTANT:
+                lookup = ast.Subscript(self._without_floats(owner), key)
+                yield from [ast.unparse(lookup)] if self._require(lookup) else []
+            case ast.BinOp(ast.Constant(str(text)), ast.Mod(), values):
+                for field, value in zip(
+                    text.replace("%%", "").split("%")[1:], getattr(values, "elts", [values]), strict=False
+                ):
+                    yield from () if field.lstrip("-.0123456789")[:1] in "sra(" else self._operand(value)
+            case ast.BinOp(left, operator, right):
+                yield from self._operands(left, right, are_alike=isinstance(operator, ast.Add | ast.Sub))
+                if isinstance(operator, ast.Div | ast.FloorDiv | ast.Mod) and self._varies(right):
+                    yield from self._under(
+                        "if {} == 0", right, ["raise ZeroDivisionError('division by zero')"]
+                    )
+            case ast.Compare(left, [ast.Lt() | ast.LtE() | ast.Gt() | ast.GtE(), *_], [right, *_]):
+                yield from self._operands(left, right, are_alike=True)
+            case ast.Compare(_, [ast.In() | ast.NotIn()], [items]) | ast.Call(ast.Name("len"), [items]):
+                yield from self._operand(items)
+            case ast.FormattedValue(value, -1, ast.JoinedStr()):
+                yield from self._operand(value)
+            case ast.Call(ast.Name(self.assigned), [_, flag, label]):
+                yield f"{self.assigned}(None, {ast.unparse(flag)}, {ast.unparse(label)})"
+            case ast.Call(ast.Name("int"), [text]) if self._can_evaluate(node) and self._varies(text):
+                yield ast.unparse(node)
+            case ast.Call(ast.Name(name), arguments) if name in _NUMERIC:
+                yield from (line for argument in arguments for line in self._operand(argument))
+
+    def _operand(self, node: ast.expr) -> Iterator[str]:
+        if (test := self._is_none(node)) != "False":
+            yield f"if {test}:\n    raise TypeError('a value on this line is None')"
+
+    def _operands(self, left: ast.expr, right: ast.expr, *, are_alike: bool) -> Iterator[str]:
+        for node, other in ((left, right), (right, left)):
+            yield from self._operand(node)
+            cls = self._class(other)
+            if (
+                are_alike
+                and cls in (int, float, str)
+                and not self._is_fixed(node)
+                and self._can_evaluate(node)
+            ):
+                header = f"if {'not ' * (cls is str)}isinstance({{}}, str)"
+                yield from self._under(header, node, ["raise TypeError('only one operand is a string')"])
+
+    def _positive(self, node: ast.expr) -> Iterator[str]:
+        """Yield statements that raise if a delay is zero or less, because such a timeout expires without a fault."""
+        error = "raise ValueError('the checker needs a positive delay, or None; test for an expired deadline first')"
+        match node:
+            case ast.Constant(value):
+                yield from [error] if isinstance(value, int | float) and value <= 0 else []
+            case ast.IfExp(test, body, other):
+                yield from self._under("if {}", test, self._positive(body))
+                yield from self._under("if not {}", test, self._positive(other))
+            case ast.BinOp(base, ast.Pow() | ast.Div()):
+                yield from self._positive(base)
+            case ast.BinOp(left, ast.Mult(), right) | ast.Call(ast.Name("min"), [left, right]):
+                yield from (*self._positive(left), *self._positive(right))
+            case _ if self._varies(node) and (self._can_evaluate(node) or self._may_shrink(node)):
+                yield from self._under("if {0} is not None and {0} <= 0", node, [error])
+
+    def _under(self, header: str, node: ast.expr, lines: Iterable[str]) -> Iterator[str]:
+        """Yield a block whose header evaluates an expression."""
+        if (body := "\n".join(lines)) and self._require(node):
+            yield f"{header.format(f'({ast.unparse(node)})')}:\n{indent(body, '    ')}"
+
+    def _is_none(self, node: ast.expr) -> str:
+        """Return code that tests for None. A variable that cannot be stored gets a flag that can."""
+        match node:
+            case ast.Constant(value):
+                return str(value is None)
+            case _ if self._is_fixed(node):
+                return "False"
+            case _ if self._can_evaluate(node):
+                return f"(({ast.unparse(node)}) is None)"
+            case ast.Name(name) | ast.Call(ast.Name(self.assigned), [ast.Name(name), *_]) if (
+                name in self.definitions
+            ):
+                return self._flag(name)
+            case ast.IfExp(test, body, other) if self._can_evaluate(test):
+                return f"({self._is_none(body)} if ({ast.unparse(test)}) else {self._is_none(other)})"
+            case ast.BoolOp(ast.Or(), [*_, last]) if self._is_fixed(last):
+                return "False"
+            case ast.Subscript(owner, key):
+                node = ast.Subscript(self._without_floats(owner), key)
+        return f"({ast.unparse(node)} is None)" if self._require(node) else "False"
+
+    def _flag(self, name: str) -> str:
+        if name not in self.flags:
+            self.flags[name], current = self.b.variable(f"{name}_is_none"), self.index
+            for self.index in self.definitions[name]:  # noqa: B020 - only an attribute is assigned
+                is_dead, code = self.analysis.is_dead(self.index), self.operations[self.index].code
+                self._assign_after(
+                    self.flags[name], self._is_none(parse(code)) if is_dead else f"({name} is None)"
+                )
+            self.index = current
+        return self.flags[name]
+
+    def _without_floats(self, node: ast.expr) -> ast.expr:
+        """Replace a global table of delays by one with the same keys, and None in the same positions."""
+        table = self.b.globals.namespace.get(getattr(node, "id", ""))
+        if not isinstance(table, list | tuple | dict) or not _has_float(table):
+            return node
+        marks = tuple(
+            None if item is None else 1 for item in (table.values() if isinstance(table, dict) else table)
+        )
+        return parse(
+            self.b.globals.code(dict(zip(table, marks, strict=True)) if isinstance(table, dict) else marks)
+        )
+
+    # -- what is known about an expression --
+
+    def _values(self, name: str) -> list[ast.expr]:
+        """Return the expressions that are assigned to a variable."""
+        statements = [ast.parse(self.operations[index].code).body[0] for index in self.definitions[name]]
+        values = []
+        for index, statement in zip(self.definitions[name], statements, strict=True):
+            match self.operations[index], statement:
+                case (Assign(), ast.Expr(value)) | (_, ast.Assign([ast.Name()], value)):
+                    values.append(value)
+                case _, ast.AugAssign(target, operator, value):
+                    values.append(ast.BinOp(target, operator, value))
+                case _, ast.Expr(ast.Call(ast.Name("range"))):
+                    values.append(ast.Constant(1))
+                case _:
+                    values.append(ast.Call(ast.Name("next"), [], []))
+        return values
+
+    def _inputs(self, node: ast.expr) -> Iterator[ast.AST]:
+        """Yield the nodes of an expression, and of all that are assigned to the variables that it depends on."""
+        pending, seen = [node], set()
+        while pending:
+            for part in ast.walk(pending.pop()):
+                yield part
+                if isinstance(part, ast.Name) and part.id in self.definitions and part.id not in seen:
+                    seen.add(part.id)
+                    pending += self._values(part.id)
+
+    def _varies(self, node: ast.expr) -> bool:
+        names = names_in(ast.unparse(node))
+        return any(name in ("s", UNKNOWN) or name not in self.b.globals for name in names)
+
+    def _may_shrink(self, node: ast.expr) -> bool:
+        return any(isinstance(part, ast.Sub | ast.USub) for part in self._inputs(node))
+
+    def _hint(self, node: ast.expr, seen: frozenset[str] = frozenset()) -> Any:
+        match node:
+            case ast.Constant(value):
+                return type(value)
+            case ast.Name("s" | "self" as name):
+                return self.b.setting.state if name == "s" else self.b.setting.model
+            case ast.Name(name) if name in self.definitions and name not in seen:
+                declared = (
+                    getattr(self.operations[i], "value", Value("")).hint for i in self.definitions[name]
+                )
+                pairs = zip(declared, self._values(name), strict=True)
+                first, *others = (hint or self._hint(value, seen | {name}) for hint, value in pairs)
+                return first if all(hint == first for hint in others) else None
+            case ast.Call(ast.Name(name)) if isinstance(cls := self.b.globals.namespace.get(name), type):
+                return cls
+            case ast.Attribute(owner, name) if class_of(hint := self._hint(owner, seen)):
+                with suppress(SpecError):
+                    return field_hints_of(hint).get(name)
+        return None
+
+    def _class(self, node: ast.expr) -> type[Any] | None:
+        hint = self._hint(node)
+        return str if get_origin(hint) is Literal and None not in get_args(hint) else class_of(hint)
+
+    def _is_fixed(self, node: ast.expr, seen: set[str] | None = None) -> bool:
+        """True if the class of a value does not depend on the data, and it is not None."""
+        seen, names = set() if seen is None else seen, self.b.globals
+        match node:
+            case ast.Constant(value):
+                return value is not None
+            case ast.Name(name) if name in self.definitions:
+                if name in seen or self._class(node) not in (None, type(None)):
+                    return True
+                seen.add(name)
+                return all(self._is_fixed(value, seen) for value in self._values(name))
+            case ast.Name(name):
+                return name != UNKNOWN and (name in names or name == self.b.setting.identity)
+            case ast.IfExp(_, body, other):
+                return self._is_fixed(body, seen) and self._is_fixed(other, seen)
+            case ast.Call(ast.Name(name)) if name in (*_NUMERIC, *_CONVERSIONS, *names.impure, "len", "sum"):
+                return True
+            case ast.Attribute(owner) | ast.Subscript(owner) if ast.unparse(owner) == CONSTANT:
+                return True
+            case ast.Attribute(_, name) if name.startswith("__"):
+                return True
+        return not isinstance(node, _MAY_VARY) or self._class(node) not in (None, object)
+
+    def _require(self, node: ast.expr) -> bool:
+        """Like `_can_evaluate`, and if not, record that the current operation stays unchecked."""
+        if not (can := self._can_evaluate(node)):
+            self.b.unchecked.append(self.operations[self.index].at)
+        return can
+
+    def _can_evaluate(self, node: ast.expr) -> bool:
+        """True if evaluating an expression keeps the model pure, finite and free of floats."""
+        return not any(map(self._is_foreign, self._inputs(node))) and self._is_finite(node, self.index, ())
+
+    def _is_finite(self, node: ast.expr, index: int, path: tuple[int, ...]) -> bool:
+        """False if an expression needs a variable that nothing else reads and that is computed from itself."""
+        for name in (names_in(ast.unparse(node)) & self.definitions.keys()) - self.analysis.live_after(index):
+            for source in filter(self.analysis.is_dead, self.analysis.sources(name, index)[0]):
+                if source in path or not self._is_finite(
+                    parse(self.operations[source].code), source, (*path, source)
+                ):
+                    return False
+        return True
+
+    def _is_foreign(self, node: ast.AST) -> bool:
+        match node:
+            case ast.Name(name):
+                names = self.b.globals
+                return name in (UNKNOWN, "float", "type", *names.impure) or _has_float(
+                    names.namespace.get(name)
+                )
+            case ast.Attribute(_, name):
+                classes = (self.b.setting.model, *self.b.setting.reachable.classes)
+                members = [inspect.getattr_static(cls, name, None) for cls in classes]
+                return any(
+                    _has_float(member) for member in members if not inspect.iscoroutinefunction(member)
+                )
+        return _is_float(node) or (isinstance(node, ast.Constant) and node.value is ...)
+
+
+def _is_float(node: ast.AST) -> bool:
+    return isinstance(node, ast.Div) or (isinstance(node, ast.Constant) and type(node.value) is float)
+
+
+def _has_float(value: object) -> bool:
+    """True for a value, a class or a function that may give a float."""
+    reachable = Reachable([value])
+    is_math = getattr(value, "__module__", "") == "math"
+    return is_math or reachable.holds_float or any(map(_is_float, reachable.nodes()))

@@ -1,0 +1,121 @@
+"""A stored state has no aliases and no order of keys. A plain action that depends on either is refused."""
+
+from __future__ import annotations
+
+from functools import partial
+
+import pytest
+
+from checker.api import check, prove
+from checker.diagnostics import WarningCode
+from checker.lang.errors import SpecError
+from tests.processes.comparisons import load
+
+SPEC = """
+@dataclass
+class Job:
+    done: bool = False
+
+class State(Shared):
+    n: int = 0
+    log: list[int] = []
+    saved: list[int] = []
+    jobs: list[Job] = [Job()]
+    current: Job | None = None
+    grid: list[list[int]] = {grid}
+    a: dict[int, int] = {{1: 0, 2: 0, 3: 0}}
+    b: dict[int, int] = {{1: 0, 2: 0, 3: 0}}
+    left: dict[bool, int] = each(0)
+    right: dict[bool, int] = each(0)
+
+@frozen
+class Spec(Model[State]):
+    @action
+    def first(self, s):
+        if s.n == 0:
+            s.n = 1
+            {first}
+
+    @action
+    def second(self, s):
+        if s.n == 1:
+            s.n = 2
+            {second}
+
+    @always
+    def is_fine(self, s):
+        return {holds}
+"""
+
+in_python = partial(check, engine="python", deadlock=False, larger_bounds=0)
+natively = partial(in_python, engine="native")
+
+
+def build_model(folder, first="pass", second="pass", holds="s.n <= 2", grid="[[], []]"):
+    return load(SPEC.format(first=first, second=second, holds=holds, grid=grid), folder).Spec()
+
+
+def refusal(model, command=in_python):
+    with pytest.raises(SpecError) as raised:
+        command(model)
+    return raised.value.problem.code
+
+
+@pytest.mark.parametrize(
+    "parts",
+    [
+        {"first": "s.saved = s.log", "second": "s.log += [1]"},
+        {"first": "s.current = s.jobs[0]", "second": "s.jobs.pop().done = True"},
+        {"first": "s.current = s.jobs[0]", "second": "s.n -= s.current is s.jobs[0]"},
+        {"first": "s.jobs = s.jobs * 2", "second": "s.jobs[0].done = True"},
+        {"first": "s.grid.append(s.log)", "second": "s.log.append(1)"},
+        {"first": "s.a = s.b", "second": "del s.b[1]"},
+        {"grid": "[[]] * 2", "second": "s.grid[0].append(1)"},
+    ],
+    ids=str,
+)
+def test_changing_a_shared_object_is_refused(parts, tmp_path):
+    assert refusal(build_model(tmp_path, **parts)) == "state/shared-object"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", [natively, partial(prove, deadlock=False)], ids=["native", "prove"])
+def test_the_compiler_finds_sharing_that_cpython_has_not_met(command, monkeypatch, tmp_path):
+    monkeypatch.setattr("checker.lang.freezing.Freezing.hold", lambda *_: None)
+    assert (
+        refusal(build_model(tmp_path, "s.saved = s.log", "s.log.append(1)"), command) == "state/shared-object"
+    )
+
+
+@pytest.mark.parametrize("second", ["s.log = [*s.log, 1]", "s.saved = []; s.log.append(1)"])
+@pytest.mark.parametrize("budget", [2, 100])
+def test_harmless_sharing_passes_with_a_warning_only_if_unconfirmed(second, budget, monkeypatch, tmp_path):
+    monkeypatch.setattr("checker.explore.twin.sharing.MAX_TRANSITIONS", budget)
+    result = in_python(build_model(tmp_path, "s.saved = s.log", second))
+    assert result.holds
+    assert any(warning.code is WarningCode.MODEL_LIMIT for warning in result.warnings) == (budget == 2)
+
+
+@pytest.mark.parametrize(
+    "holds",
+    [
+        "all(x == y for x, y in zip(s.a, s.b))",
+        "len({tuple(table) for table in (s.a, s.b)}) == 1",
+        "next(iter(s.a)) == next(iter(s.b.copy()))",
+        "list(s.a) != [1, 3, 2]",
+    ],
+)
+def test_each_dict_has_its_own_order(holds, tmp_path):
+    assert refusal(build_model(tmp_path, holds=holds)) == "action/order-dependent"
+
+
+@pytest.mark.parametrize(
+    "holds",
+    [
+        "list(s.a) == [key for key, _ in s.a.items()]",
+        "list(s.left) == list(s.right)",
+        "sorted(s.a) == sorted(s.b)",
+    ],
+)
+def test_orders_that_python_guarantees_agree(holds, tmp_path):
+    assert in_python(build_model(tmp_path, holds=holds)).holds
