@@ -20,16 +20,17 @@ from checker.frontend.classes import methods_in, unwrap, user_classes
 from checker.frontend.lowering.assembly import lower
 from checker.frontend.lowering.lowered import Lowering, lowering_of
 from checker.frontend.marks import marked_methods
-from checker.frontend.owners import is_user_function
+from checker.frontend.owners import is_user_function, is_within
 from checker.frontend.per_class import once_per_class
 from checker.frontend.references import free_paths, lookup, member
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.hints import all_type_arguments, field_hints
 from checker.lang.introspection import is_plain_class, is_record_class
+from checker.library.discovery import SPECS
 
-READY_MADE = "specs.services"
-"""The package of the library's services. They model the environment, and are not mutated."""
+READY_MADE = str(SPECS / "services")
+"""The folder of the library's services. They model the environment, and are not mutated."""
 
 _serial = itertools.count(1)
 
@@ -86,7 +87,7 @@ def patchable(
 
 def is_ready_made(function: FunctionType) -> bool:
     """True for a function of the library's services."""
-    return f"{function.__globals__.get('__name__')}.".startswith(f"{READY_MADE}.")
+    return is_within(function.__code__.co_filename, READY_MADE)
 
 
 def _inlined(cls: type[Any]) -> frozenset[FunctionType]:
