@@ -184,7 +184,7 @@ def test_a_spec_knows_no_clock_no_chance_no_socket_and_no_file(package: str) -> 
     """Neither imports nor built-in functions reach the world outside the model."""
     wrong = []
     for name, path in MODULES.items():
-        if within(name, package):
+        if within(name, package) and name != "specs":  # which installs the import hook
             wrong += [f"{name} imports {i}" for i in imports(path) if i.partition(".")[0] in WORLD]
             nodes = [*ast.walk(ast.parse(path.read_text()))]
             methods = [

@@ -103,7 +103,7 @@ def missing_imports(cls: type[Any], source: str) -> list[str]:
     for name in set(re.findall(r"[A-Za-z_]\w*", source)) - set(own):
         module = getattr(namespace.get(name), "__module__", None)
         if module is not None and name[0].isupper():
-            missing.setdefault(module, set()).add(name)
+            missing.setdefault(module.removeprefix("quorate."), set()).add(name)
     return [f"from {module} import {', '.join(sorted(names))}" for module, names in sorted(missing.items())]
 
 
