@@ -35,7 +35,6 @@ from checker.explore.options import (
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.symmetry.named_members import order_dependent_choices
-from checker.explore.twin.replay import replay_samples
 from checker.frontend.declarations import Declaration, declare
 from checker.lang.errors import SpecError
 from checker.lang.guesses import restart_if_outgrown
@@ -216,6 +215,7 @@ def prove(
     from checker.proofs.any_size import proof_for_any_size
     from checker.proofs.api import ProofRequest, proof_of
     from checker.proofs.attempt import Plan
+    from checker.proofs.beyond_induction import search_beyond_proof
     from checker.proofs.session import Session, memory_of
     from checker.temporal.refinement.step_property import prepare_refinements
 
@@ -223,7 +223,6 @@ def prove(
     declaration = declare(model)
     lints = lint_warnings(declaration)
     _reject_order_dependence(declaration)
-    replay_samples(declaration)
     _widen_for_proof(declaration, Budget(WIDENING_STATES, timeout_s=timeout_s), stopped, any_size=any_size)
     selection = only_safety(
         select(declaration, properties, deadlock),
@@ -248,7 +247,7 @@ def prove(
     )
     session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped)
     result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
-    result = _add_caveats(result, selection.notes, lints)
+    result = search_beyond_proof(request, session, _add_caveats(result, selection.notes, lints))
     return _remember(flag_unexpected_pass(result, declaration))
 
 

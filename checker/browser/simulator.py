@@ -22,7 +22,7 @@ from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.witnesses import Enumerator
 from checker.explore.system import Arguments, State
-from checker.frontend.declarations import Action, declare
+from checker.frontend.declarations import Action, declare, lift_caps
 from checker.lang.errors import CallError
 from checker.lang.model import Model
 from checker.lang.types import MapType, SortType
@@ -110,7 +110,7 @@ class Simulator:
     """The sorts that are used as map keys in the state, such as `RM` in `Map[RM, Phase]`."""
 
     def __attrs_post_init__(self) -> None:
-        self.system = ReferenceSystem(declare(self.model))
+        self.system = ReferenceSystem(lift_caps(declare(self.model)))
         self.drawing = self.system.declaration.drawing
         keys = [kind.key for _, kind in self.system.declaration.state.fields if isinstance(kind, MapType)]
         self.sorts = frozenset(key.cls for key in keys if isinstance(key, SortType))

@@ -7,11 +7,12 @@ from typing import Any
 
 from attrs import evolve
 
+from checker.checking.fault_coverage import list_uninjected_faults
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
 from checker.display.process_view import ProcessView
 from checker.explore.exploration import Exploration
 from checker.explore.stuttering import hidden_deadlocks
-from checker.frontend.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, Property, declare
 from checker.lang.model import Model
 from checker.library.discovery import is_broken
 from checker.lint import lint
@@ -30,7 +31,12 @@ def lint_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
 
 def declaration_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
     """Return the warnings about the classes of a spec, such as a method that seems to lack a decorator."""
-    return all_with_code(WarningCode.SUSPICIOUS_DECLARATION, declaration.notes)
+    codes = {"unused/timeout": WarningCode.FAULT_NOT_INJECTED}
+    warnings = (
+        Diagnostic(codes.get(problem.code, WarningCode.SUSPICIOUS_DECLARATION), problem.what)
+        for problem in declaration.diagnostics
+    )
+    return *warnings, *list_uninjected_faults(declaration)
 
 
 def search_notes(
@@ -63,6 +69,7 @@ def search_warnings(
 ) -> list[Diagnostic]:
     """Return the warnings about a search."""
     warnings = [warning for finding in exploration.findings for warning in finding.warnings]
+    warnings += [warn_of_guess(bound.path, declaration) for bound in exploration.bounds if bound.guessed]
     if exploration.abandoned:
         text = (
             f"{exploration.abandoned:,} behaviours ended early because the generated code could not continue. They may hide a "
@@ -76,6 +83,27 @@ def search_warnings(
     elif not _checks_progress(results) and not _declares_progress(declaration):
         warnings.append(Diagnostic(WarningCode.NO_SOMETIMES, NO_SOMETIMES))
     return [*warnings, *hidden_deadlocks(exploration.stuttering, ProcessView(declaration).title)]
+
+
+def warn_of_unreached(guards: Sequence[Property], exploration: Exploration) -> list[Diagnostic]:
+    """Return a warning if a complete search has not reached some `sometimes` properties that were not selected."""
+    reached = {witness.name for witness in exploration.reached}
+    names = ", ".join(f"`{guard.name}`" for guard in guards if guard.name not in reached)
+    if not names or not exploration.complete or exploration.violations:
+        return []
+    text = f"the selected properties may hold vacuously: no state of this search satisfies {names}."
+    return [Diagnostic(WarningCode.VACUOUS_PROPERTY, text)]
+
+
+def warn_of_guess(path: str, declaration: Declaration) -> Diagnostic:
+    """Return the warning that a guessed bound has cut off behaviours. `path` leads to the value in the state."""
+    described = ProcessView(declaration).describe_path(path)
+    text = (
+        f"{f'`{path}`' if described == path else described} grows beyond the bound that was guessed for it. "
+        "The behaviours beyond that bound were not checked. If it grows forever, bound it yourself with Between, "
+        "MaxLen, Capacity or a @boundary; if not, check with a larger --max-states."
+    )
+    return Diagnostic(WarningCode.GUESSED_BOUND, text)
 
 
 def _checks_progress(results: Sequence[PropertyResult]) -> bool:

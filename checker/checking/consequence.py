@@ -51,7 +51,7 @@ def add_violated_invariant(model: Model[Any] | Declaration, result: Result, opti
     options = evolve(options, properties=undecided, budget=budget, keep_going=True, stopped=watchdog)
     start = time.monotonic()
     try:
-        violated = watchdog.run(lambda: run_check(model, options)).violated
+        violated = watchdog.run(lambda: run_check(model, options, compare=False)).violated
     except (SpecError, CallError):
         violated = ()  # an error beyond the violation must not hide the violation
     result = evolve(result, seconds=result.seconds + time.monotonic() - start)

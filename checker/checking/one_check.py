@@ -14,22 +14,33 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.checking.caveats import lint_warnings
+from checker.checking.caveats import lint_warnings, warn_of_unreached
 from checker.checking.engines import explore
 from checker.checking.error_trace import attach_error_trace
 from checker.checking.exactness import check_exactness
-from checker.checking.selection import NOT_ASKED, Selection, only_safety, select, without_temporal
+from checker.checking.selection import (
+    NOT_ASKED,
+    Selection,
+    list_guards,
+    only_safety,
+    select,
+    without_temporal,
+)
 from checker.checking.task import Task
+from checker.checking.time_limits import add_time_limits
 from checker.checking.verdicts import build_result
+from checker.checking.widening import search_with_widening
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
+from checker.explore.reference.hangs import may_hide_deadlock
 from checker.explore.symmetry.named_members import order_dependent_choices
 from checker.frontend.declarations import Declaration, declare, redeclare
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
 from checker.result.result import Result
 from checker.temporal.check import liveness_of
+from checker.temporal.hidden_deadlocks import warn_of_unchecked_hangs
 from checker.temporal.refinement.check import refining
 from checker.temporal.refinement.fairness import fairness_of, without_fairness
 
@@ -49,7 +60,7 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
     attempts = count()
 
     @restart_if_outgrown
-    def attempt() -> Result:
+    def attempt(start_meter: Callable[[], Meter]) -> Result:
         declaration = redeclare(model) if isinstance(model, Declaration) else declare(model)
         disk = options.disk
         if next(attempts) > 0 and disk is not None and disk.resume:
@@ -62,7 +73,7 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
                 )
         return _check(declaration, options, start_meter, compare)
 
-    return attempt()
+    return search_with_widening(attempt, start_meter, options)
 
 
 def _check(
@@ -79,17 +90,24 @@ def _check(
     declaration = refined.declaration
     abstract_fairness = fairness_of(refined.mappings) if options.temporal and not options.compact_bits else ()
     temporal = (*chosen.temporal, *abstract_fairness)
+    hangs = chosen.deadlock and options.hangs and may_hide_deadlock(declaration)
+    if hangs and (options.compact_bits or options.disk or options.ray):
+        reason = "That needs the state graph, which --compact, --disk and --ray do not keep."
+        hangs, warnings = False, (*warnings, warn_of_unchecked_hangs(reason))
+    guards = () if options.disk or options.ray else list_guards(declaration, chosen)
     task = Task(
         declaration=declaration,
-        properties=chosen.properties,
+        properties=(*chosen.properties, *guards),
         options=options,
         meter=meter,
         deadlock=chosen.deadlock,
         refinements=refined.steps,
-        liveness=liveness_of(declaration, temporal, symmetry=options.symmetry, cut_loops=options.cut_loops),
+        liveness=liveness_of(
+            declaration, temporal, symmetry=options.symmetry, cut_loops=options.cut_loops, hangs=hangs
+        ),
     )
     with attach_error_trace(declaration, meter):
-        explored = explore(task)
+        explored = add_time_limits(task, explore(task))
         limits = check_exactness(declaration, explored, meter.poll) if compare else ()
     return build_result(
         declaration,
@@ -100,7 +118,7 @@ def _check(
         mode="check",
         deadlock=chosen.deadlock,
         notes=(*notes, *chosen.notes, *explored.notes),
-        warnings=(*warnings, *explored.warnings, *limits),
+        warnings=(*warnings, *explored.warnings, *limits, *warn_of_unreached(guards, explored.exploration)),
         not_native=explored.not_native,
         sorts=explored.sorts,
     )

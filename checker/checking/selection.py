@@ -58,6 +58,8 @@ def select(
     if DEADLOCK in names and lowering and lowering.failure_invariant:
         # A state with a failed process is final, so the deadlock check alone would accept it.
         names = [*names, lowering.failure_invariant]
+    if lowering and lowering.end_guard and not set(names).isdisjoint(lowering.at_end):
+        names = [*names, lowering.end_guard]
     return Selection(
         tuple(prop for prop in states.values() if prop.name in names or prop in added),
         tuple(prop for prop in temporal.values() if prop.name in names),
@@ -67,6 +69,18 @@ def select(
             if one.name in names or one.steps.name in names
         ),
         DEADLOCK in names,
+    )
+
+
+def list_guards(declaration: Declaration, chosen: Selection) -> tuple[Property, ...]:
+    """Return the `sometimes` properties that were not selected. They get no verdict, but still guard against vacuity."""
+    if not (
+        chosen.temporal or chosen.refinements or any(prop.kind != "sometimes" for prop in chosen.properties)
+    ):
+        return ()
+    selected = {prop.name for prop in chosen.properties}
+    return tuple(
+        prop for prop in declaration.properties if prop.kind == "sometimes" and prop.name not in selected
     )
 
 

@@ -286,6 +286,13 @@ class _VerdictBuilder:
         """Return the result of the deadlock check."""
         violation = self.refuted.get(DEADLOCK)
         doc = "Every reachable state that is not final has a successor."
+        hidden = self.findings.get(DEADLOCK)
+        if hidden is not None and hidden.holds is None:
+            return PropertyResult(DEADLOCK, "deadlock", doc, Verdict(Evidence.UNKNOWN), hidden.ground)
+        if hidden is not None and not hidden.holds:
+            trace = self._trace(Violation(DEADLOCK, hidden.behaviour), "counterexample")
+            doc = "From every reachable state that is not final, some process can make progress."
+            return self._violated(DEADLOCK, "deadlock", doc, hidden.why, trace)
         if violation is None:
             return self._unrefuted(DEADLOCK, "deadlock", doc, unseen=1)
         if violation.left_out:

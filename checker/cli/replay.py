@@ -58,7 +58,7 @@ def run(
     from checker.cli.output import Destination
     from checker.cli.report_files import check_writable, write_file
     from checker.cli.streams import wants_colour, width_of
-    from checker.frontend.declarations import declare, redeclare
+    from checker.frontend.declarations import declare, lift_caps
     from checker.library.constants import instantiate_recorded
     from checker.library.discovery import find
     from checker.report.replay import render
@@ -73,7 +73,7 @@ def run(
     model = instantiate_recorded(cls, recorded.constants, constants)
     declaration = declare(model)
     result = replay(declaration, recorded)
-    declaration = redeclare(declaration)  # the replay may have widened a guess
+    declaration = lift_caps(declaration)  # the replay may have widened a guess
     shown = (
         _build_trace(declaration, result, recorded.property)
         if show and form == "text" and result.behaviour

@@ -7,7 +7,7 @@ from attrs import evolve
 from checker.explore.exploration import BoundReached
 from checker.explore.system import Arguments, Predicate, State, System
 from checker.lang.errors import SpecError
-from checker.lang.types import Fault
+from checker.lang.types import Fault, Guess
 
 BOUNDARY = "the declared boundary"
 """The name of a model's boundary (TLC's state constraint) in results."""
@@ -34,25 +34,31 @@ class BoundRecorder:
 
     def beyond_type(self, fault: Fault, action: int, arguments: Arguments, depth: int) -> None:
         """Record a step that exceeds a type bound. Its successor is not explored."""
-        self._record("type", bound_text(fault), action, arguments, depth, general_path(fault.path))
+        self._record(fault, action, arguments, depth)
 
     def beyond_boundary(self, action: int, arguments: Arguments, depth: int) -> None:
         """Record a state outside the declared boundary."""
-        self._record("boundary", BOUNDARY, action, arguments, depth)
+        self._record(None, action, arguments, depth)
 
-    def _record(
-        self, kind: str, bound: str, action: int, arguments: Arguments, depth: int, path: str = ""
-    ) -> None:
+    def _record(self, fault: Fault | None, action: int, arguments: Arguments, depth: int) -> None:
+        bound = BOUNDARY if fault is None else bound_text(fault)
         previous = self._met.get(bound)
         if previous is None:
-            first = self._system.describe(action, arguments)
-            self._met[bound] = BoundReached(kind, bound, 1, first, depth, path=path)
+            self._met[bound] = describe_bound(fault, 1, self._system.describe(action, arguments), depth)
         else:
             self._met[bound] = evolve(previous, times=previous.times + 1)
 
     def reached(self) -> tuple[BoundReached, ...]:
         """Return the bounds in the order in which they were first reached."""
         return tuple(self._met.values())
+
+
+def describe_bound(fault: Fault | None, times: int, first: str, depth: int) -> BoundReached:
+    """Describe the bound that a fault exceeds, or the boundary for None."""
+    if fault is None:
+        return BoundReached("boundary", BOUNDARY, times, first, depth)
+    path, guessed = general_path(fault.path), fault.guess is not Guess.NONE
+    return BoundReached("type", bound_text(fault), times, first, depth, path=path, guessed=guessed)
 
 
 def bound_text(fault: Fault) -> str:

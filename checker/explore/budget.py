@@ -126,14 +126,19 @@ class Meter:
         """The time since the search began."""
         return time.monotonic() - self._began
 
+    def with_state_limit(self, max_states: int) -> Meter:
+        """Return a meter with the same start time and another limit on states."""
+        meter = copy(self)
+        meter.budget = evolve(self.budget, max_states=max_states, whole_levels=False)
+        return meter
+
     def for_trial(self, max_states: int, processor_s: float) -> Meter:
         """Return a meter for a trial search, limited to `max_states` states and `processor_s` seconds of CPU time.
 
         It keeps this meter's start time. CPU time is used so that a busy machine gets the same result as an
         idle one.
         """
-        trial = copy(self)
-        trial.budget = evolve(self.budget, max_states=max_states, whole_levels=False)
+        trial = self.with_state_limit(max_states)
         trial._cpu_deadline = time.process_time() + processor_s
         return trial
 

@@ -71,7 +71,8 @@ class BoundReached:
     """A bound that pruned the search: which one, how often, and where first.
 
     `kind` is "type" for the bound of a field's type and "boundary" for a declared boundary. `first` describes
-    the first step that reached it, and `first_depth` is its depth (initial states are at depth 1).
+    the first step that reached it, and `first_depth` is its depth (initial states are at depth 1). The
+    "horizon" of a clock disables steps without generating them, so its `times` is 0 and it has no first step.
     """
 
     kind: str
@@ -83,6 +84,8 @@ class BoundReached:
     """Always empty; kept for compatibility. A property that is false out of bounds is reported as a violation."""
     path: str = field(default="", eq=False)
     """The field that has the bound, such as `nodes[].term`; empty for the boundary."""
+    guessed: bool = field(default=False, eq=False)
+    """True if the checker has chosen the bound, and not the spec."""
 
 
 @define

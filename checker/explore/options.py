@@ -48,6 +48,7 @@ class CheckOptions:
     """How to check a model; `checker.api.check` documents each option. Raises CallError for invalid options.
 
     With `walks`, the search is a simulation. `cut_loops` enables the warning that a bound may hide a liveness violation.
+    Without `hangs`, only a state without successors is a deadlock.
     """
 
     properties: Sequence[str] | None = None
@@ -69,6 +70,7 @@ class CheckOptions:
     ray: RayOptions | None = None
     walks: Walks | None = None
     cut_loops: bool = True
+    hangs: bool = True
 
     def __attrs_post_init__(self) -> None:
         self._validate_values()

@@ -47,11 +47,11 @@ from checker.lang import source
 from checker.lang.arithmetic import evaluate_condition
 from checker.lang.errors import CallError, Errors, SpecError
 from checker.lang.extensions import RecordSubstitutions, method_hints
-from checker.lang.guesses import Guesses, Observed, guesses_for
+from checker.lang.guesses import CAP_LEVELS, Guesses, Observed, at_cap_level, cap_level, guesses_for
 from checker.lang.hints import Place, sort_sizes, type_arguments
 from checker.lang.introspection import is_plain_class, is_record_class, own_annotations, signature
 from checker.lang.model import Model, Role, constants_of
-from checker.lang.plain import field_names, is_guessed, is_mutable, is_plain, python_class
+from checker.lang.plain import field_names, is_capped, is_guessed, is_mutable, is_plain, python_class
 from checker.lang.records import is_frozen
 from checker.lang.resolve import Resolver
 from checker.lang.temporal import Strength
@@ -73,6 +73,7 @@ __all__ = [
     "declare",
     "declared_class",
     "describe",
+    "lift_caps",
     "redeclare",
     "written_types",
 ]
@@ -108,9 +109,11 @@ def declare(model: object) -> Declaration:
 
 def redeclare(declaration: Declaration) -> Declaration:
     """Return a declaration with its types brought up to date after `Outgrown`, keeping a caller's changes to it."""
-    if declaration.adapter is None or declaration.adapter.is_current():
+    adapter = declaration.adapter
+    if adapter is None or (adapter.is_current() and adapter.table.level >= cap_level.get()):
         return declaration
-    fresh = declare(declaration.model)
+    with at_cap_level(max(adapter.table.level, cap_level.get())):
+        fresh = declare(declaration.model)
 
     def renew(group: str) -> tuple[Any, ...]:
         new = {as_written(item.function): item for item in getattr(fresh, group)}
@@ -134,6 +137,13 @@ def redeclare(declaration: Declaration) -> Declaration:
         first=first,
         **groups,
     )
+
+
+def lift_caps(declaration: Declaration) -> Declaration:
+    """Return a declaration with room for every trace that a search can find, however far it has widened."""
+    declaration = redeclare(declaration)
+    with at_cap_level(CAP_LEVELS[-1] if is_capped(declaration.state) else 0):
+        return redeclare(declaration)
 
 
 def written_types(model: Model[Any]) -> tuple[FiniteType, ...]:

@@ -2,14 +2,17 @@
 
 Each model has one table for each choice of constants. A value that does not fit its guessed type is added to
 the table, and `Outgrown` restarts the command with wider types. So no verdict, count or trace depends on a
-guess. A guess stops growing at its cap, where it is reported like any other bound.
+guess. A guess stops growing at its cap, which keeps every model finite. The caps have levels, each with tables of
+its own: `checker.checking.widening` goes up a level while a search is cut by a cap.
 """
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from copy import deepcopy
 from functools import wraps
 from pkgutil import resolve_name
 from typing import Any, ParamSpec, TypeVar
@@ -32,6 +35,14 @@ MAX_INTEGER = 255
 
 MAX_ITEMS = 15
 """The cap on the size of a list, set or bag, unless an initial state or a constant has a larger one."""
+
+EXTRA_BITS = (0, 8, 24, 54)
+"""How many bits each level adds to the cap on integers. The cap on sizes grows by two bits a level."""
+
+CAP_LEVELS = range(len(EXTRA_BITS))
+
+MAX_WIDENED, MAX_WIDENED_KEY = 2**62 - 1, 1023
+"""No level raises the cap on an integer beyond a machine word, or on a key beyond this number of slots."""
 
 EXACT_KEYS = 7
 """Integer keys up to this magnitude get no headroom, because every possible key takes space in every state."""
@@ -80,6 +91,8 @@ def _name_of(cls: type[Any]) -> str:
 
 def _class_named(name: str) -> Any:
     """Return the class with a name from `_name_of`, or None if its module has not been loaded or lacks it."""
+    if f"quorate.{name.partition(':')[0]}" in sys.modules and name.partition(":")[0] not in sys.modules:
+        name = f"quorate.{name}"  # searches of earlier releases call the library `specs`
     with suppress(AttributeError, ValueError):
         return resolve_name(name) if name.partition(":")[0] in sys.modules else None
     return None
@@ -94,12 +107,13 @@ class Guesses:
     """
 
     def __init__(self) -> None:
+        self.level = 0
         self.version = 0
         self.needs_probe = True
         self.frontier: Any = None
         self.unnamed = Observed()
         self._places: dict[tuple[Any, str], Observed] = {}
-        self._max_integer = MAX_INTEGER
+        self.max_integer = MAX_INTEGER
         self._max_items = MAX_ITEMS
         self._saturated = False
 
@@ -111,8 +125,8 @@ class Guesses:
 
     def expect(self, number: int) -> None:
         """Raise the cap on integers, if necessary, to leave room around a number that the spec mentions."""
-        if 2 * abs(number) > self._max_integer:
-            self._max_integer = _round_up(2 * abs(number))
+        if 2 * abs(number) > self.max_integer:
+            self.max_integer = _round_up(2 * abs(number))
             self.version += 1
 
     def saturate(self) -> None:
@@ -175,12 +189,12 @@ class Guesses:
             [owner if isinstance(owner, str) else _name_of(owner), name, seen.to_json()]
             for (owner, name), seen in self._places.items()
         ]
-        return [self._max_integer, self._max_items, self._saturated, places]
+        return [self.max_integer, self._max_items, self._saturated, places]
 
     def merge(self, saved: list[Any]) -> None:
         """Add the result of `to_json`."""
         max_integer, max_items, saturated, places = saved
-        self._max_integer = max(self._max_integer, max_integer)
+        self.max_integer = max(self.max_integer, max_integer)
         self._max_items = max(self._max_items, max_items)
         self._saturated |= saturated
         for owner, name, seen in places:
@@ -192,16 +206,17 @@ class Guesses:
     def integers(self, seen: Observed, *, is_key: bool) -> IntType:
         """Return the type of an `int` without bounds."""
         low, high = min(seen.integers, default=0), max(seen.integers, default=0)
-        cap = self._max_integer
+        cap = self.max_integer
         if is_key:
+            cap = max(cap, MAX_WIDENED_KEY) if self.level else cap
             low = low if low >= -EXACT_KEYS else -min(_round_up(-low), cap)
             high = high if high <= EXACT_KEYS else min(_round_up(high), cap)
             low, high = min(low, high), max(low, high)
             return IntType(low, high, guess=Guess.CAPPED if cap in (high, -low) else Guess.OPEN)
         if self._saturated or max(high, -low) > cap:
-            return IntType(
-                -cap, cap, guess=Guess.CAPPED
-            )  # on both sides: generated code has one check for them
+            caps = [max(cap, min(_round_up(cap << bits), MAX_WIDENED)) for bits in EXTRA_BITS]
+            cap, guess = self._fit(max(high, -low), caps)
+            return IntType(-cap, cap, guess=guess)  # on both sides: generated code has one check for them
         return IntType(-_round_up(-low) if low < 0 else 0, _round_up(max(high, 3)), guess=Guess.OPEN)
 
     def size(self, seen: Observed) -> tuple[int, Guess]:
@@ -209,8 +224,14 @@ class Guesses:
         largest = max(seen.sizes, default=0)
         limit = max(2, largest + (largest + 1) // 2)
         if self._saturated or limit >= self._max_items:
-            return self._max_items, Guess.CAPPED
+            return self._fit(largest, [(self._max_items + 1) * 4**level - 1 for level in CAP_LEVELS])
         return limit, Guess.OPEN
+
+    def _fit(self, number: int, caps: Sequence[int]) -> tuple[int, Guess]:
+        """Return the lowest of the caps, one for each level, that has room for a number; at most this level's."""
+        highest = caps[self.level]
+        cap = next((cap for cap in caps[: self.level] if number <= cap), highest)
+        return cap, Guess.CAPPED if cap == highest else Guess.OPEN
 
 
 def _round_up(number: int) -> int:
@@ -218,12 +239,29 @@ def _round_up(number: int) -> int:
     return (1 << number.bit_length()) - 1
 
 
-_tables: WeakKeyDictionary[type[Any], dict[str, Guesses]] = WeakKeyDictionary()
+_tables: WeakKeyDictionary[type[Any], dict[str, list[Guesses]]] = WeakKeyDictionary()
+
+cap_level: ContextVar[int] = ContextVar("cap_level", default=0)
+
+
+@contextmanager
+def at_cap_level(level: int) -> Iterator[None]:
+    """Declare models with the caps of a level inside the `with` block. Earlier declarations keep their own."""
+    token = cap_level.set(level)
+    try:
+        yield
+    finally:
+        cap_level.reset(token)
 
 
 def guesses_for(cls: type[Any], constants: Mapping[str, Any]) -> Guesses:
     """Return the table of a model class under these constants, which need not be hashable."""
-    return _tables.setdefault(cls, {}).setdefault(repr(constants), Guesses())
+    tables = _tables.setdefault(cls, {}).setdefault(repr(constants), [Guesses()])
+    while len(tables) <= cap_level.get():
+        table = deepcopy(tables[-1])
+        table.level, table.needs_probe = len(tables), True
+        tables.append(table)
+    return tables[cap_level.get()]
 
 
 class Outgrown(BaseException):

@@ -152,6 +152,11 @@ def is_plain(*kinds: FiniteType) -> bool:
     )
 
 
+def is_capped(kind: FiniteType) -> bool:
+    """True if a guessed bound in a type has reached its cap."""
+    return any(getattr(part, "guess", None) is Guess.CAPPED for part in all_parts(kind))
+
+
 def is_guessed(*kinds: FiniteType) -> bool:
     """True if any part of these types comes from a guess."""
     return any(getattr(part, "guess", Guess.NONE) is not Guess.NONE for part in all_parts(*kinds))

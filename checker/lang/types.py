@@ -40,7 +40,7 @@ class Fault:
 
     `path` leads to the offending part of the value. `bound` describes the bound that was exceeded, and is
     None if the value has the wrong type altogether. `partial` is true for a map that is valid except for
-    missing keys.
+    missing keys, and `guess` tells whether the exceeded bound was guessed.
     """
 
     path: str
@@ -48,6 +48,7 @@ class Fault:
     expected: str
     bound: str | None = None
     partial: bool = False
+    guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
 
     def under(self, prefix: str) -> Fault:
         """Return a copy with `prefix` prepended to the path, so that it is relative to the enclosing value."""
@@ -89,7 +90,7 @@ class IntType:
             return Fault("", value, str(self))
         if (self.low is None or self.low <= value) and (self.high is None or value <= self.high):
             return None
-        return Fault("", value, str(self), bound=str(self))
+        return Fault("", value, str(self), bound=str(self), guess=self.guess)
 
     def count(self) -> int:
         if self.low is None or self.high is None:
@@ -119,7 +120,7 @@ class EnumType:
         if type(value) is self.cls:
             return None
         is_one_too_many = self.guess is Guess.CAPPED and type(value) is str
-        return Fault("", value, str(self), bound=STRINGS_BOUND if is_one_too_many else None)
+        return Fault("", value, str(self), bound=STRINGS_BOUND if is_one_too_many else None, guess=self.guess)
 
     def count(self) -> int:
         return len(self.cls)
@@ -286,7 +287,7 @@ class SeqType:
             if fault is not None:
                 return fault.under(f"[{index}]")
         if self.limit is not None and len(value) > self.limit:
-            return Fault("", value, str(self), bound=f"length <= {self.limit}{self.origin}")
+            return Fault("", value, str(self), bound=f"length <= {self.limit}{self.origin}", guess=self.guess)
         return None
 
     def count(self) -> int:
@@ -323,7 +324,9 @@ class SetType:
         if any(self.item.fault(item) is not None for item in value):
             return _first_fault(self.item, value)
         if self.capacity is not None and len(value) > self.capacity:
-            return Fault("", value, str(self), bound=f"size <= {self.capacity}{self.origin}")
+            return Fault(
+                "", value, str(self), bound=f"size <= {self.capacity}{self.origin}", guess=self.guess
+            )
         return None
 
     def count(self) -> int:
@@ -403,7 +406,9 @@ class BagType:
     def excess(self, value: Bag[Any]) -> Fault | None:
         """Return the fault for a bag that exceeds `capacity` or `max_count`, or None. Its members must be valid."""
         if self.capacity is not None and value.total() > self.capacity:
-            return Fault("", value, str(self), bound=f"size <= {self.capacity}{self.origin}")
+            return Fault(
+                "", value, str(self), bound=f"size <= {self.capacity}{self.origin}", guess=self.guess
+            )
         if self.max_count is not None:
             for item in sorted_members(value.support()):
                 copies = value[item]

@@ -62,7 +62,9 @@ def compiled(
     With `quick`, a model whose optimised library is not in the cache gets a quick build.
     """
     compiler = evolve(require_compiler(), quick=quick and not flags.has_fixed_level(), poll=poll)
-    key = _mutant_key(declaration, sorts, compiler) if letters is None and declaration.first is None else None
+    is_shared = declaration.first is None and (letters is None or not declaration.temporal)
+    key = _mutant_key(declaration, sorts, compiler) if is_shared else None
+    key = key and (key, letters is None)
     if key is not None and key in _last_mutant:
         return _select_mutant(_last_mutant[key], declaration)
     program = with_refinements(compile_model(declaration, letters), declaration, letters)

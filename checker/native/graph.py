@@ -21,7 +21,7 @@ from checker.explore.budget import out_of_memory
 from checker.explore.system import OutOfBudget, State
 from checker.lang.errors import InternalError
 from checker.native.bits import bits_of, words_for, words_of
-from checker.native.cycles.search import exists, find
+from checker.native.cycles.search import exists, find, find_bottom_components
 from checker.native.cycles.view import GraphView
 from checker.native.finished_search import FinishedSearch
 from checker.native.graph_audit import StateSample, compare_samples
@@ -257,9 +257,13 @@ class NativeGraph:
             edges.append((view.targets[edge], bits_of(view.step_bits[row : row + view.mark_words])))
         return edges
 
-    def initial(self) -> list[int]:
+    def roots(self) -> list[int]:
         """Return the numbers of the stored initial states."""
         return list(self.view.initial[: self.view.initial_count])
+
+    def bottom_components(self, marks: int, atoms: int) -> list[int]:
+        """Return the first state of each component without the `atoms` that no edge with one of the `marks` leaves."""
+        return find_bottom_components(self.view, marks, atoms, **self._budget())
 
     def ever(self) -> tuple[int, int]:
         """Return the atoms that are true in some state, and those true in every state, as bit sets."""

@@ -12,7 +12,7 @@ from functools import partial
 from attrs import define
 
 from checker.explore.behaviour import TraceGoal, refutes, refutes_step, satisfies
-from checker.explore.bounds import BOUNDARY, bound_text, general_path
+from checker.explore.bounds import BOUNDARY, bound_text, describe_bound
 from checker.explore.budget import Meter
 from checker.explore.deadlocks import is_deadlock, only_stutters
 from checker.explore.exploration import ActionCount, BoundReached, Move, Stuttering, Violation
@@ -82,9 +82,9 @@ class Outcome:
             fault = self.system.fault(successor, before)
             exceeded = not self.system.inside(successor) if fault is None else text == bound_text(fault)
             if exceeded and (fault is None) == (text is None):
-                first = self.system.describe(hit.action, arguments)
-                path = "" if fault is None else general_path(fault.path)
-                return BoundReached(kind, bound, hit.times, first, hit.depth, path=path)
+                return describe_bound(
+                    fault, hit.times, self.system.describe(hit.action, arguments), hit.depth
+                )
         raise InternalError(f"no step of action {hit.action} exceeds the bound {text} from {before!r}")
 
     # -- traces --

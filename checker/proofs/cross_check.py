@@ -66,6 +66,7 @@ def cross_check(
             symmetry=False,
             deadlock=DEADLOCK in proved,
             temporal=False,
+            hangs=False,  # the proof claims only that a step is enabled
         )
         try:
             result = search_reachable_states(

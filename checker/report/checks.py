@@ -13,7 +13,7 @@ from checker.lang.errors import Location, Problem, QuorateError, counted
 from checker.report import junit, text
 from checker.report.behaviour import size_of
 from checker.report.caveats import cache_note, list_caveats
-from checker.report.evidence import summarise_evidence
+from checker.report.evidence import summarise_evidence, summarise_limits
 from checker.report.findings import WIDTH, Finding, Level, Report, build_junit_suite, place
 from checker.report.verdict_line import format_verdict_line
 from checker.result.result import Evidence, PropertyResult, Result
@@ -106,7 +106,11 @@ class CheckReport(Report):
         code, first = exit_code(self.outcomes), self.outcomes[0]
         if len(self.outcomes) == 1 and isinstance(first, Checked):
             return escape(format_verdict_line(code, summarise_evidence(first.result, code)))
-        return format_verdict_line(code, headline(self.outcomes))
+        results = [outcome.result for outcome in self.outcomes if isinstance(outcome, Checked)]
+        limits = summarise_limits(
+            text for result in results if not result.violated for text in result.warnings
+        )
+        return format_verdict_line(code, "; ".join(filter(None, (headline(self.outcomes), escape(limits)))))
 
     def text_of(self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False) -> str:
         """Return the text report of one spec, without the verdict line."""

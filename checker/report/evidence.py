@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
-from checker.diagnostics import NoteCode
+from checker.diagnostics import LIMIT_CODES, Diagnostic, NoteCode
 from checker.display.show import show
 from checker.frontend.declarations import FAIRNESS
 from checker.lang.errors import counted
@@ -24,10 +24,17 @@ def summarise_evidence(result: Result, exit_code: int) -> str:
         is_proof = result.proof is not None
         clauses.append("liveness was not attempted" if is_proof else "temporal properties were not checked")
     if result.warnings:
-        clauses.append(counted(len(result.warnings), "warning"))
+        limits = summarise_limits(result.warnings)
+        clauses.append(counted(len(result.warnings), "warning") + (f" ({limits})" if limits else ""))
     if exit_code != result.exit_code:
         clauses.insert(0, "rejected by --strict or --strict-bounds")
     return "; ".join(clauses)
+
+
+def summarise_limits(warnings: Iterable[Diagnostic]) -> str:
+    """Return the first sentence of each warning that a limit of the checker may hide a bug."""
+    sentences = (text.partition(". ")[0].removesuffix(".") for text in warnings if text.code in LIMIT_CODES)
+    return _join(list(dict.fromkeys(sentences)), "; ")
 
 
 def _describe_violations(result: Result) -> str:

@@ -284,8 +284,8 @@ def _bounds(result: Result, width: int) -> list[RenderableType]:
     lines = [line("bounds reached: states beyond them were not explored", "bold yellow")]
     for bound in result.bounds_reached:
         times = "once" if bound.times == 1 else f"{bound.times:,} times"
-        text = f"{bound.bound}   {times}, first at depth {bound.first_depth} by {bound.first}"
-        lines += wrapped(text, width, 2)
+        where = f"   {times}, first at depth {bound.first_depth} by {bound.first}" if bound.times else ""
+        lines += wrapped(bound.bound + where, width, 2)
     return [Text(), lines_of(lines)]
 
 

@@ -17,6 +17,7 @@ from attrs import evolve, field, frozen
 
 from checker.diagnostics import Diagnostic
 from checker.explore.exploration import BoundReached, Exploration, TemporalOutcome
+from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration, Temporal
 from checker.lang.errors import InternalError, counted
@@ -30,6 +31,7 @@ from checker.temporal.evaluate import Evaluation
 from checker.temporal.explain import why_fair, why_false
 from checker.temporal.first_state import first_state_warning
 from checker.temporal.graph import Constraint, Source, StateGraph
+from checker.temporal.hidden_deadlocks import find_hidden_deadlock, register_final_atoms
 from checker.temporal.hints import Candidate, candidates, hints
 from checker.temporal.lasso import Lasso, replay_lasso
 from checker.temporal.vacuity import VacuousClaim, no_cause, no_premise, trigger_formula, vacuity_warnings
@@ -49,24 +51,34 @@ class Liveness:
     offered: tuple[Candidate, ...] = field(factory=tuple)
     cut_loops: bool = True
     """If true, warn about claims that may hold only because of a bound."""
+    final_atoms: int = 0
+    """The atoms of the final states, if the graph is also searched for hidden deadlocks."""
 
 
 def liveness_of(
-    declaration: Declaration, properties: Sequence[Temporal], *, symmetry: bool = True, cut_loops: bool = True
+    declaration: Declaration,
+    properties: Sequence[Temporal],
+    *,
+    symmetry: bool = True,
+    cut_loops: bool = True,
+    hangs: bool = False,
 ) -> Liveness | None:
-    """Prepare the given temporal properties for checking; None if there are none.
+    """Prepare the given temporal properties for checking; None if there are none, unless `hangs` asks
+    for hidden deadlocks.
 
     With `symmetry`, the search may permute every sort whose members the claims do not distinguish. Raises
     SpecError for an invalid formula or fairness condition.
     """
-    if not properties:
+    if not properties and not hangs:
         return None
     letters = Letters(declaration)
-    fairness = model_fairness(declaration, letters)
+    fairness = model_fairness(declaration, letters) if properties else ()
     claims = [claim for prop in properties for claim in claims_of(declaration, prop, letters, fairness)]
     apart = find_asymmetric_sorts(letters)
-    offered = candidates(declaration, letters, None if not symmetry else set(apart))
-    return Liveness(letters, tuple(claims), apart, offered, cut_loops)
+    offered = candidates(declaration, letters, None if not symmetry else set(apart)) if claims else ()
+    return Liveness(
+        letters, tuple(claims), apart, offered, cut_loops, register_final_atoms(letters) if hangs else 0
+    )
 
 
 def check_liveness(
@@ -76,14 +88,23 @@ def check_liveness(
 
     Building the graph counts towards the time limit. If a budget runs out, the properties are undecided.
     """
+    is_decided = any(violation.name == DEADLOCK for violation in exploration.violations)
+    hangs = bool(liveness.final_atoms) and exploration.complete and not is_decided
+    if not liveness.claims and not hangs:
+        return exploration
     began = time.monotonic()
+    outcomes: tuple[TemporalOutcome, ...] = ()
     try:
         with graph as states:
             outcomes = findings(
                 liveness, states, source, whole=exploration.complete, bounds=exploration.bounds
             )
+            if hangs:
+                outcomes += (find_hidden_deadlock(states, source, liveness.final_atoms),)
+                exploration = evolve(exploration, stuttering=None)  # a self-loop is one such component
     except OutOfBudget as error:
-        outcomes = undecided(liveness, error.reason)
+        outcomes = outcomes or undecided(liveness, error.reason)
+        outcomes += (_undecided(DEADLOCK, error.reason),) if hangs else ()
     seconds = exploration.seconds + time.monotonic() - began
     stopped = exploration.stopped or next((outcome.stopped for outcome in outcomes if outcome.stopped), None)
     return evolve(exploration, findings=outcomes, stopped=stopped, seconds=seconds)

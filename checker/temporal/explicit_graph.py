@@ -63,6 +63,20 @@ class ExplicitGraph:
         """Return the stored state with this number."""
         return self.source.states[number]
 
+    def roots(self) -> list[int]:
+        """Return the numbers of the initial states."""
+        return self.initial
+
+    def bottom_components(self, marks: int, atoms: int) -> list[int]:
+        """Return the first state of each component without the `atoms` that no edge with one of the `marks` leaves."""
+        targets = [{target for target, label in steps if label & marks} for steps in self.steps]
+        arcs = ((number, target) for number, others in enumerate(targets) for target in (number, *others))
+        return sorted(
+            min(members)
+            for members in strongly_connected_components(arcs)
+            if all(targets[number] <= members and not self.atoms[number] & atoms for number in members)
+        )
+
     def ever(self) -> tuple[int, int]:
         """Return two bit sets: the atoms that are true in some state, and those that are true in all states."""
         return reduce(or_, self.atoms, 0), reduce(and_, self.atoms, (1 << len(self.source.letters.atoms)) - 1)

@@ -8,7 +8,7 @@ mark `Letters.beyond`, which a search takes only on request.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Protocol
 
 from attrs import frozen
@@ -58,6 +58,18 @@ class StateGraph(Protocol):
 
     def state(self, number: int) -> State:
         """Return the stored state with this number; with symmetry reduction, a canonical form."""
+
+    def roots(self) -> Sequence[int]:
+        """Return the numbers of the initial states."""
+
+    def all_steps(self, number: int) -> Iterable[tuple[int, int]]:
+        """Return the target and label of each edge from a state. Out-of-bounds steps appear as self-loops."""
+
+    def bottom_components(self, marks: int, atoms: int) -> Sequence[int]:
+        """Return, in order, the first state of each strongly connected component that no edge leaves.
+
+        Only edges with one of the `marks` count, and a component is omitted if a state has one of the `atoms`.
+        """
 
     def ever(self) -> tuple[int, int]:
         """Return two bit sets: the atoms that are true in some state, and those that are true in all states."""

@@ -7,6 +7,7 @@ from itertools import pairwise
 
 from checker.explore.deadlocks import is_deadlock
 from checker.explore.exploration import Move
+from checker.explore.reference.hangs import Activity, HangDetector, may_hide_deadlock
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration
@@ -42,7 +43,9 @@ def _evaluate_at_end(
     """Describe the value of a state property in the last state, or of a step property on the last step."""
     last = behaviour[-1].state
     if name == DEADLOCK:
-        stuck = is_deadlock(system, last)
+        stuck = is_deadlock(system, last) or (
+            may_hide_deadlock(declaration) and HangDetector(system).classify(last) is Activity.DEADLOCKED
+        )
         return (f"the last state is {'a deadlock' if stuck else 'not a deadlock in this spec'}",)
     properties = (*declaration.properties, *declaration.lemmas)
     prop = next((prop for prop in properties if prop.name == name), None)

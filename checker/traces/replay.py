@@ -17,7 +17,7 @@ from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.system import Arguments, State
-from checker.frontend.declarations import Declaration, redeclare
+from checker.frontend.declarations import Declaration, lift_caps
 from checker.lang.errors import CallError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.plain import is_guessed
@@ -83,7 +83,7 @@ class Replay:
 @restart_if_outgrown
 def replay(declaration: Declaration, recorded: RecordedTrace) -> Replay:
     """Replay a trace in a model; raise CallError if its values do not fit the model's types."""
-    return _Replayer(redeclare(declaration), recorded).run()
+    return _Replayer(lift_caps(declaration), recorded).run()
 
 
 class _Replayer:

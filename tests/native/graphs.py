@@ -164,7 +164,7 @@ def _both(
         [graph.letter(number)[0] for number in numbers],
         [graph.letter(number)[1] for number in numbers],
         [sorted(graph.steps(number)) for number in numbers],
-        graph.initial(),
+        graph.roots(),
         graph.ever(),
     )
     moved = NativeSymmetry(library, reduction) if reduction else None

@@ -92,7 +92,7 @@ def validate(folder: Path, name: str, *lines: Any) -> tuple[int, str]:
         (specs.Missing(), ["store.put(new=0) │", "store.find() → None"]),
         (specs.Formatting(), ["no symmetry over `Client`: a process formats a value"]),
         (specs.Unfair(), ["it holds under weak fairness of the process `client` ("]),
-        (specs.Polling(), ["only waiter: `await s.store.get()` ("]),
+        (specs.Polling(), ["repeat forever: waiter: `await s.store.get()` ("]),
         (specs.Broadcast(), ["replicas[client1].put(new=1), in task client1", "crashes"]),
         (specs.Skipping(), ["never taken: reader: `await s.store.put(0)`"]),
         (specs.Counting(), ["the local `total` of `counter`: "]),
@@ -123,7 +123,7 @@ def test_awaits_that_only_a_fault_reaches_need_not_be_taken() -> None:
     result = checked(specs.Retry(timeouts=0))
     assert any(not action.taken for action in result.actions)
     assert result.holds
-    assert not result.warnings
+    assert [warning.code for warning in result.warnings] == [WarningCode.FAULT_NOT_INJECTED]
 
 
 @pytest.mark.slow

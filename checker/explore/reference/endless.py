@@ -43,7 +43,7 @@ _ATOMS = (type(None), bool, int, float, str, bytes, range)
 
 _PURE_PACKAGES = frozenset({
     "_bisect", "_collections_abc", "_functools", "_heapq", "_operator", "abc", "attr", "attrs", "bisect", "builtins", "checker",
-    "collections", "copy", "dataclasses", "enum", "functools", "heapq", "itertools", "math", "operator", "quorate", "types",
+    "collections", "copy", "dataclasses", "enum", "functools", "heapq", "itertools", "math", "operator", "types",
     "typing",
 })  # fmt: skip
 """Packages whose functions, as far as a spec calls them, depend only on their arguments."""

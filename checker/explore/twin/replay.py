@@ -31,10 +31,6 @@ def replay_trace(declaration: Declaration, behaviour: Sequence[Move]) -> tuple[R
     return follow_path(declaration, behaviour)
 
 
-def replay_samples(declaration: Declaration) -> None:
-    """Do nothing: `checker.checking.exactness` guards proofs."""
-
-
 def can_replay(declaration: Declaration) -> bool:
     """True for a model with processes, except in a browser, whose event loop cannot be replaced."""
     return lowering_of(declaration.model) is not None and sys.platform != "emscripten"

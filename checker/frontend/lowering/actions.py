@@ -102,6 +102,7 @@ class ProcessWriter:
             late=f"{own}_late" if "late" in self.setting.faults and self.calls else None,
             gathers=tuple(own + gather.suffix for gather in builder.gathers),
             shared=f"{own}_shared" if builder.shared else None,
+            daemon=role.daemon,
         )
         self._steps: dict[Thread, list[str]] = {}
 

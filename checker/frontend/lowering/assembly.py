@@ -23,6 +23,7 @@ from checker.frontend.lowering.actions import Generated, Module, ProcessWriter
 from checker.frontend.lowering.analysis import Analysis
 from checker.frontend.lowering.bindings import Path
 from checker.frontend.lowering.builder import Setting
+from checker.frontend.lowering.control_flow import list_await_edges, list_fault_handlers
 from checker.frontend.lowering.exceptions import find_holders, guard_reads
 from checker.frontend.lowering.graph import Graph, names_in
 from checker.frontend.lowering.lowered import GUARD, LOWERING, Lowering, Outcome, ProcessStep, lowering_of
@@ -208,6 +209,7 @@ class _Assembly:
             self.module.method(header, lines(f"{doc!r}\nreturn {test}", at), at, self.code(mark))
 
         self.failure_invariant: str | None = None
+        self.end_guard: str | None = None
         ended = self.module.name("all_ended")
         test = " and ".join(writer.for_all(writer.setting.call_own("has_ended")) for writer in self.writers)
         add(final, ended, "Every process has ended, and no call is in flight.", test, self.at)
@@ -232,7 +234,8 @@ class _Assembly:
             budgets = self.faults & ({"crashes"} if has_deadline else {"crashes", "timeouts"})
             test = " and ".join([*(f"s.{name}_so_far == 0" for name in sorted(budgets)), f"self.{ended}(s)"])
             doc = f"All processes can end{' without a fault' * bool(budgets)}."
-            add(sometimes, self.module.name("processes_end"), doc, test, self.at)
+            self.end_guard = self.module.name("processes_end")
+            add(sometimes, self.end_guard, doc, test, self.at)
 
     def _label_test(self) -> list[Line]:
         """Return the method `at` of the state. An unknown label is an error, so that a typo cannot pass."""
@@ -323,6 +326,10 @@ class _Assembly:
             notes=tuple(dict.fromkeys(note for writer in self.writers for note in writer.builder.notes)),
             constants=self.globals.constants,
             failure_invariant=self.failure_invariant,
+            at_end=tuple(name for name, (_, role) in self.marked.items() if role.kind == "at_end"),
+            end_guard=self.end_guard,
+            edges=tuple(edge for writer in self.writers for edge in list_await_edges(writer)),
+            handlers=tuple(list_fault_handlers(self.writers)),
             unchecked=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.unchecked)),
             lost_reads=tuple(
                 dict.fromkeys(at for writer in self.writers for at in writer.builder.lost_reads)

@@ -56,6 +56,7 @@ from checker.frontend.lowering.graph import (
     Stop,
     Thread,
     Use,
+    Wait,
     names_in,
     writes,
 )
@@ -161,6 +162,18 @@ class Region:
     catches: tuple[type[Any], ...] = ()
     timeout: Timeout | None = None
     exits: dict[Hashable, tuple[Way, Label]] = field(factory=dict)
+    clauses: Sequence[tuple[Location, tuple[type[Any], ...]]] = ()
+    """The location and the classes of each clause that recovers from an exception."""
+
+
+@frozen
+class Clause:
+    """One use of an `except` clause: whether the code that it guards awaits, and the labels that lead to it."""
+
+    at: Location
+    classes: tuple[type[Any], ...]
+    awaits: bool
+    entries: tuple[Label, ...]
 
 
 class Builder(ABC):
@@ -180,6 +193,7 @@ class Builder(ABC):
         self.operations: list[Operation] = []
         self.variables: dict[str, None] = {}
         self.errors: list[SpecError] = []
+        self.clauses: list[Clause] = []
         self.notes: list[Problem] = []
         self.thread = Thread(0)
         self.threads = [self.thread]
@@ -332,8 +346,16 @@ class Builder(ABC):
 
     def region(self, region: Region, body: Callable[[], object], handle: Callable[[Way], object]) -> None:
         """Lower a body, and then a handler for each way out of it that the region intercepts."""
+        start = len(self.operations)
         with self.setting_attributes(regions=[*self.regions, region]):
             body()
+        for at, classes in region.clauses:
+            ways = region.exits.values()
+            entries = (
+                label for way, label in ways if isinstance(way, Instance) and issubclass(way.cls, classes)
+            )
+            awaits = any(isinstance(operation, Wait) for operation in self.operations[start:])
+            self.clauses.append(Clause(at, classes, awaits, tuple(entries)))
         self.emit(Jump(end := Label()))
         for way, label in region.exits.values():
             self.mark(label)

@@ -409,6 +409,7 @@ def _suppress(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.
     def wrap(body: Callable[[Binding], None]) -> None:
         b.thread.has_cleanup |= issubclass(asyncio.CancelledError, classes)
         region = Region(lambda way: isinstance(way, Instance) and issubclass(way.cls, classes), classes)
+        region.clauses = [(b.at, classes)]
         b.region(region, lambda: body(NONE), lambda way: None)
 
     return Manager(wrap)

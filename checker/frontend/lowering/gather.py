@@ -161,7 +161,8 @@ class _Gathering:
         b.mark(entry)
         with b.setting_attributes(thread=thread, regions=[], handling=[], loops=[]):
             wait(b, "start", "task")
-            b.region(Region(lambda way: True), lambda: self._run(task), self._raise)
+            clauses = [(b.locate(self.node), (Exception,))] if self.returns_exceptions else []
+            b.region(Region(lambda way: True, clauses=clauses), lambda: self._run(task), self._raise)
         b.mark(after)
         if key is None:
             b.assign_variable(self.count, Value(f"{self.count} + 1"))

@@ -58,6 +58,7 @@ class Process:
     late: str | None
     gathers: tuple[str, ...]
     shared: str | None
+    daemon: bool = False
 
 
 @frozen
@@ -124,6 +125,24 @@ class ProcessStep:
     domains: tuple[str, ...] = ()
 
 
+@frozen
+class AwaitEdge:
+    """Two awaits that can follow each other, by name. If `is_endless`, a loop without an exit can repeat in between."""
+
+    start: str
+    end: str
+    is_endless: bool
+
+
+@frozen
+class FaultHandler:
+    """An `except` clause or a `suppress` around an await, which runs only after an injected timeout, or never."""
+
+    at: Location
+    classes: tuple[type[Any], ...]
+    runs_on_timeout: bool
+
+
 @frozen(eq=False)
 class Lowering:
     """The relation between a model with processes and the model that was generated from it.
@@ -132,6 +151,7 @@ class Lowering:
     The objects at the `pinned` paths must never be replaced, because processes hold on to them. `inlined` is
     the set of the user's functions that the generated source contains, and `constants` are the user's global
     values that it reads, by name. `failure_invariant` names the invariant that no process fails, if one can.
+    `end_guard` names the `sometimes` property without which the properties `at_end` could hold vacuously.
     `unchecked` are the expressions that may fail for some values only, and that only the replay evaluates.
     `lost_reads` may read an attribute of an exception that a process has put into the state.
     """
@@ -147,6 +167,10 @@ class Lowering:
     notes: tuple[Problem, ...]
     constants: Mapping[str, Any]
     failure_invariant: str | None
+    at_end: tuple[str, ...]
+    end_guard: str | None
+    edges: tuple[AwaitEdge, ...]
+    handlers: tuple[FaultHandler, ...]
     unchecked: tuple[Location, ...] = ()
     lost_reads: tuple[Location, ...] = ()
 

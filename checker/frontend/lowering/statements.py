@@ -188,9 +188,13 @@ def _try_except(b: Builder, node: ast.Try) -> None:
         with b.setting_attributes(handling=[*b.handling, way]):
             _run_handler(b, handler, way)
 
-    b.region(
-        Region(lambda way: isinstance(way, Instance) and issubclass(way.cls, named), named), body, handle
-    )
+    region = Region(lambda way: isinstance(way, Instance) and issubclass(way.cls, named), named)
+    region.clauses = [
+        (b.locate(handler), classes)
+        for classes, handler in clauses
+        if ast.unparse(handler.body[0]) != "raise"
+    ]
+    b.region(region, body, handle)
     b.emit(Jump(end))
     b.mark(orelse)
     b.block(node.orelse)

@@ -15,6 +15,7 @@
 #include "paths.c"
 #include "loop.c"
 #include "lasso.c"
+#include "bottom.c"
 
 #define EXPORT __attribute__((visibility("default")))
 
@@ -93,6 +94,17 @@ EXPORT int cycles_find(const Question *query, Answer *answer)
     *answer = (Answer){ 0 };
     search_run(&search, answer);
     return search.status;
+}
+
+/* Sets `is_first` for the lowest state of each bottom component that has none of the `atoms`. Only
+ * edges with one of the `marks` count. Returns FOUND unless the search was cut short. */
+EXPORT int cycles_bottom(const GraphView *view, const uint64_t *marks, const uint64_t *atoms,
+                         uint64_t memory_bytes, const int *stop, uint8_t *is_first)
+{
+    ASSERT(view_is_valid(view));
+    Search search = { .view = view, .memory = { memory_bytes, 0 }, .stop = stop, .status = GOING };
+    bottom_find(&(Bottom){ .search = &search, .marks = marks, .atoms = atoms, .is_first = is_first });
+    return search.status == GOING ? FOUND : (int)search.status;
 }
 
 EXPORT void cycles_free(Answer *answer)

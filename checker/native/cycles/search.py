@@ -9,9 +9,10 @@ from __future__ import annotations
 import ctypes
 import threading
 from collections.abc import Callable, Sequence
-from ctypes import POINTER, byref, c_int, c_uint32, c_uint64
+from ctypes import POINTER, byref, c_int, c_uint32, c_uint64, c_void_p
 from enum import IntEnum
 from functools import cache
+from itertools import compress
 from pathlib import Path as File
 from typing import Any
 
@@ -19,6 +20,7 @@ from checker.explore.budget import out_of_memory
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import InternalError, SpecError
 from checker.native import cache as libraries
+from checker.native.bits import words_of
 from checker.native.compiler import find_compiler
 from checker.native.cycles.guards import Guards, Test, Tests, array, encode_edge, pack_fairness, pack_guards
 from checker.native.cycles.view import GraphView
@@ -141,6 +143,25 @@ def exists(
     return _search(view, automaton, fair, _Answer(), memory_bytes, poll, limit_bytes, whether=True)
 
 
+def find_bottom_components(
+    view: GraphView,
+    marks: int,
+    atoms: int,
+    *,
+    memory_bytes: int,
+    poll: Callable[[], None],
+    limit_bytes: int | None = None,
+) -> list[int]:
+    """Compute `StateGraph.bottom_components`. The budgets are as for `find`."""
+    stop, is_first, library = c_int(0), ctypes.create_string_buffer(view.states), _library()
+    masks = words_of(marks, view.mark_words), words_of(atoms, view.atom_words)
+    status = _run(
+        lambda: library.cycles_bottom(byref(view), *masks, memory_bytes, byref(stop), is_first), stop, poll
+    )
+    _decode_status(Status(status), limit_bytes or memory_bytes)
+    return list(compress(range(view.states), is_first.raw))
+
+
 def _search(
     view: GraphView,
     automaton: Automaton,
@@ -170,6 +191,15 @@ def _library() -> Any:
     loaded = load(libraries.library(text, "lassos", compiler, SOURCES))
     loaded.cycles_find.restype = c_int
     loaded.cycles_find.argtypes = (POINTER(_Query), POINTER(_Answer))
+    loaded.cycles_bottom.restype = c_int
+    loaded.cycles_bottom.argtypes = (
+        POINTER(GraphView),
+        c_void_p,
+        c_void_p,
+        c_uint64,
+        POINTER(c_int),
+        c_void_p,
+    )
     loaded.cycles_free.restype = None
     loaded.cycles_free.argtypes = (POINTER(_Answer),)
     return loaded

@@ -1,0 +1,238 @@
+"""Reports where the time of a model cannot pass far enough: a `Clock` that stops, and keys that never expire.
+
+Both analyses run the spec from a seeded sample of its states, so they need not know how it computes a deadline.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from heapq import heapify, heappop, heappush
+from itertools import count, islice
+from random import Random
+from typing import Any
+
+from attrs import evolve
+
+from checker.checking.task import Explored, Task
+from checker.diagnostics import Diagnostic, WarningCode
+from checker.explore.bounds import general_path
+from checker.explore.exploration import BoundReached
+from checker.explore.reference.clocks import CLOCK, STORE, Clocks, find_services, service_types
+from checker.explore.reference.hangs import HangDetector
+from checker.explore.reference.system import ReferenceSystem
+from checker.explore.search import DEADLOCK
+from checker.explore.system import OutOfBudget, State, Transition
+from checker.lang.errors import SpecError, counted
+from checker.lang.types import MapType
+from checker.lang.values import order
+
+MIN_SAMPLE, MAX_SAMPLE = 150, 5000
+"""Beyond the minimum number of states, a sample grows only while it lacks an action that the search has taken."""
+
+MAX_INITIAL_STATES = 50
+
+LOOKAHEAD = 4
+"""How many steps may lie between reading a clock and acting on the result."""
+
+EXPIRY_STATES = 1000
+"""The search for an expiry gives up after this many states in which the time to live has not decreased."""
+
+Sample = dict[State, list[Transition]]
+
+
+def add_time_limits(task: Task, explored: Explored) -> Explored:
+    """Add the horizons that a search has reached to its bounds, and warn of deadlines that cannot pass."""
+    declaration, exploration = task.declaration, explored.exploration
+    ttls = [dict(store.fields)["ttls"] for store in service_types(declaration, STORE)]
+    has_ttls = any(isinstance(kind, MapType) and kind.key.count() for kind in ttls)  # the keys are inferred
+    has_clocks = bool(service_types(declaration, CLOCK))
+    deadlock = next((each.behaviour for each in exploration.violations if each.name == DEADLOCK), ())
+    if not (has_ttls or has_clocks) or not (deadlock or exploration.complete or not exploration.violations):
+        return explored
+    clocks = Clocks(ReferenceSystem(declaration, poll=task.meter.poll))
+    taken = {index for index, counts in enumerate(exploration.actions.values()) if counts.taken}
+    bounds: list[BoundReached] = []
+    warnings: list[Diagnostic] = []
+    try:
+        sample = _sample(clocks, taken)
+        warnings += _check_expiry(clocks, sample) if has_ttls else ()
+        if has_clocks:
+            bounds, spans = _find_horizons(clocks, sample)
+            warnings += _check_deadlines(clocks, sample, spans)
+        if deadlock and not warnings and HangDetector(clocks.system).waits_for_time(deadlock[-1].state):
+            text = (
+                "the deadlock is a wait for a time beyond the clock's horizon. Give the `Clock` a later one."
+            )
+            warnings.append(Diagnostic(WarningCode.CLOCK_HORIZON, text))
+    except OutOfBudget as spent:
+        text = f"it was not checked whether every deadline can pass. The run stopped first ({spent.reason})."
+        warnings += [] if exploration.stopped else [Diagnostic(WarningCode.MODEL_LIMIT, text)]
+    exploration = evolve(exploration, bounds=(*exploration.bounds, *bounds))
+    return evolve(explored, exploration=exploration, warnings=(*explored.warnings, *warnings))
+
+
+def _sample(clocks: Clocks, wanted: set[int]) -> Sample:
+    """Expand states, preferring the successors of the actions that were followed least.
+
+    No clock drifts, since that would make every deadline seem later than it is.
+    """
+    random, sample, followed = Random(0), Sample(), Counter[int]()
+    pending = {-1: list(islice(clocks.system.initial(), MAX_INITIAL_STATES))}
+    while (actions := [action for action, states in pending.items() if states]) and len(sample) < (
+        MIN_SAMPLE if wanted <= pending.keys() else MAX_SAMPLE
+    ):
+        followed[action := min(actions, key=followed.__getitem__)] += 1
+        state = pending[action].pop(random.choice((-1, random.randrange(len(pending[action])))))
+        if state in sample or not clocks.is_inside(state):
+            continue
+        sample[state] = clocks.successors(state) or []
+        before = clocks.read(state)
+        for index, _, after in sample[state]:
+            is_drift = any(
+                path in before and clock.now == before[path].now and clock.offsets != before[path].offsets
+                for path, clock in (clocks.read(after).items() if before else ())
+            )
+            pending.setdefault(index, []).extend([] if is_drift else [after])
+    return sample
+
+
+# -- clocks --
+
+
+def _find_horizons(clocks: Clocks, sample: Sample) -> tuple[list[BoundReached], dict[str, int]]:
+    """Return the horizon of each clock that ticks as a bound, and for how many ticks each clock can run."""
+    first = clocks.read(next(iter(sample))) if sample else {}
+    bounds, spans = {}, dict.fromkeys(first, 0)
+    for state in sample:
+        for path, clock in clocks.read(state).items():
+            if path in first and clock.now > first[path].now:
+                spans[path] = max(spans[path], max(clock.now, clock.horizon) - first[path].now)
+                field = f"{general_path(path)}.now"
+                text = f"{field}: time stops at {clock.horizon} (the clock's horizon)"
+                bounds[field] = BoundReached("horizon", text, 0, "", 0, path=field)
+    return list(bounds.values()), spans
+
+
+def _check_deadlines(clocks: Clocks, sample: Sample, spans: Mapping[str, int]) -> Iterator[Diagnostic]:
+    """Warn if the spec can tell a wait as long as the whole horizon from a much longer one."""
+
+    def compare(state: State, extra: int, seen: set[State]) -> str | None:
+        near, far = (clocks.advance(state, spans, ticks) for ticks in (extra, extra + clocks.leap))
+        return _find_difference(clocks, near, far, seen)
+
+    seen: set[State] = set()
+    state, culprit = next(((s, name) for s in sample if (name := compare(s, 0, seen))), (None, None))
+    if culprit is None or not spans:
+        return
+    path = min(spans, key=spans.__getitem__)
+    if spans[path]:
+        extra = bisect_left(range(clocks.leap // 4), True, key=lambda ticks: not compare(state, ticks, set()))
+        horizon = clocks.read(state)[path].horizon
+        text = (
+            f"a deadline lies beyond the horizon of `{path}`. Time stops after {counted(spans[path], 'tick')}, "
+            f"so what {culprit} does later was not checked. Write Clock(horizon={horizon + extra}) or more, or "
+            "shorten the delay."
+        )
+    else:
+        text = (
+            f"`{path}` never ticks, so no deadline passes. What {culprit} does later was not checked. Add an "
+            f"action that calls s.{path}.tick()."
+        )
+    yield Diagnostic(WarningCode.CLOCK_HORIZON, text)
+
+
+def _find_difference(clocks: Clocks, near: State, far: State, seen: set[State]) -> str | None:
+    """Take the same steps from two states that differ in their time. Name the first step or property that differs."""
+    system, margin = clocks.system, clocks.leap // 2
+    names = [prop.name for prop in system.declaration.properties if prop.kind != "step"]
+    pairs = [(near, far, 0)]
+    for near, far, depth in pairs:
+        if (near, far) in seen:
+            continue
+        seen.add((near, far))
+        for predicate in system.predicates(names):
+            with suppress(SpecError):
+                if predicate.holds(near) != predicate.holds(far):
+                    return f"`{predicate.name}`"
+        readings = _count_readings(order(near), order(far), margin)
+        for action, name in enumerate(system.action_names):
+            sooner, later = (clocks.successors(state, action) for state in (near, far))
+            if sooner is None or later is None or len(sooner) != len(later):
+                if sooner != later:
+                    return system.processes.title(name)
+                continue
+            for (*_, first), (*_, second) in zip(sooner, later, strict=True):
+                after = _count_readings(order(first), order(second), margin)
+                if after is None:
+                    return system.processes.title(name)
+                # The sample has the other successors, in which no new reading of a clock is stored.
+                if depth < LOOKAHEAD and (depth or after != readings) and len(pairs) < LOOKAHEAD**2:
+                    pairs.append((first, second, depth + 1))
+    return None
+
+
+def _count_readings(near: Any, far: Any, margin: int) -> int | None:
+    """Count the numbers in which two sort keys differ by more than `margin`; None if they differ in any other way."""
+    if near == far:
+        return 0
+    if type(near) is int and type(far) is int:
+        return 1 if abs(far - near) > margin else None
+    if type(near) is not tuple or type(far) is not tuple or len(near) != len(far):
+        return None
+    counts = [_count_readings(*pair, margin) for pair in zip(near, far, strict=True)]
+    return None if None in counts else sum(filter(None, counts))
+
+
+# -- keys --
+
+
+def _check_expiry(clocks: Clocks, sample: Sample) -> Iterator[Diagnostic]:
+    """Warn of each store that has a key with a time to live, and no steps that let the key expire."""
+
+    def read_ttls(state: State) -> dict[tuple[str, Any], int]:
+        stores = find_services(clocks.system.declaration.thaw(state), STORE)
+        return {(path, key): ttl for path, store in stores for key, ttl in dict.items(store.ttls)}
+
+    starts: dict[tuple[str, Any], list[State]] = {}
+    for state in sample:
+        for key in read_ttls(state):
+            starts.setdefault(key, []).append(state)
+    if not starts and len(sample) >= MIN_SAMPLE:
+        text = "it was not checked whether keys can expire. They get a time to live too rarely."
+        yield Diagnostic(WarningCode.MODEL_LIMIT, text)
+    reported = set()
+    for key, states in starts.items():
+        path, name = key
+        if general_path(path) not in reported and not _can_expire(clocks, states, key, read_ttls):
+            reported.add(general_path(path))
+            text = (
+                f"the key {name!r} of `{path}` has a time to live, but never expires. What follows an expiry was "
+                f"not checked. Add an action that calls s.{path}.tick(), as often as the time to live needs."
+            )
+            yield Diagnostic(WarningCode.NO_EXPIRY, text)
+
+
+def _can_expire(
+    clocks: Clocks, starts: Sequence[State], key: Any, read_ttls: Callable[[State], Mapping[Any, int]]
+) -> bool:
+    """Search, shortest time to live first, for a step that drops a key and is no client's call."""
+    system, numbers, seen = clocks.system, count(), set(starts)
+    queue = [(read_ttls(state)[key], next(numbers), state) for state in starts]
+    heapify(queue)
+    shortest, budget = queue[0][0], EXPIRY_STATES
+    while queue and budget:
+        ttl, _, state = heappop(queue)
+        shortest, budget = min(shortest, ttl), EXPIRY_STATES if ttl < shortest else budget - 1
+        for action, _, after in clocks.successors(state) or ():
+            if after in seen or not clocks.is_inside(after):
+                continue
+            step = system.processes.steps.get(system.action_names[action])
+            if (left := read_ttls(after).get(key)) is not None:
+                seen.add(after)
+                heappush(queue, (left, next(numbers), after))
+            elif step is None or step.start is None or step.start.kind != "call":
+                return True
+    return False

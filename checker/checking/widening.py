@@ -1,0 +1,64 @@
+"""Repeats a search with higher caps on its guessed bounds, while a cap cuts it and the state budget allows.
+
+No search can tell a large model from an infinite one. So the first one has low caps and the user's budget, and
+each later one a budget of states. If that runs out, the last complete search stands, with its warning.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from attrs import evolve
+
+from checker.checking.engines import is_native_obstacle
+from checker.diagnostics import StopReason
+from checker.explore.budget import Meter
+from checker.explore.options import CheckOptions
+from checker.lang.errors import SpecError
+from checker.lang.guesses import CAP_LEVELS, at_cap_level
+from checker.result.result import Result
+
+PYTHON_STATES, NATIVE_STATES = 20_000, 1_000_000
+"""The default state budgets of the first wider search. Each further level has larger states, and a quarter of them."""
+
+MULTIPLE = 4
+"""A wider search may always have this many times the states of the first one."""
+
+Search = Callable[[Callable[[], Meter]], Result]
+"""Declares and searches a model. Its argument returns the meter."""
+
+
+def search_with_widening(search: Search, start_meter: Callable[[], Meter], options: CheckOptions) -> Result:
+    """Return the result of the first search that has a violation, or else of the widest one that is complete."""
+    result = search(start_meter)
+    if options.disk or options.ray or options.walks or result.states is None:
+        return result  # stored states have one layout, and walks have no state budget
+    minimum, previous = MULTIPLE * result.states.distinct, set[str]()
+    for level in CAP_LEVELS[1:]:
+        caps = {bound.bound for bound in result.bounds_reached if bound.guessed}
+        if caps <= previous or result.stopped or (result.violated and not options.keep_going):
+            break
+        with at_cap_level(level):
+            wider = _search_within_budget(search, start_meter(), minimum, 4 ** (level - 1))
+        if wider is None or (wider.stopped and len(wider.violated) <= len(result.violated)):
+            return evolve(result, seconds=start_meter().seconds)
+        result, previous = wider, caps
+    return result
+
+
+def _search_within_budget(search: Search, meter: Meter, minimum: int, divisor: int) -> Result | None:
+    """Search with the user's state limit, or else with that of the engine. None if the states are too large."""
+
+    def run(states: int) -> Result:
+        return search(lambda: meter.with_state_limit(max(minimum, states // divisor)))
+
+    try:
+        if meter.budget.max_states is not None:
+            return search(lambda: meter)
+        result = run(PYTHON_STATES)
+        is_cut = result.stop_reason is StopReason.STATE_LIMIT and not result.violated
+        return run(NATIVE_STATES) if is_cut and result.engine == "native" else result
+    except SpecError as error:
+        if is_native_obstacle(error) or error.problem.code == "type/too-many-keys":
+            return None
+        raise

@@ -1,0 +1,88 @@
+"""Completes a proof by a search for what induction cannot see.
+
+A proof assumes the guessed bounds and the horizon of a clock, and knows a deadlock only as a state without
+successors. If any of these matters for a model, a search either decides it or the result gets a warning.
+"""
+
+from __future__ import annotations
+
+from attrs import evolve
+
+from checker.checking.selection import names_of
+from checker.diagnostics import LIMIT_CODES, Diagnostic, WarningCode
+from checker.explore.reference.clocks import CLOCK, STORE, service_types
+from checker.explore.reference.hangs import may_hide_deadlock
+from checker.explore.search import DEADLOCK
+from checker.lang.errors import SpecError
+from checker.lang.plain import is_capped
+from checker.proofs.api import ProofRequest
+from checker.proofs.attempt import SEARCH_S
+from checker.proofs.reachable_states import search_reachable_states
+from checker.proofs.session import Session
+from checker.proofs.verdicts import overall
+from checker.result.result import Result
+from checker.temporal.hidden_deadlocks import warn_of_unchecked_hangs
+
+
+def search_beyond_proof(request: ProofRequest, session: Session, result: Result) -> Result:
+    """Return the result of a proof with the violations, bounds and warnings that only a search finds."""
+    declaration, proof = request.declaration, result.proof
+    assert proof is not None
+    known = names_of(declaration)
+    names = [
+        prop.name
+        for prop in result.properties
+        if prop.holds and prop.kind != "sometimes" and prop.name in known
+    ]
+    may_hang = DEADLOCK in names and may_hide_deadlock(declaration)
+    may_be_cut = bool(proof.bounds) and is_capped(declaration.state) and not proof.any_size
+    keeps_time = service_types(declaration, CLOCK) or service_types(declaration, STORE)
+    if result.violated or not names or not (may_hang or may_be_cut or keeps_time):
+        return result
+    searched = _search(request, session, names)
+    warnings = []
+    if searched is not None:
+        violated = {prop.name: prop for prop in searched.violated if prop.name in names}
+        properties = tuple(violated.get(prop.name, prop) for prop in result.properties)
+        horizons = (bound.bound for bound in searched.bounds_reached if bound.kind == "horizon")
+        result = evolve(result, proof=evolve(proof, bounds=(*proof.bounds, *horizons)))
+        if violated:
+            return evolve(result, properties=properties, verdict=overall(properties))
+        warnings += [
+            text for text in searched.warnings if text.code in {*LIMIT_CODES, WarningCode.HIDDEN_DEADLOCK}
+        ]
+    is_open = searched is None or searched.stopped is not None
+    if may_be_cut and is_open:
+        text = f"the proof assumes guessed bounds: {proof.bounds[0]}. Write explicit bounds, or use `quorate check`."
+        warnings.append(Diagnostic(WarningCode.GUESSED_BOUND, text))
+    if may_hang and is_open:
+        warnings.append(warn_of_unchecked_hangs("That needs a complete search; use `quorate check`."))
+    elif may_hang and proof.any_size:
+        warnings.append(
+            warn_of_unchecked_hangs("A search has excluded it only for the model's own constants.")
+        )
+    return _add_warnings(result, warnings)
+
+
+def _search(request: ProofRequest, session: Session, names: list[str]) -> Result | None:
+    if session.out_of_budget():
+        return None
+    session.begin("searching reachable states")
+    options = evolve(request.search, keep_going=False, temporal=False)
+    try:
+        return search_reachable_states(
+            request.declaration.model,
+            names,
+            options,
+            timeout_s=session.seconds_left(SEARCH_S),
+            stopped=options.stopped,
+        )
+    except SpecError as error:
+        if error.problem.code != "run/unfinished":
+            raise
+        return None
+
+
+def _add_warnings(result: Result, warnings: list[Diagnostic]) -> Result:
+    new = [text for text in warnings if text not in result.warnings]
+    return evolve(result, notes=(*result.notes, *new), warnings=(*result.warnings, *new))

@@ -1,0 +1,226 @@
+"""Deadlocks of processes that a polling loop, a daemon or an action of the environment would hide."""
+
+import asyncio
+
+import pytest
+from quorate import Clock, Model, Service, Shared, action, at_end, check, frozen, process, prove, step, until
+
+from checker.diagnostics import WarningCode
+from checker.explore.reference import hangs
+
+pytestmark = pytest.mark.slow
+
+
+class Flag(Service):
+    value: bool = False
+
+    async def read(self) -> bool:
+        return self.value
+
+
+class State(Shared):
+    flag: Flag
+    locks: set[bool]
+    noise: bool = False
+
+
+@frozen
+class Locks(Model[State]):
+    """Two workers take two locks, and deadlock unless they agree on the order."""
+
+    ordered: bool = False
+
+    async def acquire(self, s, lock):
+        await until(lambda: lock not in s.locks)
+        s.locks.add(lock)
+
+    async def transfer(self, s, me):
+        await self.acquire(s, me or self.ordered)
+        await step()
+        await self.acquire(s, not (me or self.ordered))
+        await step()
+        s.locks.clear()
+
+    @process
+    async def worker(self, s: State, me: bool) -> None:
+        await self.transfer(s, me)
+
+
+@frozen
+class Polls(Locks):
+    async def acquire(self, s, lock):
+        while lock in s.locks:
+            await asyncio.sleep(1)
+        s.locks.add(lock)
+
+
+@frozen
+class PollsUntilReturn(Locks):
+    async def acquire(self, s, lock):
+        while True:
+            await s.flag.read()
+            if lock not in s.locks:
+                s.locks.add(lock)
+                return
+
+
+@frozen
+class PollsInEndlessWorker(Polls):
+    @process
+    async def worker(self, s: State, me: bool) -> None:
+        while True:
+            await self.transfer(s, me)
+
+
+@frozen
+class PollsInTasks(Polls):
+    @process
+    async def worker(self, s: State) -> None:
+        await asyncio.gather(self.transfer(s, False), self.transfer(s, True))
+
+
+@frozen
+class PollsAndMayCrash(Polls):
+    @action(fault=True)
+    def wipe(self, s: State) -> None:
+        s.locks.clear()
+
+
+@frozen
+class WithAction(Locks):
+    @action
+    def flicker(self, s: State) -> None:
+        s.noise = not s.noise
+
+
+@frozen
+class WithDaemon(Locks):
+    @process(daemon=True)
+    async def heartbeat(self, s: State) -> None:
+        while True:
+            await step()
+            s.noise = not s.noise
+
+
+def outcome(result):
+    if result.violated:
+        return [prop.name for prop in result.violated]
+    return [warning.code for warning in result.warnings if warning.code is not WarningCode.NO_SOMETIMES]
+
+
+WAITS = [
+    Locks,
+    Polls,
+    PollsUntilReturn,
+    PollsInEndlessWorker,
+    PollsInTasks,
+    PollsAndMayCrash,
+    WithAction,
+    WithDaemon,
+]
+
+
+@pytest.mark.parametrize(
+    ("cls", "engine"),
+    [*((cls, "python") for cls in WAITS), (PollsAndMayCrash, "native"), (WithDaemon, "native")],
+)
+def test_every_way_to_wait_gets_the_verdict_of_until(cls, engine):
+    assert outcome(check(cls(), engine=engine)) == ["deadlock_freedom"]
+    assert outcome(check(cls(ordered=True), engine=engine)) == []
+
+
+def test_a_proof_does_not_hide_the_hang():
+    assert outcome(prove(Polls())) == ["deadlock_freedom"]
+
+
+def test_a_search_without_the_graph_says_so():
+    assert WarningCode.MODEL_LIMIT in outcome(check(WithAction(), compact_bits=64))
+    assert outcome(check(WithAction(), deadlock=False)) == [WarningCode.NO_PROPERTIES]
+
+
+def test_an_exhausted_budget_is_a_warning(monkeypatch):
+    monkeypatch.setattr(hangs, "MAX_STATES", 1)
+    assert outcome(check(WithAction())) == [WarningCode.HIDDEN_DEADLOCK]
+
+
+@frozen
+class Rescued(Polls):
+    @action
+    def expire(self, s: State) -> None:
+        s.locks.clear()
+
+
+@frozen
+class PollingDaemon(Model[State]):
+    @process(daemon=True)
+    async def consumer(self, s: State) -> None:
+        while not await s.flag.read():
+            await asyncio.sleep(1)
+
+
+@pytest.mark.parametrize("cls", [Rescued, PollingDaemon])
+def test_a_wait_that_can_end_or_may_last_is_no_deadlock(cls):
+    assert outcome(check(cls())) == []
+
+
+@frozen
+class WritesWhilePolling(Model[State]):
+    @process
+    async def client(self, s: State) -> None:
+        while not await s.flag.read():
+            s.noise = not s.noise
+
+
+@frozen
+class ReadsForever(Model[State]):
+    @process
+    async def monitor(self, s: State) -> None:
+        while True:
+            while await s.flag.read():
+                pass
+
+
+@frozen
+class DaemonHidesTheEnd(PollingDaemon):
+    @process
+    async def producer(self, s: State) -> None:
+        s.flag.value = True
+        await step()
+        s.flag.value = False
+
+    @at_end
+    def is_quiet(self, s: State) -> bool:
+        return not s.noise
+
+
+@pytest.mark.parametrize("cls", [WritesWhilePolling, ReadsForever, DaemonHidesTheEnd])
+def test_a_loop_that_may_be_intended_is_a_warning(cls):
+    assert outcome(check(cls())) == [WarningCode.HIDDEN_DEADLOCK]
+
+
+class Timed(Shared):
+    clock: Clock
+
+
+@frozen
+class Drifts(Model[Timed]):
+    wakes: bool = True
+
+    @process
+    async def client(self, s: Timed) -> None:
+        deadline = s.clock.time() + 1
+        while s.clock.time() < deadline or not self.wakes:
+            await asyncio.sleep(1)
+
+    @action
+    def tick(self, s: Timed) -> None:
+        s.clock.tick()
+
+    @action
+    def drift(self, s: Timed, forward: bool) -> None:
+        s.clock.drift(0, forward)
+
+
+def test_drift_hides_no_deadlock_and_the_horizon_causes_none():
+    assert outcome(check(Drifts(wakes=False))) == ["deadlock_freedom"]
+    assert outcome(check(Drifts())) == []

@@ -1,0 +1,285 @@
+"""Deadlines that cannot pass, faults that are never injected, and selections that could pass vacuously."""
+
+import asyncio
+import contextlib
+
+import pytest
+from quorate import (
+    Clock,
+    KeyValueStore,
+    Model,
+    Service,
+    Shared,
+    action,
+    always,
+    check,
+    choose,
+    frozen,
+    process,
+    prove,
+    sometimes,
+    step,
+)
+
+from checker.diagnostics import LIMIT_CODES, WarningCode
+
+
+def limits(result):
+    return [warning.code for warning in result.warnings if warning.code in LIMIT_CODES]
+
+
+class Leases(Service):
+    expired: bool = False
+
+    async def compare(self, deadline: int, now: int) -> None:
+        self.expired = deadline < now
+
+
+class Timed(Shared):
+    clock: Clock
+    leases: Leases
+    deadline: int = 0
+    late: bool = False
+
+
+@frozen
+class StoredDeadline(Model[Timed]):
+    lease: int = 2
+    ticks: bool = True
+
+    @process
+    async def client(self, s: Timed) -> None:
+        s.deadline = s.clock.time() + self.lease
+        await step()
+        s.late = s.deadline < s.clock.time()
+
+    @action(when="ticks")
+    def tick(self, s: Timed) -> None:
+        s.clock.tick()
+
+
+@frozen
+class Elapsed(StoredDeadline):
+    @process
+    async def client(self, s: Timed) -> None:
+        began = s.clock.time(0)
+        await step()
+        s.late = s.clock.time(0) - began > self.lease
+
+    @action
+    def drift(self, s: Timed, forward: bool) -> None:
+        s.clock.drift(0, forward)
+
+
+@frozen
+class ComparedByService(StoredDeadline):
+    @process
+    async def client(self, s: Timed) -> None:
+        deadline = s.clock.time() + self.lease
+        await step()
+        await s.leases.compare(deadline, s.clock.time())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("cls", [StoredDeadline, Elapsed, ComparedByService])
+def test_a_lease_beyond_the_horizon_is_a_warning(cls):
+    result = check(cls())
+    assert (limits(result), [bound.kind for bound in result.bounds_reached]) == ([], ["horizon"])
+    assert limits(check(cls(ticks=False))) == [WarningCode.CLOCK_HORIZON]
+    for lease in (3, 30_000):
+        result = check(cls(lease=lease))
+        assert limits(result) == [WarningCode.CLOCK_HORIZON]
+        assert any(f"Clock(horizon={lease + 1})" in warning for warning in result.warnings)
+
+
+@frozen
+class Sleeps(StoredDeadline):
+    @process
+    async def client(self, s: Timed) -> None:
+        await s.clock.sleep(self.lease)
+
+
+@pytest.mark.slow
+def test_a_deadlock_at_the_horizon_names_it():
+    result = check(Sleeps())
+    assert result.violated
+    assert limits(result) == [WarningCode.CLOCK_HORIZON]
+
+
+class Stores(Shared):
+    locks: KeyValueStore
+    cache: KeyValueStore
+    ticks: int = 0
+
+
+@frozen
+class NoTick(Model[Stores]):
+    ttl: int = 3
+
+    @process
+    async def client(self, s: Stores) -> None:
+        await s.locks.set("lock", 1, ex=self.ttl)
+        await s.locks.delete("lock")
+
+
+@frozen
+class Ticks(NoTick):
+    @action
+    def tick(self, s: Stores) -> None:
+        s.locks.tick()
+
+
+@frozen
+class TicksInProcess(NoTick):
+    @process(daemon=True)
+    async def timer(self, s: Stores) -> None:
+        while True:
+            await step()
+            s.locks.tick()
+
+
+@frozen
+class TicksAnotherStore(NoTick):
+    @action
+    def tick(self, s: Stores) -> None:
+        s.cache.tick()
+
+
+@frozen
+class TicksTooRarely(NoTick):
+    @action
+    def tick(self, s: Stores) -> None:
+        if s.ticks < 1:
+            s.ticks += 1
+            s.locks.tick()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("cls", [NoTick, TicksAnotherStore, TicksTooRarely])
+def test_a_key_that_cannot_expire_is_a_warning(cls):
+    assert limits(check(cls())) == [WarningCode.NO_EXPIRY]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [Ticks(), Ticks(ttl=200), TicksInProcess()], ids=repr)
+def test_a_key_that_can_expire_is_no_warning(model):
+    assert limits(check(model)) == []
+
+
+class Gateway(Service):
+    async def charge(self) -> None:
+        pass
+
+    async def refund(self) -> None:
+        if choose([False, True]):
+            raise ConnectionError
+
+
+class Shop(Shared):
+    gateway: Gateway
+    failed: bool = False
+
+
+@frozen
+class Handles(Model[Shop]):
+    timeouts: int = 0
+
+    @process
+    async def client(self, s: Shop) -> None:
+        try:
+            await s.gateway.charge()
+        except Exception:
+            s.failed = True
+
+
+@frozen
+class Suppresses(Handles):
+    @process
+    async def client(self, s: Shop) -> None:
+        with contextlib.suppress(TimeoutError, ConnectionError):
+            await asyncio.wait_for(s.gateway.charge(), 1)
+
+
+@frozen
+class InspectsResults(Handles):
+    @process
+    async def client(self, s: Shop) -> None:
+        results = await asyncio.gather(s.gateway.charge(), return_exceptions=True)
+        s.failed = isinstance(results[0], Exception)
+
+
+@frozen
+class HandlesAnotherError(Handles):
+    @process
+    async def client(self, s: Shop) -> None:
+        try:
+            await s.gateway.charge()
+        except TimeoutError:
+            pass
+        except ConnectionError:
+            s.failed = True
+
+
+@frozen
+class HandlesRaisedError(Handles):
+    @process
+    async def client(self, s: Shop) -> None:
+        try:
+            await s.gateway.refund()
+        except asyncio.CancelledError:
+            raise
+        except ConnectionError:
+            s.failed = True
+
+
+@frozen
+class Restarts(Model[Shop]):
+    crashes: int = 0
+
+    @process(restart=True)
+    async def client(self, s: Shop) -> None:
+        await s.gateway.charge()
+
+
+@pytest.mark.parametrize(
+    "model", [Handles(), Suppresses(), InspectsResults(), HandlesAnotherError(1), Restarts()], ids=repr
+)
+def test_a_fault_that_is_handled_but_never_injected_is_a_warning(model):
+    assert limits(check(model)) == [WarningCode.FAULT_NOT_INJECTED]
+
+
+@pytest.mark.parametrize(
+    "model", [Handles(1), Suppresses(1), InspectsResults(1), HandlesRaisedError(), Restarts(1)], ids=repr
+)
+def test_a_handler_that_can_run_is_no_warning(model):
+    assert limits(check(model)) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [Handles(), NoTick(), StoredDeadline(lease=3)], ids=repr)
+def test_a_proof_reports_the_same_limits(model):
+    assert limits(prove(model)) == limits(check(model)) != []
+
+
+@frozen
+class Guarded(Model[Shop]):
+    fails: bool = False
+
+    @process
+    async def client(self, s: Shop) -> None:
+        s.failed = self.fails
+
+    @always
+    def fails_only_if_asked(self, s: Shop) -> bool:
+        return s.failed <= self.fails
+
+    @sometimes
+    def has_failed_once(self, s: Shop) -> bool:
+        return s.failed
+
+
+@pytest.mark.parametrize(("fails", "codes"), [(False, [WarningCode.VACUOUS_PROPERTY]), (True, [])])
+def test_a_selection_keeps_the_sometimes_properties_as_guards(fails, codes):
+    result = check(Guarded(fails), properties=["fails_only_if_asked"])
+    assert [prop.name for prop in result.properties] == ["fails_only_if_asked"]
+    assert [warning.code for warning in result.warnings] == codes
