@@ -21,10 +21,12 @@ from checker.frontend.lowering.lowered import Lowering, lowering_of
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Location, SpecError
-from checker.lang.plain import is_mutable
-from checker.lang.type_parts import direct_parts
-from checker.lang.types import FiniteType, MapType, SeqType
+from checker.lang.plain import Absent, is_mutable, python_class
+from checker.lang.type_parts import all_parts, direct_parts
+from checker.lang.types import EnumType, FiniteType, MapType, RecordType, SeqType
 from checker.lang.wrappers import as_written
+from checker.lint import diagnose
+from checker.lint.built_sets import find_picks
 
 if TYPE_CHECKING:
     from checker.explore.twin.coverage import Coverage
@@ -40,16 +42,30 @@ def check_exactness(
     adapter, search = declaration.adapter, explored and explored.exploration
     if adapter is None or not adapter.plain or declaration.first is not None:
         return ()
+    picks = tuple(_check_built_sets(declaration))
     try:
         with adapter.without_widening():  # the verdict is about the current types
             if (lowering := lowering_of(declaration.model)) is None:
-                return tuple(_check_sharing(declaration, explored, poll))
+                return (*picks, *_check_exceptions(declaration), *_check_sharing(declaration, explored, poll))
             if search and search.violations and not search.complete:
                 return ()  # nothing has passed, and every counterexample is replayed
-            return tuple(_check_processes(declaration, lowering, explored, poll))
+            return (*picks, *_check_processes(declaration, lowering, explored, poll))
     except OutOfBudget as spent:
         text = f"the model was not compared with the real code. The reason: {spent.reason}."
         return () if search and search.stopped else (Diagnostic(WarningCode.NOT_REPLAYED, text),)
+
+
+def _check_built_sets(declaration: Declaration) -> Iterator[Diagnostic]:
+    """Python orders integers in the same way on every run, but not strings or the members of an Enum."""
+    has_names = any(
+        isinstance(part, EnumType) and part.cls is not Absent for part in all_parts(declaration.state)
+    )
+    for at in find_picks(declaration) if has_names else ():
+        text = (
+            f"{format_place(at)} picks a member of a set by its order: the other choices are not explored. "
+            "Use sorted(...), a parameter of the action, or choose(...)."
+        )
+        yield Diagnostic(WarningCode.ORDER_DEPENDENT_CHOICE, text, at)
 
 
 # -- processes --
@@ -114,19 +130,36 @@ def _replay(
 # -- plain actions --
 
 
+def _check_exceptions(declaration: Declaration) -> Iterator[Diagnostic]:
+    for name, kind in declaration.state.fields:
+        if any(
+            isinstance(part, RecordType) and issubclass(python_class(part.cls), BaseException)
+            for part in all_parts(kind)
+        ):
+            text = (
+                f"`{name}` keeps only the class of an exception. Store a name, a code or a dataclass instead."
+            )
+            yield Diagnostic(
+                WarningCode.MODEL_LIMIT, text, source.at_field(python_class(declaration.state.cls), name)
+            )
+
+
 def _check_sharing(
     declaration: Declaration, explored: Explored | None, poll: Callable[[], None]
 ) -> Iterator[Diagnostic]:
     assert declaration.adapter is not None
+    identity_tests = any(problem.code == "lint/identity" for problem in diagnose(declaration))
     if (function := declaration.adapter.sharing_step) is not None:
         places = [source.at_class(function) if isinstance(function, type) else source.at_function(function)]
+    elif identity_tests:
+        places = []  # the lint has already warned
     elif explored is not None and explored.engine == "python":
         return  # the adapter has seen every step
     elif not (places := _find_sharing_steps(declaration)):
         return
     from checker.explore.twin.sharing import compare_shared_objects  # few models share objects
 
-    if not compare_shared_objects(declaration, poll):
+    if not compare_shared_objects(declaration, poll, tests_identity=identity_tests) and places:
         at = places[0]
         text = (
             f"{f'the step at {format_place(at)}' if at else 'a step'} may store one object in two places. The "

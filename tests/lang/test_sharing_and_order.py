@@ -18,6 +18,8 @@ class Job:
 
 class State(Shared):
     n: int = 0
+    pair: tuple[str, int] = ("a", 1)
+    old: tuple[str, int] = ("a", 0)
     log: list[int] = []
     saved: list[int] = []
     jobs: list[Job] = [Job()]
@@ -43,7 +45,7 @@ class Spec(Model[State]):
             {second}
 
     @always
-    def is_fine(self, s):
+    def is_fine(self, s: State):
         return {holds}
 """
 
@@ -70,6 +72,8 @@ def refusal(model, command=in_python):
         {"first": "s.jobs = s.jobs * 2", "second": "s.jobs[0].done = True"},
         {"first": "s.grid.append(s.log)", "second": "s.log.append(1)"},
         {"first": "s.a = s.b", "second": "del s.b[1]"},
+        {"first": "s.current = s.jobs[0]", "holds": "s.current is not s.jobs[0]"},
+        {"first": "s.old = s.pair", "holds": "s.old is not s.pair"},
         {"grid": "[[]] * 2", "second": "s.grid[0].append(1)"},
     ],
     ids=str,
@@ -119,3 +123,17 @@ def test_each_dict_has_its_own_order(holds, tmp_path):
 )
 def test_orders_that_python_guarantees_agree(holds, tmp_path):
     assert in_python(build_model(tmp_path, holds=holds)).holds
+
+
+def test_an_exception_in_the_state_is_reported(tmp_path):
+    text = SPEC.format(first="s.current = OSError(5)", second="pass", holds="s.n <= 2", grid="[]")
+    result = in_python(load(text.replace("Job | None", "OSError | None"), tmp_path).Spec())
+    assert any(warning.code is WarningCode.MODEL_LIMIT for warning in result.warnings)
+
+
+@pytest.mark.parametrize(
+    ("pick", "warns"), [("list(names)[0]", True), ("names.pop()", True), ("sorted(names)[0]", False)]
+)
+def test_a_pick_from_a_local_set_is_reported(pick, warns, tmp_path):
+    result = in_python(build_model(tmp_path, f"names = {{s.pair[0], 'b'}}; s.old = ({pick}, 0)"))
+    assert any(warning.code is WarningCode.ORDER_DEPENDENT_CHOICE for warning in result.warnings) == warns

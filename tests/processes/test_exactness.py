@@ -85,6 +85,16 @@ async def visit(seen, key):
     seen.append(key)
     await step()
 
+async def deposit(account):
+    account.balance += 1
+    await step()
+
+async def attempt(db):
+    try:
+        return await db.fail() if await db.get(1) else None
+    except OSError as error:
+        return error
+
 async def count(s, seen):
     s.n = len(seen)
 
@@ -130,6 +140,7 @@ RAISES = [
 ]
 
 INEXACT = [
+    "(result,) = await asyncio.gather(attempt(s.db))\ns.n = result.errno or 0",
     FAILED + "s.n = results[0].errno or 0",
     FAILED + "s.n = sum('lost' in str(result) for result in results)",
     FAILED + "s.n = getattr(results[0], 'errno', 0) or 0",
@@ -140,12 +151,17 @@ INEXACT = [
 ]
 
 SHARED = [
+    "await asyncio.gather(deposit(s.accounts[0]))",
     "seen = []\nawait asyncio.gather(*[visit(seen, k) for k in (1, 1) if k not in seen])",
     "seen = []\nawait asyncio.gather(*(visit(seen, len(seen)) for _ in range(2)))",
     "seen = []\nawait asyncio.gather(count(s, seen), visit(seen, 1))",
 ]
 
 COMPILED = [
+    LAST + "print(last.args[0], last.errno + 1)",
+    FAILED + "print(results[0].errno + 1, results[1].owner)",
+    "text = choose(['%s', '(%s)'])\nprint(text % s.limit, text % s.n)",
+    "for k in range(3):\n    await asyncio.sleep(BACKOFF[min(k, len(BACKOFF) - 1)])",
     "row = await s.db.get(choose([0, 2]))\nawait step()\nprint(row and row.owner + 1, row.owner if row else 0)",
     "account = s.accounts[0]\nawait step()\nlog.info('%s', account.balance)",
     "tries = 0\nwhile True:\n    tries += 1\n    print(tries + 1)\n    await asyncio.sleep(0.1 * 2**tries)",
@@ -205,7 +221,9 @@ def test_the_search_reports_the_last_line(code, body, engine, monkeypatch, tmp_p
 def test_the_translation_is_exact(body, tmp_path):
     graph = state_graph(build_model(body, tmp_path), limit=50)
     assert graph.is_complete
-    assert not lowering_of(graph.declaration.model).unchecked
+    assert bool(lowering_of(graph.declaration.model).unchecked) == (
+        "pick_delay" in body
+    )  # its sign is unknown
     compare_everywhere(graph)
     if body in COMPILED:
         compile_model(graph.declaration)

@@ -46,7 +46,7 @@ class Frontier(Generic[T]):
         return sorted(self._expanded[feature].bit_length() for feature in features)[:3]
 
 
-def _features(value: Any, path: Hashable) -> Iterator[Hashable]:
+def _features(value: Any, path: Any) -> Iterator[Any]:
     """Yield the classes and the leaves of a value, each with its path. The keys of a map are not told apart."""
     if attrs.has(type(value)):
         yield path, type(value)

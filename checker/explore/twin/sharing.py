@@ -18,7 +18,7 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.witnesses import Enumerator
 from checker.explore.system import State
 from checker.explore.twin.frontier import Frontier
-from checker.explore.twin.values import fingerprint, walk
+from checker.explore.twin.values import ATOMS, fingerprint, walk
 from checker.frontend import misuse
 from checker.frontend.declared import Action, Declaration
 from checker.lang.errors import SpecError
@@ -44,8 +44,13 @@ class _Node:
     steps: tuple[str, ...]
 
 
-def compare_shared_objects(declaration: Declaration, poll: Callable[[], None]) -> bool:
-    """Raise SpecError if copying shared objects changes a step. Return True if every transition was compared."""
+def compare_shared_objects(
+    declaration: Declaration, poll: Callable[[], None], *, tests_identity: bool
+) -> bool:
+    """Raise SpecError if copying shared objects changes a step. Return True if every transition was compared.
+
+    If the spec `tests_identity`, immutable objects count too.
+    """
     system, adapter = ReferenceSystem(declaration, poll=poll), declaration.adapter
     assert adapter is not None
     frontier: Frontier[_Node] = Frontier()
@@ -54,7 +59,7 @@ def compare_shared_objects(declaration: Declaration, poll: Callable[[], None]) -
 
     def add(state: State, real: Any, action: Action, before: _Node | None, *steps: str) -> None:
         nonlocal size
-        size, sharing = size + 1, _find_sharing(real)
+        size, sharing = size + 1, _find_sharing(real, tests_identity)
         if (state, sharing) not in seen and system.fault(state, None) is None and system.inside(state):
             seen.add((state, sharing))
             cause = before.cause if before and len(sharing) <= len(before.sharing) else action
@@ -73,6 +78,8 @@ def compare_shared_objects(declaration: Declaration, poll: Callable[[], None]) -
     while frontier and size < MAX_TRANSITIONS:
         poll()
         node = frontier.pop()
+        if node.sharing:
+            _compare_properties(declaration, node)
         for index, arguments, state in _attempts(system, node):
             action, steps = declaration.actions[index], (*node.steps, system.describe(index, arguments))
             try:
@@ -86,9 +93,24 @@ def compare_shared_objects(declaration: Declaration, poll: Callable[[], None]) -
                 raise misuse.changed_shared(
                     as_written(node.cause.function), action.name, paths, declaration.state, steps
                 )
-            if real is not None and (state is not node.state or _find_sharing(real) != node.sharing):
+            if real is not None and (
+                state is not node.state or _find_sharing(real, tests_identity) != node.sharing
+            ):
                 add(state, real, action, node, *steps)
     return not frontier
+
+
+def _compare_properties(declaration: Declaration, node: _Node) -> None:
+    for prop in (prop for prop in (*declaration.properties, *declaration.final) if prop.kind != "step"):
+        try:
+            differs = prop.function(declaration.model, node.state) != as_written(prop.function)(
+                declaration.model, node.real
+            )
+        except Exception:  # a search that evaluates this property reports it
+            differs = False
+        if differs:
+            cause, paths = as_written(node.cause.function), _changed_paths(node, node.real)
+            raise misuse.changed_shared(cause, prop.name, paths, declaration.state, node.steps)
 
 
 def _attempts(system: ReferenceSystem, node: _Node) -> Iterator[tuple[int, tuple[Any, ...], State]]:
@@ -113,10 +135,10 @@ def _default_state(declaration: Declaration) -> Any:
     return state
 
 
-def _find_sharing(value: Any) -> Sharing:
+def _find_sharing(value: Any, with_immutable: bool = False) -> Sharing:
     paths = defaultdict(list)
     for path, part in walk(value):
-        if is_mutable_value(part):
+        if is_mutable_value(part) or (with_immutable and not isinstance(part, ATOMS)):
             paths[id(part)].append(path)
     return frozenset(frozenset(group) for group in paths.values() if len(group) > 1)
 

@@ -11,7 +11,7 @@ from checker.lang.plain import field_names
 from checker.lang.thawed import class_of, members_of
 from checker.lang.values import Bag, Map, Sort
 
-_ATOMS = (int, str, type(None), Enum, Sort)
+ATOMS = (int, str, type(None), Enum, Sort)
 
 
 def _parts(value: Any) -> list[tuple[Any, Any]]:
@@ -22,7 +22,7 @@ def _parts(value: Any) -> list[tuple[Any, Any]]:
         return list(enumerate(value))
     if isinstance(value, Map):
         return list(value.pairs())
-    if isinstance(value, _ATOMS) or not is_record_class(type(value)):
+    if isinstance(value, ATOMS) or not is_record_class(type(value)):
         return []
     return [(name, getattr(value, name, None)) for name in field_names(type(value))]
 
@@ -30,7 +30,7 @@ def _parts(value: Any) -> list[tuple[Any, Any]]:
 def fingerprint(value: Any) -> tuple[Any, Any]:
     """Return a key that is equal for two values exactly if a state cannot tell them apart."""
     cls = class_of(value)
-    if isinstance(value, _ATOMS):
+    if isinstance(value, ATOMS):
         return cls, value
     if cls in (set, frozenset):  # a field of the type `set` may be given a frozenset
         return set, frozenset(map(fingerprint, members_of(value)))
@@ -52,7 +52,7 @@ def walk(value: Any, path: tuple[Any, ...] = ()) -> Iterator[tuple[tuple[Any, ..
 
 def checkpoint(state: Any) -> Callable[[], None]:
     """Return a function that undoes all later changes to a state, keeping the identity of every object in it."""
-    parts = [part for _, part in walk(state) if not isinstance(part, _ATOMS)]
+    parts = [part for _, part in walk(state) if not isinstance(part, ATOMS)]
     containers = [
         part if isinstance(part, list | set | dict) else getattr(part, "__dict__", {}) for part in parts
     ]

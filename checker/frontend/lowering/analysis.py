@@ -283,7 +283,7 @@ class Analysis:
 
     def _overtakes(self, point: Point, start: int) -> bool:
         """True if the first lines of a task must not run when it is created, because Python runs other code first:
-        the rest of the arguments of its `gather`, and the first lines of the earlier tasks.
+        the rest of the arguments of its `gather`, the first lines of the earlier tasks, and perhaps other processes.
         """
         if (gather := point.thread.gather) is None:
             return False
@@ -302,7 +302,8 @@ class Analysis:
                 if not isinstance(op, Fork) and getattr(op, "value", Value("")).path is None
             ]
 
-        return self._dataflow.conflict(select(earlier), select(self._until_wait(start)))
+        own = select(self._until_wait(start))
+        return "s" in self._dataflow.changes(own) or self._dataflow.conflict(select(earlier), own)
 
     @cached_property
     def _dataflow(self) -> Dataflow:

@@ -182,7 +182,7 @@ class Builder(ABC):
     `enclosed` holds the slots that the lambdas and comprehensions of the current statement read. They become
     `captured` if that code may run after the statement, as a stored generator does. `replies` has the
     variables that receive a copy of a service's result, each with the fields that its annotation declares.
-    `outcomes` are the variables that receive the exceptions of tasks, and `details` has the attributes that storing
+    `outcomes` are the variables that receive the results of tasks, and `details` has the attributes that storing
     an exception loses, by class. `dict_loops` has the first operation of each loop over a dict, and its variable.
     """
 
@@ -602,9 +602,14 @@ class Builder(ABC):
                     why="The state has only the class of an exception, so the class attribute would be read instead.",
                 )
         self.decisions.exceptions[exception.cls] = None
-        if own := [name for name in exception.slots if not hasattr(exception.cls, name)]:
-            self.add_details(exception.cls, *own)
+        self.lose_attributes(exception)
         return Value(f"{self.globals.code(support.bare_exception)}({self.globals.code(exception.cls)})")
+
+    def lose_attributes(self, exception: Instance) -> None:
+        """Record that only the class of an exception is passed on."""
+        for name, slot in exception.slots.items():
+            if len(slot.sites) > 1 or not hasattr(exception.cls, name):
+                self.add_details(exception.cls, name)
 
     def add_details(self, cls: type[Any], *names: str) -> None:
         """Record that an exception of a class has arguments or attributes."""

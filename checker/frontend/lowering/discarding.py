@@ -64,6 +64,10 @@ def _lower(b: Builder, node: ast.expr, with_lookups: bool) -> Binding:
             return _read(b, slot) if slot else Known(b.globals.look_up(lambda: lookup(function, name)), name)
         case ast.Attribute(owner, name):
             return _attribute(b, _lower(b, owner, with_lookups), mangle(b, name))
+        case ast.Call(ast.Name("len"), [items]):
+            code = outline(b, items, with_lookups=with_lookups)
+            table = b.globals.namespace.get(code)
+            return Known(len(table)) if isinstance(table, list | tuple | dict) else Value(f"len({code})")
         case ast.Starred(value) | ast.FormattedValue(value):
             code = outline(b, value, with_lookups=with_lookups)
             takes_none = isinstance(node, ast.FormattedValue) and (

@@ -60,7 +60,10 @@ def guard_reads(b: Builder, analysis: Analysis, holders: set[str]) -> None:
     for function in b.setting.reachable.functions if "s" in holders else ():
         definition = None if function in b.inlined else source.code_node(function.__code__)
         for node in ast.walk(definition or ast.Pass()):
-            if isinstance(node, ast.Attribute) and node.attr in lost:
+            if isinstance(node, ast.expr) and any(
+                isinstance(node, ast.Attribute) or isinstance(part, ast.Attribute)
+                for part in _read_by(node, lost)
+            ):
                 b.lost_reads.append(source.at_node(function.__code__.co_filename, node))
 
 
@@ -83,7 +86,8 @@ def _passed_on(b: Builder, node: ast.AST, lost: set[str]) -> Iterator[ast.expr]:
     """Yield the operands of a function, a method or a property that is not inlined, if it reads such details."""
     classes, operands = [b.setting.model, *b.setting.reachable.classes], []
     if isinstance(node, ast.Call):
-        node, operands = node.func, [*node.args, *(keyword.value for keyword in node.keywords)]
+        operands = [*node.args, *(keyword.value for keyword in node.keywords)]
+        node = node.func
     if isinstance(node, ast.Attribute):
         callees, operands = [getattr(cls, node.attr, None) for cls in classes], [node.value, *operands]
     else:

@@ -181,6 +181,7 @@ class _Gathering:
         assert isinstance(way, Instance)
         if self.returns_exceptions:
             return self._return(self.b.exception_value(way))
+        self.b.lose_attributes(way)
         if all(error.cls is not way.cls for error in self.errors):
             self.errors.append(way)
         number, group = [error.cls for error in self.errors].index(way.cls) + 1, f"{self.table}[group]"
@@ -232,7 +233,7 @@ class _Gathering:
                 b.leave(b.exception(error.cls))
         copy, results = b.globals.code(snapshot), b.variable("results")
         key = b.bound_name("key")
-        b.outcomes += [results] * self.returns_exceptions
+        b.outcomes.append(results)
         keys = f"range(len({group}.results))" if self.is_ordered else f"{group}.results"
         b.do(f"{results} = [{copy}({group}.results[{key}]) for {key} in {keys}]", results, private=True)
         b.do(f"del {group}", private=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from copy import copy
 from enum import Enum
 from typing import Any, TypeVar
 
@@ -65,7 +66,7 @@ def is_same(left: Any, right: Any) -> bool:
         left is not right
         and type(left) is type(right)
         and not is_mutable_value(left)
-        and (left == right or type(left).__eq__ is object.__eq__)
+        and (left == right or isinstance(left, BaseException) or left != copy(left))
     ):
         raise Inexact(
             "`is` compares two equal values here",

@@ -19,7 +19,6 @@ from checker.frontend.lowering.analysis import Analysis
 from checker.frontend.lowering.bindings import Value
 from checker.frontend.lowering.builder import Builder
 from checker.frontend.lowering.graph import (
-    CONSTANT,
     UNKNOWN,
     Assign,
     Check,
@@ -120,15 +119,12 @@ class _Checks:
             case ast.Attribute(owner, name) if not name.startswith("__"):
                 is_property = isinstance(getattr(self._class(owner), name, None), property)
                 if is_property or not self._is_fixed(owner):
-                    is_kept = self.exceptions.isdisjoint(names_in(ast.unparse(owner)) - {"s"})
-                    yield from (
-                        [ast.unparse(node)] if is_kept and self._can_evaluate(node) else self._operand(owner)
-                    )
+                    yield from [ast.unparse(node)] if self._can_evaluate(node) else self._operand(owner)
             case ast.Subscript(owner, ast.Slice()) | ast.UnaryOp(
                 ast.USub() | ast.UAdd() | ast.Invert(), owner
             ):
                 yield from self._operand(owner)
-            case ast.Subscript(owner, key) if ast.unparse(owner) != CONSTANT:
+            case ast.Subscript(owner, key) if not self._is_absent(owner):
                 lookup = ast.Subscript(self._without_floats(owner), key)
                 yield from [ast.unparse(lookup)] if self._require(lookup) else []
             case ast.BinOp(ast.Constant(str(text)), ast.Mod(), values):
@@ -136,9 +132,12 @@ class _Checks:
                     text.replace("%%", "").split("%")[1:], getattr(values, "elts", [values]), strict=False
                 ):
                     yield from () if field.lstrip("-.0123456789")[:1] in "sra(" else self._operand(value)
+            case ast.BinOp(left, ast.Mod(), right):
+                division = self._own_errors(ast.BinOp(left, ast.FloorDiv(), right))
+                yield from self._under("if not isinstance({}, str)", left, division)
             case ast.BinOp(left, operator, right):
                 yield from self._operands(left, right, are_alike=isinstance(operator, ast.Add | ast.Sub))
-                if isinstance(operator, ast.Div | ast.FloorDiv | ast.Mod) and self._varies(right):
+                if isinstance(operator, ast.Div | ast.FloorDiv) and self._varies(right):
                     yield from self._under(
                         "if {} == 0", right, ["raise ZeroDivisionError('division by zero')"]
                     )
@@ -185,6 +184,8 @@ class _Checks:
                 yield from self._positive(base)
             case ast.BinOp(left, ast.Mult(), right) | ast.Call(ast.Name("min"), [left, right]):
                 yield from (*self._positive(left), *self._positive(right))
+            case ast.Subscript(owner, key) if (table := self._without_floats(owner)) is not owner:
+                yield from self._positive(ast.Subscript(table, key))
             case _ if self._varies(node) and (self._can_evaluate(node) or self._may_shrink(node)):
                 yield from self._under("if {0} is not None and {0} <= 0", node, [error])
 
@@ -226,12 +227,13 @@ class _Checks:
         return self.flags[name]
 
     def _without_floats(self, node: ast.expr) -> ast.expr:
-        """Replace a global table of delays by one with the same keys, and None in the same positions."""
+        """Replace a global table of delays by one with the same keys, whose values are None, 0 or 1."""
         table = self.b.globals.namespace.get(getattr(node, "id", ""))
         if not isinstance(table, list | tuple | dict) or not _has_float(table):
             return node
         marks = tuple(
-            None if item is None else 1 for item in (table.values() if isinstance(table, dict) else table)
+            None if item is None else int(not isinstance(item, int | float) or item > 0)
+            for item in (table.values() if isinstance(table, dict) else table)
         )
         return parse(
             self.b.globals.code(dict(zip(table, marks, strict=True)) if isinstance(table, dict) else marks)
@@ -265,12 +267,21 @@ class _Checks:
                     seen.add(part.id)
                     pending += self._values(part.id)
 
+    def _is_absent(self, node: ast.AST) -> bool:
+        """True for a value that the steps do not have, such as an attribute of a stored exception."""
+        if isinstance(node, ast.Attribute) and self.exceptions & names_in(ast.unparse(node)):
+            return any(node.attr in self.b.details[cls] for cls in self.b.lossy_exceptions())
+        return isinstance(node, ast.Constant) and node.value is ...
+
     def _varies(self, node: ast.expr) -> bool:
         names = names_in(ast.unparse(node))
         return any(name in ("s", UNKNOWN) or name not in self.b.globals for name in names)
 
     def _may_shrink(self, node: ast.expr) -> bool:
-        return any(isinstance(part, ast.Sub | ast.USub) for part in self._inputs(node))
+        return any(
+            isinstance(part, ast.Sub | ast.USub) or getattr(part, "id", "") in ("s", UNKNOWN)
+            for part in self._inputs(node)
+        )
 
     def _hint(self, node: ast.expr, seen: frozenset[str] = frozenset()) -> Any:
         match node:
@@ -313,7 +324,9 @@ class _Checks:
                 return self._is_fixed(body, seen) and self._is_fixed(other, seen)
             case ast.Call(ast.Name(name)) if name in (*_NUMERIC, *_CONVERSIONS, *names.impure, "len", "sum"):
                 return True
-            case ast.Attribute(owner) | ast.Subscript(owner) if ast.unparse(owner) == CONSTANT:
+            case ast.Attribute(owner) | ast.Subscript(owner) if self._is_absent(node) or self._is_absent(
+                owner
+            ):
                 return True
             case ast.Attribute(_, name) if name.startswith("__"):
                 return True
@@ -346,13 +359,13 @@ class _Checks:
                 return name in (UNKNOWN, "float", "type", *names.impure) or _has_float(
                     names.namespace.get(name)
                 )
-            case ast.Attribute(_, name):
+            case ast.Attribute(_, name) if not self._is_absent(node):
                 classes = (self.b.setting.model, *self.b.setting.reachable.classes)
                 members = [inspect.getattr_static(cls, name, None) for cls in classes]
                 return any(
                     _has_float(member) for member in members if not inspect.iscoroutinefunction(member)
                 )
-        return _is_float(node) or (isinstance(node, ast.Constant) and node.value is ...)
+        return _is_float(node) or self._is_absent(node)
 
 
 def _is_float(node: ast.AST) -> bool:
