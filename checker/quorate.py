@@ -1,7 +1,7 @@
 """The top-level module `quorate`: the public API, the command and the pytest plugin.
 
-Installation copies this file to site-packages. It locates Quorate by path, so it also works in a project that has
-its own `checker` package. An editable install keeps its copy, so anything that may change belongs in another module.
+`installation/quorate_shim.py` runs this file. It loads the import hook by path, so it also works in a project that has
+its own `checker` package.
 """
 
 from __future__ import annotations
@@ -21,18 +21,11 @@ __path__: list[str] = []
 """Makes this module a package, so that the import hook can resolve `quorate.lang` to `checker.lang`."""
 
 
-def _root() -> Path:
-    """Return the folder that contains Quorate's packages: beside or above this file, or the first match on `sys.path`."""
-    for folder in (*Path(__file__).parents[:2], *map(Path, sys.path)):
-        if (folder / "checker" / "lang" / "model.py").is_file():
-            return folder
-    raise ImportError("Quorate's `checker` package is missing. Reinstall Quorate.")
-
-
 def _by_path(name: str) -> Any:
     """Load one of Quorate's modules by path, without importing a package called `checker`."""
     if name not in sys.modules:
-        spec = spec_from_file_location(name, _root().joinpath(*name.split(".")).with_suffix(".py"))
+        file = Path(__file__).parents[1].joinpath(*name.split(".")).with_suffix(".py")
+        spec = spec_from_file_location(name, file)
         assert spec is not None
         assert spec.loader is not None
         sys.modules[name] = module_from_spec(spec)
@@ -54,6 +47,9 @@ def main() -> None:
 
 def __getattr__(name: str) -> Any:
     if name == "pytest_plugin":
+        # After `import quorate; pytest.main()`, pytest's finder is first, and would load the library a second time.
+        hook = _imports.finder()
+        sys.meta_path.sort(key=lambda finder: finder is not hook)
         return _by_path("checker.testing.plugin")
     # Tools probe modules for attributes such as `__wrapped__`; that must not import anything.
     if name == "__all__" or not name.startswith("_"):

@@ -31,7 +31,7 @@ def list_families() -> Iterator[Family]:
     """Yield the library's protocols, grouped by family."""
     entries, _ = library()
     for family in sorted({entry.family for entry in entries if entry.family}):
-        doc = _first_paragraph(import_module(f"specs.{family}").__doc__)
+        doc = _first_paragraph(import_module(f"quorate.specs.{family}").__doc__)
         yield Family(family, doc, tuple(entry for entry in entries if entry.family == family))
 
 

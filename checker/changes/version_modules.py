@@ -29,7 +29,7 @@ from checker.changes.module_state import ModuleStates
 from checker.changes.twin_classes import TwinLoader, Twins
 from checker.frontend.owners import Owner, file_of, is_within, location_of, owner_of
 from checker.library.dependencies import Dependencies, recording
-from checker.library.imports import finder
+from checker.library.imports import finder, forget_fallbacks
 from checker.library.interception import IMPORT, IMPORT_MODULE, Call, Handler, Target, intercepting
 from checker.library.separation import remove_modules, rename_module, restore_modules
 
@@ -91,6 +91,8 @@ class VersionModules:
         """Make this version's modules, search path and working directory those of the process."""
         known = finder()
         with ExitStack() as undo:
+            forget_fallbacks()  # only one version may have its own copy of a library module
+            undo.callback(forget_fallbacks)
             undo.callback(restore_modules, remove_modules(self._hidden()))
             undo.callback(self._collect, set(sys.modules))
             restore_modules(self.modules)
@@ -278,7 +280,7 @@ class _RevisionFinder(MetaPathFinder):
             return None
         folders = [self.snapshot.locate(folder) for folder in spec.submodule_search_locations or ()]
         if spec.origin and spec.has_location and (file := self.snapshot.locate(spec.origin)) != spec.origin:
-            parent = Path(file).parents[0 if spec.submodule_search_locations is None else 1]
+            parent = Path(file).parents[1 if spec.parent == name else 0]
             spec = finder().deduplicate(name, PathFinder.find_spec(name, [str(parent)]))
         elif spec.origin is None and folders and not any(map(os.path.isdir, folders)):
             spec = None

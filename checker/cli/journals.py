@@ -209,7 +209,7 @@ def _format_gap(node: str, missing: range) -> str:
 def protocol_of(assembly: Any) -> type[Any]:
     """Return the library protocol that a service is built on. Every variant that it can run is a subclass."""
     return assembly.runs or next(
-        cls for cls in type(assembly.node.protocol).__mro__ if cls.__module__.startswith("specs.")
+        cls for cls in type(assembly.node.protocol).__mro__ if cls.__module__.startswith("quorate.specs.")
     )
 
 

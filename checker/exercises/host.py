@@ -47,7 +47,9 @@ class Host:
             with suppress(ImportError):
                 import_module(name)
         own = [module for module in find_modules(spec) if owner_of_module(module) is Owner.USER]
-        library = [module for name, module in sys.modules.items() if name.startswith("specs.")]
+        library = [module for name, module in sys.modules.items() if name.startswith("quorate.specs.")]
+        for module in library:  # under the guard, `specs.x` could no longer load its packages
+            import_module(module.__name__.removeprefix("quorate."))
         self._spec_modules = {Path(module.__file__).stem: module for module in own if module.__file__}
         self._owners = [
             (cls, name)
@@ -128,7 +130,7 @@ class Host:
     def _import(self, name: str, *arguments: Any, **options: Any) -> ModuleType:
         if name in self._spec_modules:
             return self._spec_modules[name]
-        if name.startswith("specs.") and name not in sys.modules:
+        if name.startswith(("specs.", "quorate.specs.")) and name not in sys.modules:
             raise Forbidden(f"may not import `{name}`, which is not part of this exercise's spec")
         if name in self._sources and name not in (*sys.stdlib_module_names, "quorate", "specs"):
             return self._run_module(name)

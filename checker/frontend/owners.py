@@ -46,7 +46,7 @@ _OURS = {
 }
 _STDLIB = (os.path.dirname(os.__file__), sysconfig.get_path("stdlib"), sysconfig.get_path("platstdlib"))
 
-_TRUSTED_PACKAGES = frozenset({"quorate", "attr", "attrs", "typing_extensions"})
+_TRUSTED_PACKAGES = frozenset({"attr", "attrs", "typing_extensions"})
 
 _adopted: set[str] = set()
 
@@ -135,7 +135,9 @@ def is_quorate_module(name: str | None) -> bool:
 
 def is_trusted_module(name: str | None) -> bool:
     """True for a module of Python, attrs or Quorate. Analyses need not inspect it, and all versions of a spec share it."""
-    top = (name or "").partition(".")[0]
+    top, _, rest = (name or "").partition(".")
+    if top == "quorate":
+        return rest.partition(".")[0] not in ("specs", "impl")
     if top not in sys.stdlib_module_names or top == "__main__":
         return top in _TRUSTED_PACKAGES or is_quorate_module(name)
     file = getattr(sys.modules.get(top), "__file__", None)  # a spec may have its own queue.py

@@ -19,13 +19,13 @@ def main() -> None:
     assert spec.loader is not None
     sys.modules["checker"] = module_from_spec(spec)
     spec.loader.exec_module(sys.modules["checker"])
-    from checker.library.imports import ROOT, put_library_first
+    from checker.library.imports import OWN_GLOBALS, ROOT, own_name, put_library_first
 
     put_library_first()
     if ROOT not in sys.path:  # workers of `multiprocessing` inherit the path, but not the import hook
         sys.path.append(ROOT)
     del sys.argv[0]
-    runpy.run_module(sys.argv[0], run_name="__main__", alter_sys=True)
+    runpy.run_module(own_name(sys.argv[0]), OWN_GLOBALS, run_name="__main__", alter_sys=True)
 
 
 if __name__ == "__main__":

@@ -23,6 +23,7 @@ from attrs import define, field
 
 from checker.frontend.bytecode import names_in, scan
 from checker.frontend.owners import Owner, adopt, file_of, is_spec_code, location_of, owner_of
+from checker.library.imports import PACKAGES, finder
 from checker.library.inputs import Aspect, Input
 from checker.library.interception import (
     IMPORT,
@@ -290,6 +291,10 @@ class _SearchRecorder(MetaPathFinder):
         dependencies = _active[-1]
         dependencies.searched.add(name)
         dependencies.add_search(name, [*sys.path, *neighbour_folders(frame)] if path is None else list(path))
+        parts = name.split(".")
+        if parts[0] in PACKAGES:  # a new file of the user's would replace the library's
+            roots = [*finder().roots(), *neighbour_folders(frame)]
+            dependencies.add_search(name, [os.path.join(root, *parts[:-1]) for root in roots])
 
 
 _SEARCHES = _SearchRecorder()

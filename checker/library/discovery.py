@@ -118,20 +118,20 @@ def library() -> tuple[list[Entry], list[Broken]]:
         except Exception as error:
             broken.append(Broken(name, _import_error(error, Path(_file_of(name)))))
             continue
-        family = name.split(".")[1] if name.count(".") > 1 else ""
+        family = name.split(".")[2] if name.count(".") > 2 else ""
         models = concrete_models(module)
         entries += [Entry(identify(cls), cls, family, variant_of(cls)) for cls in models]
     return entries, broken
 
 
 def _module_names() -> Iterator[str]:
-    for info in pkgutil.walk_packages([str(SPECS)], "specs."):
+    for info in pkgutil.walk_packages([str(SPECS)], "quorate.specs."):
         if not info.ispkg:
             yield info.name
 
 
 def _file_of(module: str) -> str:
-    return str(SPECS.joinpath(*module.split(".")[1:]).with_suffix(".py"))
+    return str(SPECS.joinpath(*module.split(".")[2:]).with_suffix(".py"))
 
 
 def _find_in_library(spec: str) -> type[Model[Any]]:
@@ -326,7 +326,11 @@ def load_file(
     module = module_from_spec(module_spec)
     sys.modules[name] = module
     try:
-        with _folder_importable(full.parent), loaded_by_path(str(full), module):
+        with (
+            _folder_importable(full.parent),
+            loaded_by_path(str(full), module),
+            spec_imports.refusing_hidden(),
+        ):
             module_spec.loader.exec_module(module)
     except CallError:
         del sys.modules[name]

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import re
+from pathlib import Path
 
 from checker import lang
 from checker.frontend.marks import KINDS
 from checker.lang.errors import nearest
+from checker.library.imports import NESTED, ROOT, SameName, find_source, own_name
 from checker.library.public_names import SOURCES
 
 _NEEDS_METHOD = re.compile(r"(\w+)\(\) missing 1 required positional argument: '(?:function|what)'")
@@ -23,10 +25,12 @@ _STANDARD_NAMES = {
 
 def import_advice(error: BaseException) -> str:
     """Return a suggested fix for an exception raised while importing a spec; "" if there is none."""
+    if isinstance(error, SameName):
+        return error.advice
     if isinstance(error, ModuleNotFoundError):
         return _advise_missing_module(error.name or "")
     if isinstance(error, ImportError):
-        return _advise_missing_name(str(error), error.name or "")
+        return _advise_missing_name(str(error), error.name or "") or _advise_shadowed(error.path)
     if isinstance(error, NameError) and error.name:
         return _advise_undefined_name(error.name)
     decorator_call = _NEEDS_METHOD.match(str(error)) if isinstance(error, TypeError) else None
@@ -60,6 +64,15 @@ def _advise_missing_name(message: str, module: str) -> str:
     if name in _STANDARD_NAMES:
         return f"Write `from {_STANDARD_NAMES[name]} import {name}`."
     return f"Quorate has no `{name}`: {nearest(name, SOURCES)}"
+
+
+def _advise_shadowed(file: str | None) -> str:
+    """Suggest the library's module if the user's file of the same name lacks what was imported."""
+    parts = Path(file).with_suffix("").parts if file else ()
+    for name in (".".join(parts[index:]) for index, part in enumerate(parts) if part in NESTED):
+        if find_source(ROOT, name) not in (None, file):
+            return f"`{name}` is your file {file}. For the library's module, import `{own_name(name)}`."
+    return ""
 
 
 def _advise_undefined_name(name: str) -> str:

@@ -1,15 +1,11 @@
-"""The import hook that resolves `specs`, `impl`, `checker` and `quorate`, even if a user has folders with
-those names.
+"""The import hook that keeps Quorate's modules apart from a user's `specs`, `impl` and `checker`.
 
-A user's `specs/` folder precedes the library on `sys.path` and would shadow all of it, so the finder merges
-the two packages. Invariants:
+The library's folders `specs` and `impl` are loaded as `quorate.specs` and `quorate.impl`. In Quorate's own code,
+`from specs.x import y` always means `quorate.specs.x`. Anywhere else, `specs.x` is the user's module if there is one, and
+otherwise an alias of `quorate.specs.x`. So the library takes no name from users, and each of its modules is loaded once.
 
-- A file has one module object, whichever name it was imported by.
-- A user's own modules are found as if Quorate were not installed.
-- A module of `specs` that exists in both places is rejected as ambiguous, with both paths in the error.
-
-Commands set `library_first`, so that they run Quorate's modules and never a user's package of the same name.
-`quorate.x` is an alias of `checker.x`, and `MOVED` redirects the old paths of released modules.
+`checker` keeps its name, and `quorate.x` is an alias of `checker.x`. A user's `checker` package is merged with it, and a
+module that both have is an error. `MOVED` redirects the old paths of released modules.
 
 pytest loads this module in every project, including those that never use Quorate, so it imports only the
 standard library.
@@ -17,22 +13,29 @@ standard library.
 
 from __future__ import annotations
 
+import builtins
 import importlib
 import os
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from importlib.abc import Loader, MetaPathFinder
-from importlib.machinery import ModuleSpec, PathFinder
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import spec_from_file_location
-from types import ModuleType
+from pathlib import Path
+from types import CodeType, FrameType, ModuleType
 from typing import Any, cast
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 """The folder that holds the library: a checkout, or site-packages."""
 
-PACKAGES = ("checker", "impl", "specs")
+NESTED = ("impl", "specs")
+"""The packages that are loaded inside `quorate`."""
+
+PACKAGES = ("checker", *NESTED)
 ALIAS = "quorate"
+
+_FOLDERS = tuple(os.path.join(root, name, "") for root in {ROOT, os.path.realpath(ROOT)} for name in PACKAGES)
 
 NAMES = ("check", "simulate")
 """The attributes that the `checker` package itself exports; see `checker/__init__.py`."""
@@ -76,81 +79,164 @@ MOVED = {
     "checker.validation": "checker.traces",
     "checker.views": "checker.lang.views",  # never a module itself: this makes `quorate.views` importable
     "checker.why": "checker.result.why",
-    "impl.addresses": "impl.network.addresses",
-    "impl.archive": "impl.storage.archive",
-    "impl.bank": "impl.services.bank",
-    "impl.cluster.assembly": "impl.services.assembly",
-    "impl.cluster.connection": "impl.http.connection",
-    "impl.cluster.draining": "impl.http.draining",
-    "impl.cluster.front": "impl.http.server",
-    "impl.cluster.notices": "impl.cluster.maintenance",
-    "impl.cluster.pid_files": "impl.cluster.files",
-    "impl.cluster.server": "impl.http.server",
-    "impl.cluster.settings_text": "impl.cluster.settings_editor",
-    "impl.cluster.transports": "impl.http.connection",
-    "impl.disk": "impl.storage.disk",
-    "impl.file_errors": "impl.storage.file_errors",
-    "impl.frames": "impl.network.frames",
-    "impl.greetings": "impl.network.greetings",
-    "impl.health": "impl.http.health",
-    "impl.http_requests": "impl.http.requests",
-    "impl.inbox": "impl.network.messages",
-    "impl.integrity": "impl.storage.integrity",
-    "impl.journal": "impl.storage.journal",
-    "impl.journal_reader": "impl.storage.journal_reader",
-    "impl.line": "impl.network.frames",
-    "impl.links": "impl.network.links",
-    "impl.listener": "impl.network.listener",
-    "impl.listing": "impl.http.listing",
-    "impl.logs": "impl.monitoring.logs",
-    "impl.metrics": "impl.monitoring.metrics",
-    "impl.names": "impl.http.names",
-    "impl.openapi": "impl.http.openapi",
-    "impl.outbox": "impl.network.messages",
-    "impl.peers": "impl.network.peers",
-    "impl.reading": "impl.storage.journal_reader",
-    "impl.reconnection": "impl.network.reconnection",
-    "impl.replicas.answering": "impl.services.replicas.reply_service",
-    "impl.replicas": "impl.services.replicas",
-    "impl.services.store.leases": "specs.store.leases",
-    "impl.services.store.machine": "specs.store.machine",
-    "impl.services.store.operations": "specs.store.operations",
-    "impl.simulation.journal": "impl.simulation.schedules",
-    "impl.store.passing_time": "impl.services.store.lease_timer",
-    "impl.store.stored": "impl.services.store.server_state",
-    "impl.store.witness": "impl.services.store.digests",
-    "impl.store": "impl.services.store",
-    "impl.tables": "specs.store.tables",
-    "impl.tls": "impl.network.tls",
-    "impl.vitals": "impl.monitoring.metrics",
-    "impl.wal": "impl.storage.wal",
-    "impl.web": "impl.http.application",
-    "impl.whole_files": "impl.storage.atomic_files",
-    "impl.write_count": "impl.storage.write_count",
-    "impl.asking": "impl.calls",
-    "impl.cluster.making": "impl.cluster.creation",
+    "impl.addresses": "quorate.impl.network.addresses",
+    "impl.archive": "quorate.impl.storage.archive",
+    "impl.bank": "quorate.impl.services.bank",
+    "impl.cluster.assembly": "quorate.impl.services.assembly",
+    "impl.cluster.connection": "quorate.impl.http.connection",
+    "impl.cluster.draining": "quorate.impl.http.draining",
+    "impl.cluster.front": "quorate.impl.http.server",
+    "impl.cluster.notices": "quorate.impl.cluster.maintenance",
+    "impl.cluster.pid_files": "quorate.impl.cluster.files",
+    "impl.cluster.server": "quorate.impl.http.server",
+    "impl.cluster.settings_text": "quorate.impl.cluster.settings_editor",
+    "impl.cluster.transports": "quorate.impl.http.connection",
+    "impl.disk": "quorate.impl.storage.disk",
+    "impl.file_errors": "quorate.impl.storage.file_errors",
+    "impl.frames": "quorate.impl.network.frames",
+    "impl.greetings": "quorate.impl.network.greetings",
+    "impl.health": "quorate.impl.http.health",
+    "impl.http_requests": "quorate.impl.http.requests",
+    "impl.inbox": "quorate.impl.network.messages",
+    "impl.integrity": "quorate.impl.storage.integrity",
+    "impl.journal": "quorate.impl.storage.journal",
+    "impl.journal_reader": "quorate.impl.storage.journal_reader",
+    "impl.line": "quorate.impl.network.frames",
+    "impl.links": "quorate.impl.network.links",
+    "impl.listener": "quorate.impl.network.listener",
+    "impl.listing": "quorate.impl.http.listing",
+    "impl.logs": "quorate.impl.monitoring.logs",
+    "impl.metrics": "quorate.impl.monitoring.metrics",
+    "impl.names": "quorate.impl.http.names",
+    "impl.openapi": "quorate.impl.http.openapi",
+    "impl.outbox": "quorate.impl.network.messages",
+    "impl.peers": "quorate.impl.network.peers",
+    "impl.reading": "quorate.impl.storage.journal_reader",
+    "impl.reconnection": "quorate.impl.network.reconnection",
+    "impl.replicas.answering": "quorate.impl.services.replicas.reply_service",
+    "impl.replicas": "quorate.impl.services.replicas",
+    "impl.services.store.leases": "quorate.specs.store.leases",
+    "impl.services.store.machine": "quorate.specs.store.machine",
+    "impl.services.store.operations": "quorate.specs.store.operations",
+    "impl.simulation.journal": "quorate.impl.simulation.schedules",
+    "impl.store.passing_time": "quorate.impl.services.store.lease_timer",
+    "impl.store.stored": "quorate.impl.services.store.server_state",
+    "impl.store.witness": "quorate.impl.services.store.digests",
+    "impl.store": "quorate.impl.services.store",
+    "impl.tables": "quorate.specs.store.tables",
+    "impl.tls": "quorate.impl.network.tls",
+    "impl.vitals": "quorate.impl.monitoring.metrics",
+    "impl.wal": "quorate.impl.storage.wal",
+    "impl.web": "quorate.impl.http.application",
+    "impl.whole_files": "quorate.impl.storage.atomic_files",
+    "impl.write_count": "quorate.impl.storage.write_count",
+    "impl.asking": "quorate.impl.calls",
+    "impl.cluster.making": "quorate.impl.cluster.creation",
 }
 """Maps the old paths of released modules and packages to their current paths."""
 
 
 class SameName(ImportError):
-    """An import is ambiguous: both the library and the user have a module with this name."""
+    """An import is ambiguous: both Quorate and the user have a module with this name."""
+
+    advice = "Rename your file or its package: Quorate needs this name."
+
+    @classmethod
+    def between(cls, name: str, user_file: str, own_file: str, advice: str = advice) -> SameName:
+        """Build the error. `advice` says how to resolve it."""
+        error = cls(
+            f"`{name}` is the name of two files: {user_file} and {own_file}", name=name, path=user_file
+        )
+        error.advice = advice
+        error.add_note(advice)
+        return error
 
 
-class _Existing(Loader):
-    """A loader that makes an already loaded module available under another name."""
+# -- Quorate's own imports --
 
-    def __init__(self, module: ModuleType) -> None:
-        self.module = module
-        self.spec = module.__spec__
+
+def own_name(name: str) -> str:
+    """Return the name under which a module of Quorate is loaded: `specs.x` gives `quorate.specs.x`."""
+    return f"{ALIAS}.{name}" if name.partition(".")[0] in NESTED else name
+
+
+def import_own(name: str) -> ModuleType:
+    """Import a module of Quorate, and never a user's module of the same name."""
+    return _require_own(name, importlib.import_module(own_name(name)))
+
+
+def _require_own(name: str, module: ModuleType) -> ModuleType:
+    if name.startswith("checker.") and not is_own(module):
+        own_file = os.path.join(ROOT, *name.split(".")) + ".py"
+        if module.__file__ and os.path.isfile(own_file) and not os.path.samefile(own_file, module.__file__):
+            raise SameName.between(name, module.__file__, own_file)
+    return module
+
+
+def _import(
+    name: str,
+    globals: Mapping[str, object] | None = None,
+    locals: Mapping[str, object] | None = None,
+    fromlist: Sequence[str] = (),
+    level: int = 0,
+) -> ModuleType:
+    """Execute an import statement of Quorate's own code, which always has the form `from specs.x import y`.
+
+    `pickle` also calls this function, without a `fromlist`, and may mean a user's module.
+    """
+    if level or not fromlist:
+        return builtins.__import__(name, globals, locals, fromlist, level)
+    return _require_own(name, builtins.__import__(own_name(name), globals, locals, fromlist))
+
+
+OWN_GLOBALS = {"__builtins__": {**vars(builtins), "__import__": _import}}
+"""What Quorate's modules start with. Other modules keep Python's `__import__`."""
+
+
+def is_own(module: object) -> bool:
+    """True for a module from the folders of this copy of Quorate."""
+    return str(getattr(module, "__file__", "")).startswith(_FOLDERS)
+
+
+def from_api(name: str) -> Any:
+    """Return `check` or `simulate`, importing it on first use."""
+    if name in NAMES:
+        return getattr(import_own("checker.api"), name)
+    raise AttributeError(f"module 'checker' has no attribute {name!r}")
+
+
+# -- loaders --
+
+
+class _OwnLoader(SourceFileLoader):
+    """Loads a module of Quorate."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Run the module so that it imports Quorate's modules only."""
+        vars(module).update(OWN_GLOBALS)
+        super().exec_module(module)
+
+
+class _Alias(Loader):
+    """Makes the module that `load` returns available under another name. `file` is its source, if known."""
+
+    def __init__(self, load: Callable[[], ModuleType], file: str | None = None) -> None:
+        self.load = load
+        self.file = file
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
         """Return the existing module, so that its classes are not defined twice."""
-        return self.module
+        module = self.load()
+        self.spec = module.__spec__
+        return module
 
     def exec_module(self, module: ModuleType) -> None:
         """Restore the module's `__spec__`, which the import system has just overwritten. No code runs."""
         module.__spec__ = self.spec
+
+    def get_code(self, name: str) -> CodeType | None:
+        """Return the module's code, for `python -m`."""
+        return SourceFileLoader(name, self.file).get_code(name) if self.file else None
 
 
 class _Joined:
@@ -168,18 +254,31 @@ class _Joined:
         vars(module).setdefault("__getattr__", from_api)
 
 
-def from_api(name: str) -> Any:
-    """Return `check` or `simulate`, importing it on first use."""
-    if name in NAMES:
-        return getattr(importlib.import_module("checker.api"), name)
-    raise AttributeError(f"module 'checker' has no attribute {name!r}")
+class _FileOverFolder(ModuleSpec):
+    """A user's file, such as `specs/store.py`, with the name of one of Quorate's folders.
+
+    It gets an empty `__path__`, or Python would not even search for `specs.store.machine`.
+    """
+
+    def __init__(self, spec: ModuleSpec) -> None:
+        super().__init__(spec.name, spec.loader, origin=spec.origin, is_package=True)
+        self.has_location = spec.has_location
+
+    @property
+    def parent(self) -> str:
+        """The package of relative imports: that of a file, in spite of the `__path__`."""
+        return self.name.rpartition(".")[0]
+
+
+# -- the finder --
 
 
 class LibraryFinder(MetaPathFinder):
-    """Finds the modules of the library, and a user's modules in packages of the same names."""
+    """Finds the modules of Quorate, and a user's modules in packages of the same names."""
 
     def __init__(self) -> None:
         self.library_first = False
+        """True if Quorate's `checker` precedes the user's, as it must in commands."""
         self.loaded: dict[str, ModuleType] = {}
         """The files currently being loaded by path, with their modules."""
         self.folders: list[str] = []
@@ -190,17 +289,17 @@ class LibraryFinder(MetaPathFinder):
     ) -> ModuleSpec | None:
         """Find a module of Quorate's packages, or a file that is being loaded by path. Return None for all others."""
         top, _, rest = name.partition(".")
+        if top == ALIAS and rest.partition(".")[0] in NESTED:
+            return self.deduplicate(name, _find_own(name))
         if top == ALIAS and rest:
             return _find_alias(name, "checker." + rest)
         if name == ALIAS and PathFinder.find_spec(name) is None:  # a bare checkout, or the static site
             return spec_from_file_location(name, os.path.join(ROOT, "checker", "quorate.py"))
-        if top in PACKAGES:
-            spec = self._inside(name, path or ()) if rest else self._package(name)
-            if rest and (spec is None or _is_emptied(spec)):
-                return _moved(name)
-        else:
-            spec = PathFinder.find_spec(name, path) if self._may_be_loaded(name) else None
-        return self.deduplicate(name, spec)
+        if top in NESTED:
+            return self.find_users(name, path) or _find_fallback(name) or _moved(name)
+        if top == "checker":
+            return self._find_checker(name, path) or _moved(name)
+        return self.deduplicate(name, PathFinder.find_spec(name, path)) if self._may_be_loaded(name) else None
 
     def _may_be_loaded(self, name: str) -> bool:
         file = name.rpartition(".")[2] + ".py"
@@ -214,127 +313,106 @@ class LibraryFinder(MetaPathFinder):
         if found is None or not found.origin or not self.loaded:
             return found
         module = self.loaded.get(os.path.realpath(found.origin))
-        return found if module is None else ModuleSpec(name, _Existing(module))
+        return found if module is None else ModuleSpec(name, _Alias(lambda: module))
 
-    def _package(self, name: str) -> ModuleSpec | None:
-        """Find a top-level package such as `specs`, and extend its search path with all other folders of that name."""
-        library_spec = PathFinder.find_spec(name, [ROOT])
-        spec = library_spec if self.library_first else PathFinder.find_spec(name)
-        if spec is None or spec.loader is None or spec.origin is None:  # a folder without __init__.py
-            spec = library_spec
-        if spec is not None:
-            spec.submodule_search_locations = self.places(name)
-            if name == "checker" and spec.origin and not _within(spec.origin, ROOT):
-                spec.loader = cast(Any, _Joined(spec.loader))
+    def roots(self) -> list[str]:
+        """Return the folders in which a user's top-level packages may be, in search order."""
+        return [root for root in map(os.path.abspath, (*self.folders, *sys.path)) if _is_theirs(root)]
+
+    def find_users(self, name: str, path: Sequence[str] | None) -> ModuleSpec | None:
+        """Find a module as if Quorate were not installed. `path` is that of its package."""
+        parts = name.split(".")
+        folders = [folder for folder in path or () if _is_theirs(folder + f"{os.sep}.." * (len(parts) - 1))]
+        folders += filter(os.path.exists, (os.path.join(root, *parts[:-1]) for root in self.roots()))
+        # The later finders include pytest's, which rewrites assertions, and those of editable installs.
+        others = sys.meta_path[sys.meta_path.index(finder()) + 1 :]
+        specs = (other.find_spec(name, list(dict.fromkeys(folders))) for other in others)
+        spec = self.deduplicate(name, next(filter(None, specs), None))
+        if spec and spec.submodule_search_locations is None and os.path.isdir(os.path.join(ROOT, *parts)):
+            return _FileOverFolder(spec)
         return spec
 
-    def places(self, package: str) -> list[str]:
-        """Return the folders of a package in search order."""
-        tail = package.split(".")
-        user_roots = [
-            root
-            for root in (*self.folders, *(entry or os.getcwd() for entry in sys.path))
-            if os.path.isdir(os.path.join(root, *tail)) and _is_theirs(root)
-        ]
-        roots = [ROOT, *user_roots] if self.library_first else [*user_roots, ROOT]
-        folders = (os.path.join(root, *tail) for root in roots)
-        return list(dict.fromkeys(folder for folder in folders if os.path.isdir(folder)))
+    def _find_checker(self, name: str, path: Sequence[str] | None) -> ModuleSpec | None:
+        own = self.deduplicate(name, _find_own(name))
+        users = None if own and self.library_first else self.find_users(name, path)
+        if users is None or (own and users.loader is None):  # a folder without `__init__.py` defines nothing
+            return own
+        if name == "checker":
+            first = PathFinder.find_spec(name)
+            if first and first.origin != users.origin:  # Quorate's comes first, as in a command's workers
+                return own
+            users.loader = cast(Any, _Joined(users.loader))
+        return users
 
-    def _inside(self, name: str, path: Sequence[str]) -> ModuleSpec | None:
-        """Find a submodule of one of the merged packages."""
-        package = name.rpartition(".")[0]
-        library_folder = os.path.join(ROOT, *package.split("."))
-        if self.library_first:  # nothing can hide a module of the library, so `places` need not scan sys.path
-            spec = PathFinder.find_spec(name, [library_folder])
-            if spec is not None and spec.submodule_search_locations is None:
-                return spec
-        folders = list(dict.fromkeys((*self.places(package), *path)))
-        spec = PathFinder.find_spec(name, folders)
-        if spec is None:
-            return None
-        if spec.submodule_search_locations is not None:
-            if (
-                spec.loader is None or spec.origin is None
-            ):  # a namespace package: prefer the library's regular package
-                spec = PathFinder.find_spec(name, [library_folder]) or spec
-            spec.submodule_search_locations = self.places(name) or spec.submodule_search_locations
-        elif not self.library_first and spec.origin and not _within(spec.origin, ROOT):
-            _refuse_two(name, spec.origin)
+
+def _find_own(name: str) -> ModuleSpec | None:
+    """Find a module in Quorate's folders. An update may leave a folder with only `__pycache__`, which is none."""
+    file = find_source(ROOT, name.removeprefix(f"{ALIAS}."))
+    return spec_from_file_location(name, file, loader=_OwnLoader(name, file)) if file else None
+
+
+def find_source(root: str | Path, name: str) -> str | None:
+    """Return the file of a module or regular package below the folder `root`, or None."""
+    spec = PathFinder.find_spec(name.rpartition(".")[2], [os.path.join(root, *name.split(".")[:-1])])
+    return spec.origin if spec else None
+
+
+def _find_fallback(name: str) -> ModuleSpec | None:
+    """Find the library's module for a name in `specs` or `impl` that the user does not have.
+
+    A package is loaded again instead of aliased, so that a user's modules never become attributes of the
+    library's. That is safe because the library's `__init__.py` files define nothing.
+    """
+    spec = _find_own(name)
+    if spec is None or spec.origin is None or spec.submodule_search_locations is not None:
         return spec
+    for folder in _importing_project():
+        if _is_theirs(folder) and (user_file := find_source(folder, name)):
+            advice = (
+                f"For your file, add {folder} to PYTHONPATH. For the library's, import `{own_name(name)}`."
+            )
+            raise SameName.between(name, user_file, spec.origin, advice)
+    return ModuleSpec(name, _Alias(lambda: import_own(name), spec.origin), origin=spec.origin)
 
 
-def _same(name: str, other: str) -> ModuleSpec:
-    return ModuleSpec(name, _Existing(importlib.import_module(other)))
+def _importing_project() -> Iterator[Path]:
+    """Yield the folders above the file that is importing, up to the root of its project.
+
+    They may be missing from `sys.path`, as in `python specs/ours.py`. Without Quorate the import would then fail, so it
+    must not silently get the library's module instead.
+    """
+    machinery = ("<frozen ", os.path.dirname(importlib.__file__), *_FOLDERS)
+    frame: FrameType | None = sys._getframe()
+    while frame is not None and frame.f_code.co_filename.startswith(machinery):
+        frame = frame.f_back
+    for folder in Path(frame.f_code.co_filename).absolute().parents if frame else ():
+        yield folder
+        if not _is_theirs(folder) or os.path.exists(folder / ".git"):
+            return
 
 
 def _find_alias(name: str, target: str) -> ModuleSpec | None:
     """Alias the module `target` if it exists. Returning None lets a misspelt `from quorate import X` fail as usual."""
     try:
-        return _same(name, target)
+        module = import_own(target)
     except ModuleNotFoundError as error:
         if error.name != target:
             raise
         return None
+    return ModuleSpec(name, _Alias(lambda: module))
 
 
 def _moved(name: str) -> ModuleSpec | None:
     """Resolve the old path of a moved module to an alias of the current module; None if it has not moved."""
-    return next(
-        (
-            _same(name, new + name[len(old) :])
-            for old, new in MOVED.items()
-            if f"{name}.".startswith(f"{old}.")
-        ),
-        None,
-    )
+    for old, new in MOVED.items():
+        if f"{name}.".startswith(f"{old}."):
+            return _find_alias(name, new + name[len(old) :])
+    return None
 
 
-def _is_emptied(spec: ModuleSpec) -> bool:
-    """True for a leftover folder of a removed package: an update leaves it with nothing but `__pycache__`."""
-    folders = spec.submodule_search_locations or ()
-    return spec.origin is None and all(_within(folder, ROOT) for folder in folders)
-
-
-def _refuse_two(name: str, user_file: str) -> None:
-    """Raise SameName if a user's module has the same name as one in the library.
-
-    A program that does not use the library gets no error.
-    """
-    library_file = os.path.join(ROOT, *name.split(".")) + ".py"
-    if (
-        not os.path.isfile(library_file)
-        or os.path.samefile(library_file, user_file)
-        or "checker.lang" not in sys.modules
-    ):
-        return
-    if not name.startswith("specs.") and not _within(_importer(), ROOT):
-        return  # only the library itself imports its own `impl` and `checker`
-    raise SameName(
-        f"`{name}` is the name of two files: {user_file} and {library_file}. An import cannot tell them apart. "
-        f"Rename {user_file}; the library keeps its name.",
-        name=name,
-        path=user_file,
-    )
-
-
-def _importer() -> str:
-    """Return the file that contains the import statement being executed."""
-    frame = sys._getframe(1)
-    while frame.f_back is not None and (
-        os.path.dirname(frame.f_code.co_filename) == os.path.dirname(__file__)
-        or "importlib" in frame.f_code.co_filename
-    ):
-        frame = frame.f_back
-    return frame.f_code.co_filename
-
-
-def _within(file: str, folder: str) -> bool:
-    return os.path.realpath(file).startswith(os.path.realpath(folder) + os.sep)
-
-
-def _is_theirs(root: str) -> bool:
+def _is_theirs(root: str | Path) -> bool:
     """True if a folder contains neither this nor any other copy of Quorate."""
-    return not os.path.isfile(os.path.join(root, "checker", "lang", "model.py"))
+    return not os.path.isfile(os.path.join(root, "checker", "library", "imports.py"))
 
 
 def finder() -> LibraryFinder:
@@ -344,39 +422,49 @@ def finder() -> LibraryFinder:
             return cast(LibraryFinder, candidate)
     new_finder = LibraryFinder()
     sys.meta_path.insert(0, new_finder)
-    for name in PACKAGES:
-        module: Any = sys.modules.get(name)
-        if module is not None:  # imported before; a single file becomes a package
-            module.__path__ = new_finder.places(name)
+    for name, module in list(sys.modules.items()):
+        if name in NESTED and is_own(module):
+            # Its `__init__.py` is installing the hook. Python prefers it to a user's folder without one, so search again.
+            del sys.modules[name]
+            importlib.import_module(name)
+        elif name.partition(".")[0] in PACKAGES and os.path.isdir(os.path.join(ROOT, *name.split("."))):
+            vars(module).setdefault("__path__", [])  # see `_FileOverFolder`
     return new_finder
 
 
 def put_library_first() -> None:
-    """Make `checker`, `specs` and `impl` resolve to Quorate's packages, whatever the current folder contains."""
+    """Make `checker` resolve to Quorate's package, whatever the current folder contains."""
     finder().library_first = True
+
+
+def forget_fallbacks() -> None:
+    """Free the names in `specs` and `impl` that stand for the library's modules, for a project that may have its own."""
+    for name in [name for name in list(sys.modules) if name.startswith(NESTED)]:
+        if name.partition(".")[0] in NESTED and is_own(sys.modules[name]):
+            del sys.modules[name]
 
 
 @contextmanager
 def loaded_by_path(file: str, module: ModuleType) -> Iterator[None]:
     """Register a file while it is loaded by path, so that importing it by name returns the same `module`.
 
-    The package that contains the file also becomes importable.
+    The `specs`, `impl` and `checker` around or beside the file also become importable.
     """
-    library_finder, folder = finder(), _root_of_package(file)
+    library_finder = finder()
     library_finder.loaded[file] = module
-    if folder is not None and folder not in library_finder.folders:
-        library_finder.folders.append(folder)
+    if roots := _package_roots(file):
+        library_finder.folders[:] = dict.fromkeys((*roots, *library_finder.folders))
+        forget_fallbacks()
     try:
         yield
     finally:
         del library_finder.loaded[file]
 
 
-def _root_of_package(file: str) -> str | None:
-    """Return the parent of the `specs/`, `impl/` or `checker/` folder that contains a file, or None."""
-    parent = os.path.dirname(file)
-    while parent != os.path.dirname(parent):
-        if os.path.basename(parent) in PACKAGES:
-            return os.path.dirname(parent)
-        parent = os.path.dirname(parent)
-    return None
+def _package_roots(file: str | Path) -> list[str]:
+    """Return the folders that hold a user's `specs`, `impl` or `checker`: those around a file, then the one beside it."""
+    parents = Path(file).parents
+    roots = [folder.parent for folder in parents if folder.name in PACKAGES]
+    if any(os.path.exists(parents[0] / f"{name}{suffix}") for name in PACKAGES for suffix in ("", ".py")):
+        roots.append(parents[0])
+    return [str(root) for root in roots if _is_theirs(root)]

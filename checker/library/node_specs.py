@@ -7,6 +7,7 @@ import inspect
 from collections.abc import Callable, Sequence
 from copy import deepcopy
 from functools import wraps
+from itertools import product
 from pathlib import Path
 from typing import Any, get_args, get_origin
 
@@ -28,8 +29,7 @@ from checker.library.discovery import (
     model_in,
     on_command_line,
 )
-
-OWN_PACKAGES = ("checker", "impl", "quorate", "specs")
+from checker.library.imports import ALIAS, PACKAGES, finder
 
 
 def find_protocol(spec: str) -> type[Any]:
@@ -176,17 +176,22 @@ def _overrides(protocol: Any, name: str) -> bool:
     return inspect.getattr_static(type(protocol), name) is not inspect.getattr_static(Cluster, name)
 
 
-def find_local_files(file: Path) -> list[Path]:
-    """Return a spec file and the modules in its folder that it imports, directly or not."""
-    root, files = file.parent, [file]
-    for current in files:  # grows during the loop
-        package = current.parent.relative_to(root).parts
-        for node in ast.walk(ast.parse(current.read_bytes())):
-            for parts in _imported_modules(node, package):
-                stems = [root.joinpath(*parts[:length]) for length in range(1, len(parts) + 1)]
+def find_local_files(file: Path) -> dict[Path, Path]:
+    """Return a loaded spec file and the user's modules that it imports, directly or not, by their path in a copy of its folder.
+
+    These are the modules in that folder, and in the user's own `specs`, `impl` and `checker`.
+    """
+    files = {Path(file.name): file}
+    pending, roots = list(files), finder().roots()
+    for current in pending:  # grows during the loop
+        for node in ast.walk(ast.parse(files[current].read_bytes())):
+            for parts in _imported_modules(node, current.parent.parts):
+                stems = [Path(*parts[:length]) for length in range(1, len(parts) + 1)]
                 paths = [path for stem in stems for path in (stem.with_suffix(".py"), stem / "__init__.py")]
-                if parts[0] not in OWN_PACKAGES:
-                    files += [path for path in paths if path.is_file() and path not in files]
+                for root, path in product(roots if parts[0] in PACKAGES else [str(file.parent)], paths):
+                    if parts[0] != ALIAS and path not in files and Path(root, path).is_file():
+                        files[path] = Path(root, path)
+                        pending.append(path)
     return files
 
 

@@ -3,10 +3,10 @@
 Each name is imported on first use, so a spec loads only the language.
 """
 
-from importlib import import_module
 from typing import Any
 
 from checker import lang
+from checker.library.imports import import_own
 
 CLIENT = {
     "connect": "impl.client.store:connect",
@@ -91,4 +91,4 @@ NEED_EXTRAS = frozenset({"Stepper", "state_machine", "values", *CLIENT})
 def load(name: str) -> Any:
     """Import and return the object with this public name."""
     module, attribute = SOURCES[name].split(":")
-    return getattr(import_module(module), attribute)
+    return getattr(import_own(module), attribute)

@@ -15,7 +15,7 @@ from types import FunctionType, ModuleType
 from checker.frontend.owners import Owner, owner_of_module
 from checker.lang.wrappers import strip_wrappers
 from checker.library.dependencies import Dependencies
-from checker.library.imports import PACKAGES, finder
+from checker.library.imports import finder, forget_fallbacks
 from checker.library.spec_imports import spec_folders
 
 
@@ -37,7 +37,7 @@ def separate_modules() -> Iterator[Dependencies]:
         yield dependencies
     finally:
         owners = {name: owner_of_module(sys.modules[name]) for name in sys.modules.keys() - modules}
-        if "impl" in owners:  # it stays loaded, and holds classes of the library
+        if "quorate.impl" in owners:  # it stays loaded, and holds classes of the library
             owners = {name: owner for name, owner in owners.items() if owner is not Owner.LIBRARY}
         reloadable = dependencies.searched if dependencies.certain else set()
         remove_modules(
@@ -47,9 +47,7 @@ def separate_modules() -> Iterator[Dependencies]:
         )
         library_finder.folders[:], sys.path[:] = folders, path
         spec_folders.intersection_update(neighbours)
-        for name in PACKAGES:
-            if name in sys.modules:
-                sys.modules[name].__path__ = library_finder.places(name)
+        forget_fallbacks()
 
 
 def remove_modules(names: Iterable[str]) -> dict[str, ModuleType]:

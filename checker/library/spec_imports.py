@@ -6,17 +6,20 @@ same size. The rule is enforced in `SourceFileLoader` and not in a finder, becau
 
 from __future__ import annotations
 
+import ast
 import linecache
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from importlib.abc import MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-from importlib.util import cache_from_source
+from importlib.util import cache_from_source, resolve_name
 from types import CodeType, FrameType, ModuleType
 
 from checker.frontend.owners import Owner, file_of, is_within, owner_of
-from checker.library.interception import spec_frame
+from checker.library.imports import SameName, find_source, finder, is_own
+from checker.library.interception import IMPORT, Call, intercepting, spec_frame
 
 spec_folders: set[str] = set()
 """The folders of the specs that were loaded by path."""
@@ -53,6 +56,34 @@ def _hides_edit(path: str) -> bool:
             return file.read(12)[4:] == stamp and os.fstat(file.fileno()).st_mtime_ns < source.st_mtime_ns
     except (OSError, NotImplementedError):
         return False
+
+
+def refusing_hidden() -> AbstractContextManager[None]:
+    """Raise SameName if a spec imports a module of its project's `checker`, and gets Quorate's instead.
+
+    A finder cannot do this: Python asks none about a module that is already loaded.
+    """
+    has_checker = PathFinder.find_spec("checker", finder().roots()) is not None
+    return intercepting({IMPORT: _refuse_hidden}) if has_checker else nullcontext()
+
+
+@contextmanager
+def _refuse_hidden(call: Call) -> Iterator[None]:
+    yield
+    name = "." * call.argument(4, "level", 0) + call.argument(0, "name")
+    name = resolve_name(name, (call.argument(1, "globals") or {}).get("__package__"))
+    if name.partition(".")[0] != "checker":
+        return
+    members = [f"{name}.{member}" for member in call.argument(3, "fromlist") or ()]
+    for module in [member if member in sys.modules else name for member in members] or [name]:
+        for root in finder().roots() if is_own(sys.modules[module]) else ():
+            if (user_file := find_source(root, module)) and _defines_names(user_file):
+                raise SameName.between(module, user_file, str(sys.modules[module].__file__))
+
+
+def _defines_names(file: str) -> bool:
+    with open(file, "rb") as source:
+        return not all(isinstance(statement, ast.Expr) for statement in ast.parse(source.read()).body)
 
 
 def neighbour_folders(frame: FrameType | None) -> list[str]:

@@ -71,5 +71,5 @@ def assemble(service: str, config: NodeConfig, spec: type[Any] | None = None) ->
     """
     check_service(service, len(config.nodes))
     module, _, function = BUILDERS[service].partition(":")
-    assembly: Assembly = getattr(import_module(module), function)(config, spec)
+    assembly: Assembly = getattr(import_module(f"quorate.{module}"), function)(config, spec)
     return assembly

@@ -21,5 +21,5 @@ WITHOUT_CLIENTS = {"failure-detector": "heartbeat-nodes"}
 def load_subject(service: str) -> ServiceSubject:
     """Build the simulation of the named service and its clients."""
     module, _, name = SUBJECTS[service].partition(":")
-    subject: ServiceSubject = getattr(import_module(module), name)()
+    subject: ServiceSubject = getattr(import_module(f"quorate.{module}"), name)()
     return subject

@@ -61,7 +61,13 @@ def protocol_of(service: str, journal: int = VERSION) -> Any:
 
 def is_checked(module: str | None) -> bool:
     """True for a module of the library, of the checker, or of what they are built on."""
-    return (module or "").partition(".")[0] in {"specs", "checker", "attr", "builtins", "typing"}
+    return (module or "").removeprefix("quorate.").partition(".")[0] in {
+        "specs",
+        "checker",
+        "attr",
+        "builtins",
+        "typing",
+    }
 
 
 def is_foreign(value: Any) -> bool:
@@ -96,7 +102,7 @@ def test_no_service_overrides_a_rule(service: str) -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("service", SERVICES)
 def test_a_library_model_checks_what_a_service_runs(service: str) -> None:
-    specs = [cls for cls in type(protocol_of(service)).__mro__ if cls.__module__.startswith("specs.")]
+    specs = [cls for cls in type(protocol_of(service)).__mro__ if cls.__module__.startswith("quorate.specs.")]
     models = [entry.cls for entry in library()[0] if not entry.broken]
     assert any(all(issubclass(model, spec) for spec in specs) for model in models)
 
@@ -184,10 +190,10 @@ def replaced_in_specs(package: str) -> set[str]:
     def is_ours(value: Any) -> bool:
         function = getattr(value, "fget", None) or getattr(value, "__func__", value)
         module = getattr(function, "__module__", None) or ""
-        return callable(function) and module.partition(".")[0] == package
+        return callable(function) and module.removeprefix("quorate.").partition(".")[0] == package
 
     found = set()
-    for module in [module for name, module in sys.modules.items() if name.startswith("specs.")]:
+    for module in [module for name, module in sys.modules.items() if name.startswith("quorate.specs.")]:
         found |= {f"{module.__name__}.{name}" for name, value in vars(module).items() if is_ours(value)}
         for spec in vars(module).values():
             if not isinstance(spec, type) or spec.__module__ != module.__name__:
@@ -222,7 +228,7 @@ def test_a_replaced_rule_of_the_state_machine_is_found(monkeypatch: pytest.Monke
     assert replaced_in_specs("seeded") == {f"{subclass.__name__}.holder_of", "Mixed.new_token"}
     monkeypatch.setattr(machine.Machine, "release", rule)
     monkeypatch.setattr(machine, "holds", rule)
-    assert replaced_in_specs("seeded") >= {"Machine.release", "specs.store.machine.holds"}
+    assert replaced_in_specs("seeded") >= {"Machine.release", "quorate.specs.store.machine.holds"}
 
 
 @pytest.mark.parametrize(

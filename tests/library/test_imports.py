@@ -120,16 +120,6 @@ def test_one_file_has_one_module(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
 
 
-def test_two_files_of_one_name_are_refused(tmp_path: Path) -> None:
-    """Either may be meant."""
-    place = tmp_path / "specs" / "consensus"
-    place.mkdir(parents=True)
-    (place / "raft.py").write_text("class Raft: ...\n")
-    done = python(tmp_path, "-c", "import checker.lang\nfrom specs.consensus.raft import Raft")
-    assert "`specs.consensus.raft` is the name of two files" in done.stderr
-    assert f"Rename {place / 'raft.py'}" in done.stderr
-
-
 @pytest.mark.slow
 def test_quorate_is_another_name_of_checker(tmp_path: Path) -> None:
     """With the same functions and classes."""

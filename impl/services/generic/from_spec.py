@@ -65,8 +65,8 @@ class Plan:
         name = self.source
         if is_path(name):
             file = Path(file_and_name(name)[0]).resolve()
-            for source in find_local_files(file):
-                target = folder / FOLDER / source.relative_to(file.parent)
+            for path, source in find_local_files(file).items():
+                target = folder / FOLDER / path
                 target.parent.mkdir(parents=True, exist_ok=True)
                 shutil.copyfile(source, target)
             name = f"{FOLDER}/{file.name}:{type(self.assembly.node.protocol).__name__}"
