@@ -156,6 +156,7 @@ class Body:
         self.writer = Writer()
         self.names = LocalNames(unit.reserved)
         self.bindings: dict[str, Value] = {}
+        """The value of each IR variable. The emitter's own start with `%`, so that they hide none of the spec's."""
         self.facts: set[Fact] = set()
         self.escapes = False
         self.result_range: tuple[int, int] | None = None

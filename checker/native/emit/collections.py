@@ -68,7 +68,7 @@ def _concat(body: Body, node: Concat, dest: Value) -> None:
         if isinstance(part, MakeSeq):
             _append(body, dest, part)
         else:
-            iteration.loop_over(body, "item", part, lambda: _append_loop_item(body, dest), ordered=True)
+            iteration.loop_over(body, "%item", part, lambda: _append_loop_item(body, dest), ordered=True)
 
 
 def _append(body: Body, dest: Value, display: MakeSeq) -> None:
@@ -77,7 +77,7 @@ def _append(body: Body, dest: Value, display: MakeSeq) -> None:
 
 
 def _append_loop_item(body: Body, dest: Value) -> None:
-    append(body, dest, body.bindings["item"])
+    append(body, dest, body.bindings["%item"])
 
 
 def _make_seq(body: Body, node: MakeSeq, dest: Value) -> None:
@@ -94,7 +94,7 @@ def _make_set(body: Body, node: MakeSet, dest: Value) -> None:
 def _build_sequence(body: Body, node: Range | Zip | Enumerate, dest: Value) -> None:
     """Materialise a range, zip or enumerate, which is normally only iterated over."""
     clear(body, dest)
-    iteration.loop_over(body, "item", node, lambda: _append_loop_item(body, dest), ordered=True)
+    iteration.loop_over(body, "%item", node, lambda: _append_loop_item(body, dest), ordered=True)
 
 
 def _fill(body: Body, node: Fill, dest: Value) -> None:
@@ -176,7 +176,7 @@ def _in_display(body: Body, node: Member) -> Value | None:
     if not items or any(not same_type(item.type, node.item.type) for item in items):
         return None
     if not isinstance(node.item, Local):
-        name = body.names.fresh("item")
+        name = "%" + body.names.fresh("item")
         body.bind(name, node.item)
         node = Member(Local(name, type=node.item.type), node.collection, type=BOOL)
     tests = tuple(Equal(node.item, item, type=BOOL) for item in items)

@@ -80,7 +80,7 @@ def _loop_over_fields(body: Body, name: str, type_: FiniteType, emit_body: EmitB
             "run with --engine python.",
         )
     fields = type_.fields if isinstance(type_, RecordType) else tuple(enumerate(type_.items))
-    values = tuple(Local(f"{name}_{label}", type=part) for label, part in fields)
+    values = tuple(Local(f"%{name}.{label}", type=part) for label, part in fields)
 
     def build(bound_count: int) -> None:
         if bound_count < len(values):

@@ -9,12 +9,12 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-KEYWORDS = frozenset(
-    """auto break case char const continue default do double else enum extern float for goto if inline int
-    long register restrict return short signed sizeof static struct switch typedef union unsigned void
-    volatile while asm typeof bool true false alignas alignof constexpr nullptr static_assert thread_local
-    linux unix errno stdin stdout stderr NULL EOF INT64_MIN INT64_MAX assert offsetof main""".split()  # noqa: SIM905 -- a list of words reads better
-)
+from checker.native.layout import names
+
+KEYWORDS = names.KEYWORDS | {
+    "alignas", "alignof", "constexpr", "nullptr", "static_assert", "thread_local", "INT64_MIN", "INT64_MAX", "offsetof",
+    "main",
+}  # fmt: skip
 
 LIBRARY_FUNCTIONS = frozenset(
     """abort abs accept access acos adjtime alarm alloca asin atan atexit atof atoi atol bcmp bcopy bind brk bsearch
@@ -53,7 +53,7 @@ class LocalNames:
 
     def fresh(self, preferred: str) -> str:
         """Reserve and return an unused identifier that is as close to `preferred` as possible."""
-        name = re.sub(r"\W", "_", preferred) or "value"
+        name = re.sub(r"\W", "_", preferred.lstrip("%")) or "value"
         if name[0].isdigit():
             name = f"_{name}"
         if name.isupper():

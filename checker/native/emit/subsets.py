@@ -58,12 +58,12 @@ def _collect_members(body: Body, name: str, base: Expr) -> tuple[tuple[str, Fini
     body.write(f"int {count} = 0;")
 
     def collect() -> None:
-        value = body.bindings["member"]
+        value = body.bindings["%member"]
         body.write(f"if ({count} == 63) {body.escape()}")
         text = value.text if body.types.is_scalar(type_) else value.address
         body.write(f"{array}[{count}++] = {text};")
 
-    iteration.loop_over_value(body, "member", domain, collect)
+    iteration.loop_over_value(body, "%member", domain, collect)
     return (array, type_), count
 
 
@@ -73,7 +73,7 @@ def _as_set(body: Body, name: str, items: Value) -> Value:
         return items
     dest = body.declare(SetType(items.type.item), f"{name}_set")
     builders.clear(body, dest)
-    iteration.loop_over_value(body, "item", items, lambda: builders.add(body, dest, body.bindings["item"]))
+    iteration.loop_over_value(body, "%item", items, lambda: builders.add(body, dest, body.bindings["%item"]))
     return dest
 
 
@@ -92,9 +92,9 @@ def emit_subsets_into(body: Body, node: Subsets, dest: Value) -> None:
     builders.clear(body, dest)
     loop_over_subsets(
         body,
-        "chosen",
+        "%chosen",
         node.base,
         node.type.item,
-        lambda: builders.add(body, dest, body.bindings["chosen"]),
+        lambda: builders.add(body, dest, body.bindings["%chosen"]),
         node.size,
     )

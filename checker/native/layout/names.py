@@ -17,7 +17,7 @@ KEYWORDS = frozenset(
     """auto break case char const continue default do double else enum extern float for goto if inline int
     long register restrict return short signed sizeof static struct switch typedef union unsigned void
     volatile while asm typeof bool true false NULL EOF errno stdin stdout stderr assert unix linux
-    alloca signbit isnan isinf isless
+    alloca signbit isnan isinf isless st_atime st_ctime st_mtime
     int8_t int16_t int32_t int64_t uint8_t uint16_t uint32_t uint64_t size_t ssize_t
     """.split()  # noqa: SIM905 - fifty names in quotes read worse
 )
