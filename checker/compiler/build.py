@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable
 
 from attrs import evolve
 
-from checker.compiler.flavours import DICT, flavour, join_flavoured
+from checker.compiler.flavours import DICT, UNORDERED, disorder, flavour, join_flavoured, present_type
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -237,6 +237,9 @@ def try_coerce(value: Expr, type_: FiniteType) -> Expr | None:
         if isinstance(value, Stuck):
             return evolve(value, type=type_)
         return Stuck("this expression has no possible value", type=type_, at=value.at)
+    if isinstance(value.type, MapType) and flavour(type_) == DICT and disorder(type_) == UNORDERED:
+        pairs = try_coerce(entries(value), type_)
+        return pairs and evolve(pairs, type=type_)
     if not is_subtype(value.type, type_):
         return None
     if _changes_values(value.type, type_):
@@ -512,12 +515,6 @@ _ABSENT_TYPE = EnumType(Absent)
 def absent(type_: MapType) -> Expr:
     """Build the value for a missing key. It is stuck if the dict must have every key."""
     return Literal(ABSENT, type=type_.value) if is_partial(type_) else _misfit(type_.value, None)
-
-
-def present_type(type_: MapType) -> FiniteType:
-    """Return the type of the values for the keys that a dict has."""
-    others = tuple(option for option in options(type_.value) if option != _ABSENT_TYPE)
-    return type_.value if not is_partial(type_) else others[0] if len(others) == 1 else UnionType(others)
 
 
 def is_present(slot: Expr) -> Expr:

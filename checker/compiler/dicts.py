@@ -19,6 +19,7 @@ from checker.compiler.flavours import (
     changeable_classes,
     disorder,
     join_flavoured,
+    present_type,
     require_hashable,
     strongest_mark,
     with_flavour,
@@ -39,7 +40,7 @@ MAX_WIDENED_KEYS = 256
 def key_and_value_types(type_: FiniteType) -> tuple[FiniteType, FiniteType]:
     """Return the types of the keys and of the values of a dict."""
     if isinstance(type_, MapType):
-        return type_.key, build.present_type(type_)
+        return type_.key, present_type(type_)
     assert isinstance(type_, SeqType)
     return (
         (type_.item.items[0], type_.item.items[1])

@@ -22,6 +22,7 @@ from checker.lang.errors import Location, SpecError
 from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     BagType,
+    EnumType,
     FiniteType,
     MapType,
     RecordType,
@@ -136,7 +137,24 @@ def changeable_classes(type_: FiniteType) -> frozenset[object]:
 
 def join_flavoured(left: FiniteType, right: FiniteType) -> FiniteType:
     """Return the least common supertype of two branches' types, tracking their Python collection classes."""
+    if flavour(left) == flavour(right) == DICT and type(left) is not type(right):
+        left, right = _as_pairs(left), _as_pairs(right)
     return merge_flavours(join(left, right), left, right)
+
+
+def _as_pairs(table: FiniteType) -> FiniteType:
+    """Return the type of a dict as the sequence of its pairs, which can also represent any map."""
+    if not isinstance(table, MapType):
+        return table
+    return SeqType(TupleType((table.key, present_type(table))), None, DICT + UNORDERED)
+
+
+def present_type(type_: MapType) -> FiniteType:
+    """Return the type of the values for the keys that a dict has."""
+    others = tuple(option for option in options(type_.value) if option != EnumType(plain.Absent))
+    return (
+        type_.value if not plain.is_partial(type_) else others[0] if len(others) == 1 else UnionType(others)
+    )
 
 
 def merge_flavours(type_: FiniteType, *sides: FiniteType) -> FiniteType:

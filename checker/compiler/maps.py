@@ -13,7 +13,7 @@ from attrs import evolve
 from checker.compiler import build, dicts
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error
-from checker.compiler.flavours import DICT, disorder, flavour
+from checker.compiler.flavours import DICT, disorder, flavour, present_type
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -243,7 +243,7 @@ def compile_from_keys(ctx: Context, node: ast.Call, scope: Scope, expected: Fini
 
 def _dict_of(ctx: Context, node: ast.expr, scope: Scope, hint: MapType | None) -> Expr:
     """Compile a dict, a map or an iterable of pairs to a new dict."""
-    values = None if hint is None else MapType(hint.key, build.present_type(hint))
+    values = None if hint is None else MapType(hint.key, present_type(hint))
     qualifiers, key, value = compile_pairs(ctx, node, scope, values)
     ctx.require_immutable(key, ctx.at(node))
     pair = build.make_tuple([key, ctx.require_reusable(value, ctx.at(node))])

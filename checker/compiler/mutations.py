@@ -36,7 +36,7 @@ from checker.compiler.scope import Scope
 from checker.compiler.sequences import check_arguments
 from checker.compiler.sharing import mentions
 from checker.lang.errors import SpecError
-from checker.lang.plain import is_mutable
+from checker.lang.plain import is_mutable, is_partial
 from checker.lang.types import FiniteType, MapType, NoneType, RecordType, SeqType, SetType
 
 
@@ -320,7 +320,9 @@ def _sort(m: Mutation, node: ast.Call) -> None:
 def _clear(m: Mutation, node: ast.Call) -> None:
     m.rearrange()
     empty: dict[type, str] = {list: "[]", set: "set()", dict: "{}"}
-    m.rewrite(empty[m.kind or list])
+    if isinstance(m.type, MapType) and is_partial(m.type):  # it keeps the type that it has on other paths
+        return m.edit.change(m.place, lambda old, _: m.ctx.store(dicts.EMPTY, old.type, node))
+    return m.rewrite(empty[m.kind or list])
 
 
 # -- sets -----------------------------------------------------------------------------------------

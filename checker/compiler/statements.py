@@ -18,7 +18,7 @@ from checker.compiler.conditions import Condition, compile_condition
 from checker.compiler.context import RESULT, Context
 from checker.compiler.control_flow import assigned_names, used_names
 from checker.compiler.edits import Edit
-from checker.compiler.flavours import changeable_classes, require_flavour
+from checker.compiler.flavours import DICT, changeable_classes, flavour, require_flavour
 from checker.compiler.heap import Source
 from checker.compiler.ir.nodes import Expr, MakeTuple, Stuck
 from checker.compiler.join_points import Branch, compile_branches
@@ -27,7 +27,7 @@ from checker.compiler.results import compile_return_value
 from checker.compiler.scope import Closure, Scope, is_contradictory
 from checker.compiler.targets import destructure
 from checker.lang.errors import Location
-from checker.lang.types import NOTHING, FiniteType, IntType
+from checker.lang.types import NOTHING, FiniteType, IntType, SetType
 
 # -- simple statements ----------------------------------------------------------------------------
 
@@ -99,6 +99,10 @@ def compile_assignment(
             return _bind_all(ctx, [(target.id, value)], scope.commit_walrus(), flow)
         binding = edit.evaluate(node, value, target.id)
         return edit.finish(lambda scope: flow.rest(scope.commit_walrus().bind(target.id, binding)))
+    if isinstance(target, ast.Tuple | ast.List):
+        is_only_member = isinstance(value.type, SetType) and len(target.elts) == 1 and not _has_star(target)
+        if is_only_member or flavour(value.type) == DICT:
+            value = ctx.template("tuple(xs)", node, xs=value)
     if not changeable_classes(value.type):
         return assign_value(ctx, target, value, (), scope.commit_walrus(), flow)
     assert isinstance(target, ast.Tuple | ast.List)
