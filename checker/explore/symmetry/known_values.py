@@ -7,7 +7,7 @@ are not trusted, because production code that expects a `str` is often given an 
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from enum import Enum
 from functools import cached_property
 from types import FunctionType
@@ -16,6 +16,18 @@ from typing import TYPE_CHECKING, Any
 from checker.frontend.inference.assignments import Assignment, find_assignments
 from checker.frontend.references import MISSING, lookup, static_value
 from checker.lang import source
+from checker.lang.processes import snapshot
+from checker.lang.type_parts import direct_parts
+from checker.lang.types import (
+    BoolType,
+    EnumType,
+    FiniteType,
+    IntType,
+    MapType,
+    NoneType,
+    RecordType,
+    UnionType,
+)
 
 if TYPE_CHECKING:
     from checker.compiler.expression_types import ExpressionTypes
@@ -27,9 +39,18 @@ _SPLITTERS = {"partition", "rpartition", "rsplit", "split", "splitlines"}
 
 
 class KnownValues:
-    """What is certain about the expressions of one function. `compiled` must cover every call of the function."""
+    """What is certain about the expressions of one function.
 
-    def __init__(self, function: FunctionType, compiled: ExpressionTypes | None = None) -> None:
+    `compiled` must cover every call of the function. `parameters` has the declared types of an action or a property.
+    """
+
+    def __init__(
+        self,
+        function: FunctionType,
+        compiled: ExpressionTypes | None = None,
+        parameters: Mapping[str, FiniteType] | None = None,
+    ) -> None:
+        self._parameters = parameters or {}
         self._function, self._compiled = function, compiled
         self._file = function.__code__.co_filename
         self._in_progress: set[str] = set()
@@ -98,6 +119,8 @@ class KnownValues:
         match node:
             case ast.Constant() | ast.JoinedStr():
                 return True
+            case ast.Name() | ast.Attribute() if types := self._declared(node):
+                return all(isinstance(type_, BoolType | EnumType | IntType | NoneType) for type_ in types)
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
                 return self._is_scalar(left) and self._is_scalar(right)
             case ast.Call(func=function):
@@ -107,6 +130,39 @@ class KnownValues:
                     name, lambda value, is_loop: (self._has_scalars if is_loop else self._is_scalar)(value)
                 )
         return isinstance(self._static(node), int | float | str | Enum)
+
+    def _declared(self, node: ast.expr, seen: tuple[str, ...] = ()) -> list[FiniteType]:
+        """Return the types of a path that starts at a parameter, such as `s.nodes[n].term`; none if it is unknown."""
+        types: list[FiniteType] = []
+        match node:
+            case ast.Name(id=name) if name not in seen:
+                match self._locals.get(name):
+                    case [Assignment(value=None)] if name in self._parameters:
+                        types = [self._parameters[name]]
+                    case [Assignment(value=ast.expr() as value, is_loop=False, indices=())]:
+                        types = self._declared(value, (*seen, name))
+                        if isinstance(value, ast.Subscript):  # a step may put any value into a dict
+                            types = [type_ for type_ in types if isinstance(type_, RecordType)]
+            case ast.Call(func=function, args=[value]) if self._static(function) is snapshot:
+                types = self._declared(value, seen)
+            case ast.Subscript(value=owner):
+                types = [table.value for table in self._declared(owner, seen) if isinstance(table, MapType)]
+            case ast.Attribute(value=owner, attr=name) if name not in self._assigned_fields:
+                records = (type_ for type_ in self._declared(owner, seen) if isinstance(type_, RecordType))
+                types = [type_ for record in records for field, type_ in record.fields if field == name]
+        return [option for t in types for option in (direct_parts(t) if isinstance(t, UnionType) else [t])]
+
+    @cached_property
+    def _assigned_fields(self) -> set[str]:
+        """The fields that may hold a value of any type until the step ends. Arithmetic never gives an identity."""
+        return {
+            target.attr
+            for node in self._nodes
+            if isinstance(node, ast.Assign | ast.AnnAssign)
+            and not isinstance(node.value, ast.BinOp | ast.Constant)
+            for target in ast.walk(node)
+            if isinstance(target, ast.Attribute) and isinstance(target.ctx, ast.Store)
+        }
 
     def _has_scalars(self, node: ast.expr) -> bool:
         if isinstance(node, ast.Tuple | ast.List):
@@ -136,11 +192,11 @@ class KnownValues:
                 return self._is_only_read(name) and self._all_assigned(
                     name, lambda value, is_loop: not is_loop and self.is_ordered(value)
                 )
-        return isinstance(self._static(node), list | tuple | range | str)
+        return isinstance(self._static(node), dict | list | tuple | range | str)
 
     def is_sorted(self, call: ast.Call) -> bool:
         """True if a call of `sorted` compiled. Its items then have a total order, which sets, for example, lack."""
-        return self.is_uncalled or (self._compiled is not None and self._compiled.covers(self._file, call))
+        return self._compiled is not None and self._compiled.covers(self._file, call)
 
     def _is_only_read(self, name: str) -> bool:
         """True if nothing can add to a local list, neither directly nor through an alias."""

@@ -24,7 +24,7 @@ from checker.explore.symmetry.known_values import FORMATTERS, KnownValues
 from checker.explore.symmetry.order_choices import find_order_choices
 from checker.explore.system import Predicate
 from checker.frontend.bytecode import Reference, scan
-from checker.frontend.declarations import Declaration
+from checker.frontend.declarations import Action, Declaration, Property
 from checker.frontend.inference.fields import Types, add_fields
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.owners import is_trusted_module, is_user_class, is_user_function
@@ -38,6 +38,7 @@ from checker.lang.plain import python_class
 from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType, SortType
 from checker.lang.values import Sort, number_of, order
+from checker.lang.wrappers import as_written
 
 REVEALING: tuple[Any, ...] = (
     repr, str, ascii, hash, id, format, vars, dir, eval, exec, compile, globals, locals, open, input, __import__,
@@ -136,6 +137,13 @@ def _analyse(declaration: Declaration, walk: Callable[[MemberUseFinder], None]) 
     second.known = {
         function: KnownValues(function, types) for function in first.known.keys() - uncompiled.known
     }
+    constants = RecordType(type(declaration.model), tuple((c.name, c.type) for c in declaration.constants))
+    methods: tuple[Action | Property, ...] = (*declaration.actions, *declaration.properties)
+    for method in methods:
+        if (written := as_written(method.function)) in uncompiled.known:
+            parameters = dict(zip(written.__code__.co_varnames, (constants, declaration.state), strict=False))
+            parameters |= {p.name: p.type for p in getattr(method, "parameters", ())}
+            second.known[written] = KnownValues(written, parameters=parameters)
     walk(second)
     return second
 
@@ -240,7 +248,8 @@ class MemberUseFinder(Walker):
         for line in scan(code).format_lines:
             if self._may_format_identity(function, line):
                 self._add(Sort, "formats a value as a string", origin.in_line(function, line))
-        for how, line in find_order_choices(function, self._fields, self._known_in(function)):
+        known = self._known_in(function)
+        for how, line in () if known.is_uncalled else find_order_choices(function, self._fields, known):
             self.needs_types = True
             self.choices[str(self._add(Sort, how, origin.in_line(function, line)))] = None
         for name, line in attributes_read(function):

@@ -77,26 +77,28 @@ def find_order_choices(
                 code.co_firstlineno,
             )
         return
-    if source.is_generated(code.co_filename):
-        definition = _without_copied_items(definition)
     reader = _OrderAnalysis(fields, definition, known or KnownValues(function))
+    loops = _direct_loops(definition, is_generated=source.is_generated(code.co_filename))
     for node in ast.walk(definition):
-        description = reader.describe_choice(node) or reader.describe_position_use(node)
+        description = reader.describe_choice(loops.get(node, node)) or reader.describe_position_use(node)
         if description is not None:
             yield description, getattr(node, "lineno", code.co_firstlineno)
 
 
-def _without_copied_items(definition: Definition) -> Definition:
-    """Return a generated step in which each loop uses its variable directly, as the user's code does.
+def _direct_loops(definition: Definition, *, is_generated: bool) -> dict[ast.AST, ast.For]:
+    """Map each loop to a version that uses its variable directly, in place of its copies and its parts.
 
-    The lowering copies the variable to the user's name for it, and to the parameters of inlined calls. A copy that
-    is read after the loop stays, because it does keep the last item. So does a variable that has other values too.
+    A loop may begin by unpacking its variable. The lowering also copies it to the user's name for it, and to the
+    parameters of inlined calls. A copy that is read after the loop stays, because it does keep the last item. So does
+    a variable that has other values too.
     """
-    definition = copy.deepcopy(definition)
+    originals = [node for node in ast.walk(definition) if isinstance(node, ast.For)]
+    definition = copy.deepcopy(definition) if originals else definition
     loops = [node for node in ast.walk(definition) if isinstance(node, ast.For)]
+    openings = {loop.body[0] for loop in loops}
     for item in {loop.target.id for loop in loops if isinstance(loop.target, ast.Name)}:
         inside = [node for loop in loops if _is_name(loop.target, item) for node in ast.walk(loop)]
-        outside = set(ast.walk(definition)).difference(inside)
+        outside = set(ast.walk(definition)).difference(inside, *map(_rebound_names, loops))
         escaping = {node.id for node in outside if isinstance(node, ast.Name)}
         stores = [node for node in inside if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)]
         escaping |= {
@@ -110,14 +112,40 @@ def _without_copied_items(definition: Definition) -> Definition:
         ):
             match node:
                 case ast.Assign([ast.Name(name)], ast.Name(value)) if (
-                    value in copies and name not in escaping
+                    value in copies and name not in escaping and (is_generated or node in openings)
                 ):
                     copies.add(name)
                     node.value = ast.Constant(None)
+                case ast.Assign([ast.Tuple() as target], ast.Name(value)) if value in copies:
+                    parts = _names(target)
+                    if (is_generated or node in openings) and parts.isdisjoint(
+                        escaping | _names(target, ast.Load)
+                    ):
+                        copies |= parts
+                        node.value = ast.Constant(None)
         for part in inside:
             if isinstance(part, ast.Name) and part.id in copies:
                 part.id = item
-    return definition
+    for original, loop in zip(originals, loops, strict=True):
+        loop.iter = original.iter
+    return dict(zip(originals, loops, strict=True))
+
+
+def _rebound_names(loop: ast.For) -> list[ast.AST]:
+    """Return the uses, in the body of a loop, of the variables that each iteration assigns before it reads them."""
+    bound, read = _names(loop.target), set[str]()
+    for statement in loop.body:
+        read |= _names(statement, ast.Load)
+        if isinstance(statement, ast.Assign):
+            bound |= {name for target in statement.targets for name in _names(target)} - read
+    nodes = (node for part in (loop.target, *loop.body) for node in ast.walk(part))
+    return [node for node in nodes if isinstance(node, ast.Name) and node.id in bound]
+
+
+def _names(tree: ast.AST, context: type[ast.expr_context] = ast.expr_context) -> set[str]:
+    return {
+        node.id for node in ast.walk(tree) if isinstance(node, ast.Name) and isinstance(node.ctx, context)
+    }
 
 
 def _may_choose(code: CodeType) -> bool:
@@ -134,6 +162,11 @@ class _OrderAnalysis(FieldTypes):
     def __init__(self, fields: Mapping[str, Types], function: ast.AST, known: KnownValues) -> None:
         super().__init__(fields, function)
         self._known = known
+        self._sorted_by_key = {
+            ast.unparse(call.func).removesuffix(".sort")
+            for call in ast.walk(function)
+            if isinstance(call, ast.Call) and _has_key(call)
+        }
 
     # -- choices by order --
 
@@ -181,12 +214,17 @@ class _OrderAnalysis(FieldTypes):
         """True if a loop's result comes from its first or last iteration.
 
         That is the case if it unconditionally returns a computed value, or assigns the loop variable to
-        another variable.
+        a target that does not depend on it.
         """
         item = loop.target.id if isinstance(loop.target, ast.Name) else ""
         body = list(_unguarded_statements(loop.body, item))
         returned = [node.value for node in body if isinstance(node, ast.Return)]
-        keeps_item = any(isinstance(node, ast.Assign) and _is_name(node.value, item) for node in body)
+        keeps_item = any(
+            item not in _names(target)
+            for node in body
+            if isinstance(node, ast.Assign) and _is_name(node.value, item)
+            for target in node.targets
+        )
         return keeps_item or any(not isinstance(value, ast.Constant | None) for value in returned)
 
     # -- the order of expressions --
@@ -210,24 +248,26 @@ class _OrderAnalysis(FieldTypes):
                 return True
             case ast.Call(func=ast.Name(id=name), args=arguments) if name in KEEPS_ORDER:
                 return all(self.is_ordered(child) for child in arguments if not isinstance(child, ast.Lambda))
-            case ast.Call(func=ast.Attribute(value=owner, attr=name), args=[]) if (
-                name in VIEWS and not self._known.is_uncalled
-            ):
+            case ast.Call(func=ast.Attribute(value=owner, attr=name), args=[]) if name in VIEWS:
                 return self._known.is_ordered(owner) or all(
                     kind is not None and not _is_ordered_by_name(kind) for kind in self.types(owner)
                 )
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
                 return self.is_ordered(left) and self.is_ordered(right)
-            case ast.Name(id=name) if self.any_assigned(name, self._may_keep_ties):
+            case ast.Name(id=name) if self.any_assigned(name, self._may_keep_ties) or (
+                name in self._sorted_by_key and self.any_assigned(name, self.is_arranged)
+            ):
                 return False
-            case _ if self._known.is_uncalled:  # an unknown type is decided in the lowered copy
-                return not self.is_unordered(node)
             case _:
                 types = self._collections(node)
                 is_stable = bool(types) and all(
                     kind is not None and _has_stable_order(kind) for kind in types
                 )
                 return is_stable or self._known.is_ordered(node)
+
+    def _is_sorted(self, variable: ast.Name) -> bool:
+        """True if a variable that was made from a set has an order by now, as after `items.sort()`."""
+        return self._known.is_ordered(variable) and self.is_ordered(variable)
 
     def _may_keep_ties(self, node: ast.expr) -> bool:
         """True for `sorted(nodes, key=...)`. To the compiler it is ordered, because a tie is stuck."""
@@ -278,7 +318,7 @@ class _OrderAnalysis(FieldTypes):
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
                 return self.is_unordered(left) or self.is_unordered(right)
             case ast.Name(id=name) if self.any_assigned(name, self.is_unordered):
-                return True
+                return not self._is_sorted(node)
         is_suspect = any(kind is not None and not _has_stable_order(kind) for kind in self._collections(node))
         return is_suspect and not self._known.is_ordered(node)  # two classes may have fields of one name
 
@@ -286,7 +326,7 @@ class _OrderAnalysis(FieldTypes):
         """True if an expression is a sequence whose order may be arbitrary, such as `tuple(nodes)` for a set."""
         match node:
             case ast.Name(id=name):
-                return self.any_assigned(name, self.is_arranged)
+                return self.any_assigned(name, self.is_arranged) and not self._is_sorted(node)
             case ast.Subscript(value=owner, slice=ast.Slice()):
                 return self.is_arranged(owner)
             case ast.BinOp(left=left, right=right) | ast.IfExp(body=left, orelse=right):
@@ -306,7 +346,11 @@ def _has_key(node: ast.expr) -> bool:
 
 def _has_stable_order(collection: FiniteType) -> bool:
     """True if renaming identities cannot change the order of a collection's items."""
-    return isinstance(collection, SeqType | TupleType) or not _is_ordered_by_name(collection)
+    if isinstance(collection, UnionType):
+        return all(map(_has_stable_order, collection.options))
+    return isinstance(collection, SeqType | TupleType | RecordType | SortType) or not _is_ordered_by_name(
+        collection
+    )
 
 
 def _is_ordered_by_name(collection: FiniteType) -> bool:
@@ -319,7 +363,7 @@ def _is_ordered_by_name(collection: FiniteType) -> bool:
 
 def _appends_item(loop: ast.For) -> bool:
     """True if a loop adds its variable to one list in a field, as `s.queue.append(node)` does."""
-    items = {node.id for node in ast.walk(loop.target) if isinstance(node, ast.Name)}
+    items = _names(loop.target)
 
     def mentions_item(*nodes: ast.AST) -> bool:
         return any(

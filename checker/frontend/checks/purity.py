@@ -8,6 +8,7 @@ In a model without processes it also looks for `choose`, `step` and the like, wh
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from copy import deepcopy
 from inspect import iscoroutinefunction
 from itertools import islice
 from types import FunctionType, ModuleType
@@ -117,7 +118,7 @@ class _PurityWalker(Walker):
         return methods[:1] if namespace is self._model else methods  # a variant may replace an impure method
 
     def visit(self, value: Any, origin: Origin) -> None:
-        if not isinstance(value, FunctionType):
+        if not isinstance(value, FunctionType) or value is deepcopy:  # it uses `id` only for its memo
             return
         for domain in domains_of(value):
             self.follow(self.find_attribute(self._model, domain.__name__) or [domain], origin)
