@@ -1,31 +1,74 @@
-"""A database table with serializable, optimistic transactions."""
+"""A database table with serializable snapshot isolation, such as PostgreSQL's at the level SERIALIZABLE.
+
+Source: Dan Ports and Kevin Grittner, "Serializable Snapshot Isolation in PostgreSQL", VLDB 2012.
+
+Write A -> B if A reads a row that a concurrent transaction B overwrites. Every anomaly of snapshot isolation has a
+chain A -> B -> C in which C commits first; B is called the pivot, and A may be C. Whichever of A and B would commit
+last must abort. A transaction may also abort if such a chain exists when each read counts as a read of the whole
+table, which is how PostgreSQL records a sequential scan.
+"""
 
 from __future__ import annotations
 
-from typing import Any
+from enum import Enum
+from typing import Any, NamedTuple
 
-from checker.lang import Service
+from checker.lang import Service, choose
 from checker.lang.processes import snapshot
+
+NO_SESSION = -1
 
 
 class Conflict(Exception):
-    """A transaction did not commit, because a row that it read has changed. It has written nothing."""
+    """A transaction was aborted because of a concurrent one. It has written nothing, and can be retried."""
+
+
+class Verdict(Enum):
+    """What the server does with a statement."""
+
+    PROCEED = "proceed"
+    ABORT = "abort"
+
+
+class Session(NamedTuple):
+    """What the server knows about an open transaction. Sets of keys replace version numbers, which grow forever."""
+
+    read: frozenset[Any] = frozenset()
+    written: frozenset[Any] = frozenset()
+    awaited: frozenset[Any] = (
+        frozenset()
+    )  # written after another open session, for which PostgreSQL would wait
+    overwritten: frozenset[Any] = frozenset()  # by commits since the snapshot, even with the same value
+    by_pivots: frozenset[Any] = frozenset()  # overwritten first by a pivot, so they must not be read
+    # Reading the first key and writing the second makes this session a pivot. None stands for every key.
+    skews: frozenset[tuple[Any, Any]] = frozenset()
+    # A later session, and a key that had been overwritten before its snapshot.
+    seen_by: frozenset[tuple[int, Any]] = frozenset()
+    # For false conflicts: what the transactions that committed since the snapshot have been.
+    met_reader: bool = False
+    met_pivot: bool = False
 
 
 class Table(Service):
     """Durable rows by key; None means no row. It needs no action, because nothing in it depends on time.
 
-    For several tables in one transaction, use keys such as `("orders", order)`.
+    For several tables in one transaction, use keys such as `("orders", order)`. A call on the table itself is
+    a transaction of its own, which is retried until it commits.
     """
 
     rows: dict[Any, Any] = {}
+    false_conflicts: bool = True  # whether transactions on different rows can abort each other
+    open_sessions: dict[int, Session] = {}  # by id, from the first statement on
+    session_rows: dict[int, dict[Any, Any]] = {}  # their snapshots
 
     async def get(self, key: Any) -> Any:
         """Return a row, or None."""
+        self._autocommit({key}, set())
         return self.rows.get(key)
 
     async def scan(self) -> dict[Any, Any]:
         """Return all rows by key."""
+        self._autocommit({None}, set())
         return dict(self.rows)
 
     async def put(self, key: Any, row: Any) -> None:
@@ -38,10 +81,11 @@ class Table(Service):
 
     async def delete(self, key: Any) -> None:
         """Remove a row, if there is one."""
-        self.rows.pop(key, None)
+        self._write(key, None)
 
     async def compare_and_set(self, key: Any, expected: Any, row: Any) -> bool:
         """Write a row if the current one equals `expected`. Return True if it was written."""
+        self._autocommit({key}, set())
         if self.rows.get(key) != expected:
             return False
         self._write(key, row)
@@ -51,6 +95,9 @@ class Table(Service):
         """Write several rows at once. Raises Conflict if a row differs from the one in `reads`."""
         if any(self.rows.get(key) != row for key, row in reads.items()):
             raise Conflict
+        self._autocommit(
+            set(reads), {key for key, row in writes.items() if row is not None or key in self.rows}
+        )
         self.rows = {key: row for key, row in (self.rows | writes).items() if row is not None}
 
     def transaction(self) -> Transaction:
@@ -59,42 +106,241 @@ class Table(Service):
 
     def _write(self, key: Any, row: Any) -> None:
         if row is None:
+            self._autocommit({key}, {key} if key in self.rows else set())
             self.rows.pop(key, None)
         else:
+            self._autocommit(set(), {key})
             self.rows[key] = row
+
+    def _autocommit(self, read: set[Any], written: set[Any]) -> None:
+        """Record in every open session that a transaction has read and written the latest rows."""
+        if self.open_sessions:
+            self.open_sessions = _after_autocommit(dict(self.open_sessions), read, written)
+
+    # -- the server's side of a Transaction --
+
+    async def tx_begin(self) -> int:
+        """Take a snapshot, and return the id of the new session."""
+        tx = len([n for n in self.open_sessions if all(lower in self.open_sessions for lower in range(n))])
+        self.open_sessions = _after_begin(dict(self.open_sessions), tx)
+        self.open_sessions[tx] = Session()
+        self.session_rows[tx] = snapshot(self.rows)
+        return tx
+
+    async def tx_get(self, tx: int, key: Any) -> Any:
+        """Return a row of a session's snapshot. Raises Conflict."""
+        if self._aborts(tx, {key}, set()):
+            raise Conflict
+        self.open_sessions[tx] = _after_access(dict(self.open_sessions), tx, {key}, set())
+        return self.session_rows[tx].get(key)
+
+    async def tx_put(self, tx: int, key: Any) -> None:
+        """Record that a session writes or deletes a row. Raises Conflict."""
+        if self._aborts(tx, set(), {key}):
+            raise Conflict
+        self.open_sessions[tx] = _after_access(dict(self.open_sessions), tx, set(), {key})
+
+    async def tx_commit(self, tx: int, writes: dict[Any, Any], aborted: bool = False) -> None:
+        """Apply the writes of a session, unless a statement has aborted it, and close it. Raises Conflict."""
+        if aborted:
+            self.tx_close(tx)
+            return
+        if self._aborts(tx, set(), set()):
+            self.tx_close(tx)
+            raise Conflict
+        written = self.open_sessions[tx].written
+        self.open_sessions = _after_commit(dict(self.open_sessions), tx)
+        self.tx_close(tx)
+        await self.commit({}, {key: row for key, row in writes.items() if key in written})
+
+    def tx_close(self, tx: int) -> None:
+        """Forget a session."""
+        self.open_sessions.pop(tx, None)
+        self.session_rows.pop(tx, None)
+
+    def _aborts(self, tx: int, read: set[Any], written: set[Any]) -> bool:
+        """Decide whether a statement that accesses these keys fails."""
+        verdicts = _list_verdicts(
+            dict(self.open_sessions),
+            tx,
+            read,
+            written,
+            self.session_rows.get(tx),
+            dict(self.rows),
+            self.false_conflicts,
+        )
+        return choose(verdicts, default=verdicts[0]) is Verdict.ABORT
+
+
+# These functions get copies. One that gets a part of the state is inlined at every call, which slows compilation.
+
+
+def _list_verdicts(
+    sessions: dict[int, Session],
+    tx: int,
+    read: set[Any],
+    written: set[Any],
+    view: dict[Any, Any] | None,
+    rows: dict[Any, Any],
+    false_conflicts: bool,
+) -> list[Verdict]:
+    if view is None or tx not in sessions:
+        return [Verdict.ABORT]
+    session = _after_access(sessions, tx, read, written)
+    if _must_abort(session, view, rows):
+        return [Verdict.ABORT]
+    if _may_deadlock(sessions, session, written) or (
+        false_conflicts and _may_conflict(sessions, tx, session, read)
+    ):
+        return [Verdict.PROCEED, Verdict.ABORT]
+    return [Verdict.PROCEED]
+
+
+def _must_abort(session: Session, view: dict[Any, Any], rows: dict[Any, Any]) -> bool:
+    """True if a commit could lose an update or break serializability."""
+    if session.read & session.by_pivots:
+        return True
+    if not session.written:
+        return False
+    # A blind write to a row that has since been deleted is an insert, which conflicts with nothing.
+    if any(key in rows or key in session.read for key in session.written & session.overwritten):
+        return True
+    # An action or a subclass may assign to `rows` directly. Assume that it has read every row.
+    if any(rows.get(key) != view.get(key) for key in (session.read | session.written) - session.overwritten):
+        return True
+    return any(
+        first in session.read and (second is None or second in session.written)
+        for first, second in session.skews
+    )
+
+
+def _may_deadlock(sessions: dict[int, Session], session: Session, written: set[Any]) -> bool:
+    """True if a write would wait for a row lock, while another session waits for one that `session` holds."""
+    held = session.written - session.awaited
+    return any(key in session.awaited for key in written) and any(
+        other.awaited & held for other in sessions.values()
+    )
+
+
+def _may_conflict(sessions: dict[int, Session], tx: int, session: Session, read: set[Any]) -> bool:
+    """True if `session` is the A or the B of a chain, when each read covers the whole table."""
+    if read and session.met_pivot:
+        return True
+    return _may_be_pivot(session) and (
+        session.met_reader or any(other.read for number, other in sessions.items() if number != tx)
+    )
+
+
+def _may_be_pivot(session: Session) -> bool:
+    return len(session.read) > 0 and len(session.written) > 0 and len(session.overwritten) > 0
+
+
+def _after_begin(sessions: dict[int, Session], tx: int) -> dict[int, Session]:
+    return {
+        number: other._replace(seen_by=other.seen_by | {(tx, key) for key in other.overwritten})
+        for number, other in sessions.items()
+    }
+
+
+def _after_access(sessions: dict[int, Session], tx: int, read: set[Any], written: set[Any]) -> Session:
+    session = sessions[tx]
+    locked = {
+        key
+        for key in written
+        if key not in session.written and any(key in other.written for other in sessions.values())
+    }
+    return session._replace(
+        read=session.read | read, written=session.written | written, awaited=session.awaited | locked
+    )
+
+
+def _after_autocommit(sessions: dict[int, Session], read: set[Any], written: set[Any]) -> dict[int, Session]:
+    return {
+        number: other._replace(
+            overwritten=other.overwritten | written,
+            skews=other.skews | {(first, second) for first in other.overwritten | written for second in read},
+            met_reader=other.met_reader or len(read) > 0,
+        )
+        for number, other in sessions.items()
+    }
+
+
+def _after_commit(sessions: dict[int, Session], tx: int) -> dict[int, Session]:
+    return {number: _meet(other, tx, sessions[tx]) for number, other in sessions.items()}
+
+
+def _meet(other: Session, tx: int, committed: Session) -> Session:
+    """Return `other` after the commit of the session `tx`."""
+    overwritten = other.overwritten | committed.written
+    # A read-only transaction is serialized at its snapshot, before the commits that it has not seen.
+    earlier = {key for key in overwritten if committed.written or (tx, key) in other.seen_by}
+    current = committed.read - committed.overwritten
+    is_pivot = len(committed.read & committed.overwritten) > 0
+    return other._replace(
+        overwritten=overwritten,
+        by_pivots=other.by_pivots | {key for key in committed.written - other.overwritten if is_pivot},
+        skews=other.skews | {(first, second) for first in earlier for second in current},
+        met_reader=other.met_reader or len(committed.read) > 0,
+        met_pivot=other.met_pivot or _may_be_pivot(committed),
+    )
 
 
 class Transaction:
-    """Buffers writes, and commits them when its `async with` block ends without an exception.
+    """Reads the snapshot of its first statement, and commits when its `async with` block ends without an exception.
 
-    It takes no locks. Each row is read once, at its latest committed value, and the commit raises Conflict if
-    one of them has changed. Until then, two rows may come from different moments.
+    Any statement, and the commit, can raise Conflict. After that, every statement raises it again, and the end of
+    the block rolls back without an error.
     """
 
     def __init__(self, table: Table) -> None:
         self.table = table
+        self.id = NO_SESSION
         self.reads: dict[Any, Any] = {}
         self.writes: dict[Any, Any] = {}
+        self.is_new = True
+        self.aborted = False
 
     async def __aenter__(self) -> Transaction:
+        self.is_new = True
+        self.id, self.aborted = NO_SESSION, False
         return self
 
     async def __aexit__(self, error_type: object, error: object, traceback: object) -> None:
-        if error_type is None:
-            await self.table.commit(self.reads, self.writes)
+        if isinstance(error, TimeoutError):
+            return  # the session stays open, as after a crash, so that a late statement cannot reach another one
+        if error_type:
+            self.table.tx_close(self.id)  # not a call, whose timeout would replace the error
+        elif self.id != NO_SESSION:
+            await self.table.tx_commit(self.id, self.writes, self.aborted)
 
     async def get(self, key: Any) -> Any:
         """Return a copy of a row as this transaction sees it, or None."""
+        row = await self._execute(self.table.tx_get, key)
         if key in self.writes:
             return snapshot(self.writes[key])
-        if key not in self.reads:
-            self.reads[key] = await self.table.get(key)
-        return snapshot(self.reads[key])  # the caller may change it, and the commit needs the original
+        self.reads[key] = snapshot(row)
+        return row
 
     async def put(self, key: Any, row: Any) -> None:
-        """Insert or replace a row at the commit."""
+        """Insert or replace a row. Other transactions see it after the commit."""
         self.writes[key] = snapshot(row)
+        await self._execute(self.table.tx_put, key)
 
     async def delete(self, key: Any) -> None:
-        """Remove a row at the commit."""
-        self.writes[key] = None
+        """Remove a row, if this transaction sees one."""
+        if await self.get(key) is not None:
+            await self.put(key, None)
+
+    async def _execute(self, statement: Any, key: Any) -> Any:
+        if self.is_new:
+            tx = await self.table.tx_begin()
+            if self.is_new:
+                self.id = tx
+            else:  # a parallel statement was faster
+                self.table.tx_close(tx)
+            self.is_new = False
+        try:
+            return await statement(NO_SESSION if self.aborted else self.id, key)
+        except Conflict:
+            self.aborted = True
+            raise

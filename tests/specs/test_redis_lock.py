@@ -3,10 +3,6 @@
 import ast
 import asyncio
 import inspect
-import shutil
-import subprocess
-import tempfile
-from pathlib import Path
 
 import pytest
 import redis.asyncio
@@ -16,6 +12,7 @@ from checker.frontend.lowering.assembly import lower
 from checker.frontend.lowering.lowered import lowering_of
 from specs.locks import redis_lock
 from specs.locks.redis_lock import RedisLock
+from tests.specs.servers import redis_server
 
 NAME = "lock"
 
@@ -104,18 +101,8 @@ class Gate:
 
 @pytest.fixture
 def socket_path():
-    """Start a server that listens only on a Unix socket. The path of `tmp_path` can be too long for one."""
-    if shutil.which("redis-server") is None:
-        pytest.skip("redis-server is not installed")
-    with tempfile.TemporaryDirectory() as folder:
-        path = str(Path(folder, "redis.sock"))
-        command = ["redis-server", "--port", "0", "--unixsocket", path, "--save", "", "--dir", folder]
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as server:
-            try:
-                assert any("ready to accept connections" in line.lower() for line in server.stdout)
-                yield path
-            finally:
-                server.terminate()
+    with redis_server() as path:
+        yield path
 
 
 def run_against(socket_path, scenario):

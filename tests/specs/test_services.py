@@ -158,7 +158,8 @@ class PausedHolder(Lease):
 @pytest.mark.parametrize("model", [Increments(), Consumer(crashes=1), OnCall(), Lease()], ids=repr)
 def test_a_correct_model_passes(model):
     result = check(model, engine="python")
-    assert (str(result.verdict), result.exit_code) == ("exhaustive for this size", 0)
+    verdict = "exhaustive within bounds" if isinstance(model, Lease) else "exhaustive for this size"
+    assert (str(result.verdict), result.exit_code) == (verdict, 0)
 
 
 @pytest.mark.slow
