@@ -163,6 +163,11 @@ def _list_notes(result: Conformance) -> list[str]:
         notes.append(
             "No node restarted, so durable state was not tested: see the constants `crashes` and `restarts`."
         )
+    if not result.difference:
+        notes.append(
+            "Not tested: other constants, the durations of timers, whether a running timer is restarted, whether "
+            f"writes reach the disk before sends, and what the adapter replaces ({', '.join(result.port.fakes) or 'nothing declared'})."
+        )
     if result.capped_states:
         notes.append(
             f"In {counted(result.capped_states, 'state')} of a node, the port has more than "

@@ -84,7 +84,8 @@ class Monitor:
     ) -> None:
         """`owners` are objects with `@always` methods. If `names` is empty, all properties but `skipped` are selected."""
         self.family = select_views(manifest.family, nodes)
-        self.properties = _select(self._list_properties(manifest, owners), names, skipped)
+        self.available = self._list_properties(manifest, owners)
+        self.properties = _select(self.available, names, skipped)
         self._requested = frozenset(names)
         self._selected = {prop.name for prop in self.properties}
         self.checks_exceptions = NO_EXCEPTION in self._selected

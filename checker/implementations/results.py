@@ -9,9 +9,10 @@ from attrs import evolve
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.implementations.bounds import Bounds
 from checker.implementations.counterexamples import build_trace, explain
+from checker.implementations.interface import Network, Request, Restart, Timeout
 from checker.implementations.model import System
 from checker.implementations.plan import Origin, Stage
-from checker.implementations.properties import NO_EXCEPTION, Property
+from checker.implementations.properties import LINEARIZABLE, NO_EXCEPTION, Property
 from checker.implementations.runner import Runner, StageResult
 from checker.implementations.search import Status
 from checker.implementations.traces import Player
@@ -52,6 +53,7 @@ def build_plan_result(runner: Runner, violation: Player | None, seconds: float) 
         *map(describe_stage, stages),
         *_describe_skipped(runner.skipped),
         audit,
+        *_describe_omissions(system),
         *_describe_exceptions(system),
     ]
     result = _build_result(system, properties, seconds, notes)
@@ -111,6 +113,32 @@ def _build_result(
         notes=[Diagnostic(NoteCode.OTHER, text) for text in (setting, *notes)],
         of_real_nodes=True,
     )
+
+
+def _describe_omissions(system: System) -> list[str]:
+    """Return a line each for the properties, the faults and the inputs that a search has not covered."""
+    manifest, monitor = system.manifest, system.monitor
+    events = {event for state in system.table.states for event in state.rows}
+    checked = {prop.name for prop in monitor.list_applicable()}
+    properties = ["liveness", *(prop.name for prop in monitor.available if prop.name not in checked)]
+    if manifest.object is None:
+        properties.append(f"{LINEARIZABLE} (the adapter declares no `object`)")
+    operations = sorted({event.operation for event in events if isinstance(event, Request)})
+    timers = sorted({event.timer for event in events if isinstance(event, Timeout)})
+    faults = {
+        "restarts": Restart() not in events,
+        "retried requests": bool(operations) and not manifest.retries,
+        "reordering on a link": manifest.network is not Network.UNORDERED,
+        "duplicated messages": True,
+        "a crash or a thread switch within a step": True,
+        "loss of unsynced writes": True,
+    }
+    return [
+        f"properties not checked: {', '.join(properties)}",
+        f"faults not injected: {', '.join(fault for fault, is_omitted in faults.items() if is_omitted)}",
+        f"timers fired: {', '.join(timers) or 'none'}; requests made: {', '.join(operations) or 'none'}. "
+        "Code that needs any other input did not run",
+    ]
 
 
 def _describe_exceptions(system: System) -> list[str]:

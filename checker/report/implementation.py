@@ -37,6 +37,8 @@ class ImplementationReport(CheckReport):
             return super().verdict_line
         decisive = [prop for prop in result.properties if prop.verdict == result.verdict]
         evidence = "; ".join(dict.fromkeys(prop.evidence for prop in decisive))
+        if outcome.exit_code == 0:
+            evidence += "; safety only, not all faults"
         return escape(format_verdict_line(outcome.exit_code, evidence))
 
 

@@ -230,6 +230,7 @@ def test_every_transition_is_counted_once() -> None:
     # refuses both while its timer is set, whether greeted or not; then the timer fires, and it refuses again.
     assert result.transitions == result.covered == 2 * (1 + 3 + 3 + 3 + 2)
     assert "No node restarted" in report(result)
+    assert "the durations of timers" in report(result)
     assert report(result).endswith("conforms: 24 of 24 transitions covered")
 
 

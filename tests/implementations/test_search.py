@@ -415,3 +415,15 @@ def test_every_broken_variant_has_a_stored_schedule() -> None:
 @pytest.mark.parametrize("variant", list_variants(), ids=identify)
 def test_a_stored_schedule_is_that_of_the_counterexample(variant: Any) -> None:
     assert derive_scenario(variant) in load_scenarios()
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_complete", [True, False])
+def test_a_pass_names_what_it_has_not_covered(is_complete):
+    skipped = [] if is_complete else ["linearizable"]
+    result = check_implementation(toys.Register, effort=QUICK, restarts=is_complete, skip_properties=skipped)
+    notes = dict(note.split(": ", 1) for note in result.notes if ": " in note)
+    assert "liveness" in notes["properties not checked"]
+    assert "loss of unsynced writes" in notes["faults not injected"]
+    assert ("linearizable" in notes["properties not checked"]) != is_complete
+    assert ("restarts" in notes["faults not injected"]) != is_complete

@@ -70,7 +70,9 @@ def _run_check(program: Program, environment: Environment[Any]) -> tuple[Check, 
                 scenario.states > 0
             )
             covered = f"Safe and makes progress in {states}{scenario.steps:,} steps of random walks."
-            return _build_check(scenario, True, covered, "Safe, and makes progress."), False
+            return _build_check(
+                scenario, True, covered, "Safe, and makes progress, in the sampled schedules."
+            ), False
         reason, trace = explain(system, failure)
     except CallError as error:
         problem = error.problem
