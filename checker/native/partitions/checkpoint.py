@@ -80,7 +80,7 @@ class Checkpoint:
     partitions have merged their spill file for `depth`. `asked` holds the runtime options that determine what
     is checked. `constants` holds the `repr` of each constant of the model. With `kept`, the files stay after
     the search has a result. `identity` is a hash of the generated code and the C runtime, and `runtime` a hash
-    of the runtime alone. `guesses` determines the types that the spec leaves open, and so the layout of a state.
+    of Quorate alone. `guesses` determines the types that the spec leaves open, and so the layout of a state.
     """
 
     identity: str

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import cache
+from pathlib import Path
 
 from attrs import evolve
 
@@ -48,20 +50,24 @@ def claim_folder(disk: DiskOptions, model: NativeModel, spec: str, options: Opti
 def _is_outdated(saved: Checkpoint, spec: str, model: NativeModel) -> bool:
     """True if another version of Quorate saved this search, in a form that this version cannot resume.
 
-    That happens if the folder format is old or the C runtime has changed. Different generated code is not
-    enough: an option or an edit to the spec also changes the code, and the user can undo either. A checkpoint
+    That happens if the folder format is old, or if both Quorate and the generated code have changed. Different code
+    is not enough: an option or an edit to the spec also changes it, and the user can undo either. A checkpoint
     for another spec or other constants is never outdated, so that a mistaken resume does not delete it.
     """
     if saved.spec != spec:
         return False
     if any(saved.constants.get(name, value) != value for name, value in model.constants.items()):
         return False
-    return saved.version == checkpoint.OUTDATED or saved.runtime != _hash_runtime()
+    return saved.version == checkpoint.OUTDATED or (
+        saved.identity != model.source.identity and saved.runtime != _hash_quorate()
+    )
 
 
-def _hash_runtime() -> str:
-    """Return a hash of the C runtime alone, which depends on neither the spec nor the options."""
-    return hash_source("")
+@cache
+def _hash_quorate() -> str:
+    """Return a hash of the C runtime and the checker's source, which depends on neither the spec nor the options."""
+    files = sorted(Path(__file__).parents[2].rglob("*.py"))
+    return hash_source("".join(file.read_text(encoding="utf-8") for file in files))
 
 
 def discard_outdated(disk: DiskOptions, spec: str, model: NativeModel) -> DiskOptions | None:
@@ -97,7 +103,7 @@ def _open_checkpoint(disk: DiskOptions, model: NativeModel, spec: str, options: 
         taken=[True] * disk.parts,
         decided=True,
         constants=model.constants,
-        runtime=_hash_runtime(),
+        runtime=_hash_quorate(),
         guesses=list(model.guesses),
     )
 
