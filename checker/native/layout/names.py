@@ -24,7 +24,22 @@ KEYWORDS = frozenset(
 """Names that no generated identifier may have: C keywords, standard types, and common macros."""
 
 RESERVED_GLOBALS = frozenset(
-    {"main", "index", "rindex", "abs", "div", "time", "clock", "read", "write", "signal", "w"}
+    {
+        "main",
+        "index",
+        "rindex",
+        "abs",
+        "div",
+        "time",
+        "clock",
+        "read",
+        "write",
+        "signal",
+        "w",
+        "worker",
+        "result",
+        "offsetof",
+    }
 )
 """Names that a struct field may have, but a generated type or function may not."""
 
