@@ -13,7 +13,7 @@ from checker.compiler.ir.typing import options
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import SpecError
 from checker.lang.type_parts import all_parts
-from checker.lang.types import BoolType, EnumType, FiniteType, IntType, MapType, NoneType, SortType
+from checker.lang.types import BoolType, EnumType, FiniteType, IntType, MapType, NoneType, SeqType, SortType
 
 
 class ExpressionTypes:
@@ -53,7 +53,11 @@ class ExpressionTypes:
 
     def is_ordered(self, file: str, node: ast.expr) -> bool:
         """True if an expression is known to be neither an unordered collection nor a sequence made from one."""
-        return self._tracks_order and self._all(file, node, lambda type_: not is_unordered(type_))
+        return self._all(file, node, self._has_order)
+
+    def _has_order(self, type_: FiniteType) -> bool:
+        is_from_field = isinstance(type_, SeqType) and type_.limit is not None
+        return (self._tracks_order or is_from_field) and not is_unordered(type_)
 
     def _all(self, file: str, node: ast.expr, test: Callable[[FiniteType], bool]) -> bool:
         types = self._types.get(_position(file, node))

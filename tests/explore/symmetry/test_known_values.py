@@ -155,3 +155,42 @@ def test_identities_and_sets_lose_symmetry(body: str, tmp_path: Path) -> None:
 def test_an_identity_that_reaches_an_inferred_type_late_loses_symmetry(tmp_path: Path) -> None:
     body = 'x = 0\nfor i in range(12):\n    await step()\n    s.text = f"{x}"\n    x = me if i > 9 else 0'
     assert check(declared(body, tmp_path), engine="python").states.represented is None
+
+
+FROZEN = """
+from typing import Annotated
+from quorate import Map, MaxLen, evolve, initial
+
+class Client(Sort): ...
+
+@frozen
+class State:
+    queue: Annotated[tuple[Client, ...], MaxLen(2)]
+    ready: Map[Client, bool]
+
+def tail(items):
+    first, *rest = items
+    second, *rest = rest
+    return (second,)
+
+@frozen
+class Spec(Model[State]):
+    clients: Size[Client] = 2
+
+    @initial
+    def start(self, c: Client) -> State:
+        return State((c, c), Map.fill(self.every(Client), False))
+
+    @action
+    def leave(self, s: State) -> State:
+        return evolve(s, queue=tail({}))
+"""
+
+FROM_FIELD = ["s.queue", "list(s.queue)"]
+FROM_SET = ["list(s.ready)", "(*s.queue, *s.ready)", "s.queue or tuple(s.ready)", "tuple(self.every(Client))"]
+
+
+@pytest.mark.parametrize("items", FROM_FIELD + FROM_SET)
+def test_a_helper_of_a_frozen_spec_may_unpack_a_sequence_field(items: str, tmp_path: Path) -> None:
+    declaration = declare(load(FROZEN.format(items), tmp_path).Spec())
+    assert bool(order_dependent_choices(declaration)) == (items in FROM_SET)
