@@ -164,4 +164,4 @@ def _narrows_type(test: ast.expr) -> bool:
             ast.Name("isinstance")
         ):
             return True
-    return False
+    return isinstance(test, ast.UnaryOp) and _narrows_type(test.operand)

@@ -189,9 +189,11 @@ class _Inputs:
             self.follow(home, parts if is_reply else ast.walk(value))
 
     def is_acted_on(self, routine: Routine, use: ast.Name) -> bool:
-        """True if the protocol writes or sends this value."""
+        """True if the protocol writes, sends or returns this value."""
         statement = next(node for node, _ in routine.ancestors(use) if isinstance(node, ast.stmt))
-        is_simple = isinstance(statement, ast.Assign | ast.AugAssign | ast.Expr | ast.Return)
+        if isinstance(statement, ast.Return):
+            return True
+        is_simple = isinstance(statement, ast.Assign | ast.AugAssign | ast.Expr)
         return isinstance(use.ctx, ast.Load) and is_simple and any(find_effects(self.code, [statement]))
 
 

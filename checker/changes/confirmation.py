@@ -67,7 +67,7 @@ class _Recheck:
         self.number = max(new.code.numbers if is_late else self.added, default=0)
 
     def run(self) -> dict[str, Confirmation]:
-        outcome = Confirmation(assumed=_format(self.assumed))
+        outcome = Confirmation(assumed=_format(self.assumed), fixed=tuple(self.new.fixed_counters))
         try:
             outcome = evolve(outcome, sampled=_format(self._explore()))
             obstacle, detail = next(self._find_obstacles(), (None, ""))
@@ -143,7 +143,8 @@ class _Recheck:
         for limit, value in self.searched.items():
             if self.number > max(value, SMALL_NUMBER) and self.has_subject:
                 yield Obstacle.OUT_OF_REACH, f"{format_limit(limit)}={self.number}"
-        if self.number > SMALL_NUMBER or (self.removed and self.number > min(self.removed)):
+        has_grown = self.number > min([SMALL_NUMBER, *filter(None, self.removed)])
+        if has_grown or self.new.code.repetitions > self.old.code.repetitions:
             for counter in self.new.fixed_counters:
                 yield Obstacle.FIXED_LIMIT, counter
 

@@ -14,7 +14,10 @@ from checker.changes.written import process_roles
 from checker.frontend.bytecode import names_in
 from checker.frontend.marks import marked_methods
 from checker.frontend.same_code import SameCode
+from checker.lang.bounds import Between
 from checker.lang.cluster import Cluster
+from checker.lang.hints import field_hints
+from checker.lang.introspection import is_record_class
 from checker.lang.model import constants_of
 
 _EVENTS = "crash|reboot|fail|fault|lose|loss|drop|duplicate|partition|tick|drift|time"
@@ -78,6 +81,12 @@ class FaultModel:
                     }:
                         tests = (guard.test for guard in find_guards(routine, write))
                         caps[counter].update(name for test in tests for name in _list_compared(test, counter))
+            caps[counter] -= self.code.writes.keys() - {counter}
+            for cls in filter(is_record_class, self.code.classes):
+                marks = getattr(field_hints(cls).get(counter), "__metadata__", ())
+                caps[counter].update(
+                    m.high for m in marks if isinstance(m, Between) and isinstance(m.high, str)
+                )
         return caps
 
     @cached_property
@@ -104,11 +113,12 @@ class FaultModel:
 
     @property
     def fixed_counters(self) -> list[str]:
-        """The counters whose limit cannot be raised, because it is a literal or part of a type."""
+        """The counters whose limit cannot be raised, because it is a literal or an expression."""
         return [
             name
             for name, caps in self._caps.items()
             if has_word(name, _COUNTERS) and not (caps and caps <= self.limit_names)
+            if caps or {*dict(self.code.writes[name])} <= {*self.events}  # and not a mere statistic
         ]
 
     def list_conditions(self, name: str) -> list[Any]:

@@ -30,7 +30,9 @@ from checker.frontend.declarations import Declaration, redeclare
 from checker.frontend.definitions import body_nodes
 from checker.frontend.methods import steps_of
 from checker.frontend.references import free_paths, lookup, member
+from checker.frontend.relaxed import marks_of_constants
 from checker.lang import source
+from checker.lang.bounds import SizeOf
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.introspection import is_record_class
 from checker.lang.model import constants_of
@@ -81,13 +83,13 @@ class StepCode:
         self.declaration = declaration
         self.model = as_written(declaration).model
         self.lowering = lowering_for(type(self.model))
-        self._classes = python_classes(declaration)
+        self.classes = python_classes(declaration)
 
     @cached_property
     def _methods(self) -> list[FunctionType]:
         """The methods of the state's classes, without those that an override hides."""
         methods = []
-        for cls in self._classes:
+        for cls in self.classes:
             hidden = set()
             for name, function in (item for owner in user_classes(cls) for item in methods_in(owner).items()):
                 if name not in hidden:
@@ -134,7 +136,7 @@ class StepCode:
                     case ast.Attribute(attr=name, ctx=ast.Store()), _:
                         writes[name].append((routine, assigned_value(routine, node)))
                     case ast.keyword(arg=str(name), value=value), ast.Call(func=function):
-                        if last_name(function) in ("evolve", "replace", *(c.__name__ for c in self._classes)):
+                        if last_name(function) in ("evolve", "replace", *(c.__name__ for c in self.classes)):
                             writes[name].append((routine, value))
         return dict(writes)
 
@@ -154,7 +156,7 @@ class StepCode:
     def settings(self) -> dict[str, list[Any]]:
         """The values of the attributes that no step changes: constants, class attributes and such fields."""
         settings = defaultdict(list, {name: [value] for name, value in constants_of(self.model).items()})
-        for cls in (type(self.model), *self._classes):
+        for cls in (type(self.model), *self.classes):
             attributes = dict(
                 item for owner in user_classes(cls)[::-1] for item in declared_attributes(owner)
             )
@@ -164,15 +166,27 @@ class StepCode:
             settings[path[-1]] += [] if path[-1] in self.writes else [value]
         return dict(settings)
 
+    @property
+    def repetitions(self) -> int:
+        """The number of counted loops and of repeated calls, either of which may be a retry."""
+        calls = [ast.dump(node) for _, node in self.nodes if isinstance(node, ast.Await)]
+        return len(calls) - len(set(calls)) + sum(isinstance(node, ast.For) for _, node in self.nodes)
+
     @cached_property
     def numbers(self) -> Counter[int]:
         """The integers that the steps use, and the lengths of their tables. Any may count retries or ticks."""
         values = [*self.initial_values.values()]
+        sizes = {name for _, name, _ in marks_of_constants(type(self.model), SizeOf)}
         for routine in dict.fromkeys(routine for routine, _ in self.nodes):
             function = routine.function
             values += [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
             values += routine.outer_values().values()
-            values += [value for name in names_in(function.__code__) for value in self.settings.get(name, ())]
+            values += [
+                value
+                for name in names_in(function.__code__)
+                if name not in sizes
+                for value in self.settings.get(name, ())
+            ]
             classes = filter(inspect.isclass, (lookup(function, path[0]) for path in free_paths(function)))
             values += [
                 value

@@ -128,6 +128,8 @@ def describe_recheck(prop: ComparedProperty) -> str:
     if recheck is None:
         return ""
     if recheck.violation is not None:
+        if not any(name.isidentifier() for name, _ in recheck.limits):  # only fields, such as a horizon
+            return f"fails again with {format_limits(recheck.limits)}"
         return (
             f"fails again with {format_limits(recheck.limits)}. If the design tolerates only so many faults, "
             "state that in the constant's type, as in Annotated[int, Between(0, 1)]"
@@ -137,7 +139,8 @@ def describe_recheck(prop: ComparedProperty) -> str:
         "random walks find no violation with": recheck.sampled,
         "the spec allows no more than": recheck.assumed,
     }
-    return "; ".join(f"{text} {format_limits(limits)}" for text, limits in parts.items() if limits)
+    texts = [f"{text} {format_limits(limits)}" for text, limits in parts.items() if limits]
+    return "; ".join([*texts, *(f"the limit on `{name}` could not be raised" for name in recheck.fixed)])
 
 
 def _build_table(diff: Difference) -> RenderableType:

@@ -81,6 +81,7 @@ def _encode_confirmation(recheck: Confirmation) -> dict[str, Any]:
         "limits": dict(recheck.limits),
         "sampled": dict(recheck.sampled),
         "assumed": dict(recheck.assumed),
+        "fixed": list(recheck.fixed),
         "obstacle": recheck.obstacle and recheck.obstacle.value,
         "violation": None if recheck.violation is None else _encode_verdict(recheck.violation),
     }

@@ -93,12 +93,13 @@ class Confirmation:
     """The recheck of a gained property with more faults and a later horizon. It succeeded if `obstacle` is None.
 
     `limits` are those of the `violation`, or else the largest that were searched. Random walks had the `sampled`
-    ones. The spec allows no more than the `assumed` ones.
+    ones. The spec allows no more than the `assumed` ones, and the counters in `fixed` have limits that cannot be raised.
     """
 
     limits: Limits = ()
     sampled: Limits = ()
     assumed: Limits = ()
+    fixed: tuple[str, ...] = ()
     obstacle: Obstacle | None = None
     detail: str = ""
     violation: PropertyResult | None = None

@@ -150,6 +150,14 @@ MOVED = {
     "a table of delays": (RETRY, ("range(ATTEMPTS)", "(1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1)")),
     "a service with its own budget": (FLAKY, ("ATTEMPTS = 1", "ATTEMPTS = 3")),
     "a fault action with its own budget": (RESEND, ("copies: int = 1", "copies: int = 6")),
+    "a budget in a type": (
+        edited(
+            RESEND,
+            ("lost: Annotated[int, Between(0, 30)]", "lost: Annotated[int, Between(0, 'budget')]"),
+            ("s.lost >= self.budget or ", ""),
+        ),
+        ("copies: int = 1", "copies: int = 9"),
+    ),
     **{f"a longer lease, {name}": (text, LONGER) for name, text in CLOCKS.items()},
 }
 

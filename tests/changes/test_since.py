@@ -16,6 +16,8 @@ from click.testing import CliRunner
 from checker.changes.discovery import discover
 from checker.cli.app import group
 from checker.report.verdict_line import format_verdict_line
+from tests.changes.comparing import IMPORTS
+from tests.changes.test_false_fixes import RETRY
 from tests.changes.test_versions import git
 from tests.library.scenarios import HEADER, HERE, SCENARIOS, link, model, spec, write
 
@@ -309,6 +311,24 @@ def test_an_installed_package_that_reads_the_project(monkeypatch, request):
     assert diff() == UNCHANGED
     write("limit.txt", "2")
     assert_gap("reads limit.txt from the working tree")
+
+
+def test_changed_pin_of_an_installed_package(monkeypatch, request):
+    monkeypatch.syspath_prepend(os.path.abspath("../site-packages"))
+    request.addfinalizer(lambda: sys.modules.pop("pinned", None))
+    write("../site-packages/pinned.py", "L = 3")
+    write("s.py", spec("from pinned import L"))
+    write("requirements.txt", "pinned==1")
+    commit()
+    write("requirements.txt", "pinned==2")
+    assert_gap("uses an installed package, and requirements.txt has changed")
+
+
+def test_one_more_retry_is_not_a_fix():
+    write("s.py", IMPORTS + RETRY)
+    commit()
+    write("s.py", IMPORTS + RETRY.replace("ATTEMPTS = 1", "ATTEMPTS = 2"))
+    assert_gap("saved still fails with timeouts=2", "HEAD", "--format", "markdown")
 
 
 def test_a_model_that_was_not_run_to_the_end_is_compared(monkeypatch):
