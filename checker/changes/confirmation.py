@@ -8,6 +8,7 @@ which confirm a gain only if no such number exceeds what was searched.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from math import log
 from typing import Any
 
 from attrs import evolve
@@ -44,7 +45,8 @@ def confirm_gains(
     names: Sequence[str], old: FaultModel, new: FaultModel, first: Result, searching: Searching
 ) -> dict[str, Confirmation]:
     """Recheck properties that hold in `first`, the search of the new version, and return the outcome for each."""
-    return _Recheck(names, old, new, first, searching).run()
+    with searching.phase("confirming the fix"):
+        return _Recheck(names, old, new, first, searching).run()
 
 
 class _Recheck:
@@ -52,6 +54,7 @@ class _Recheck:
         self, names: Sequence[str], old: FaultModel, new: FaultModel, first: Result, searching: Searching
     ) -> None:
         self.names, self.old, self.new, self.first, self.searching = list(names), old, new, first, searching
+        self.last = first
         self.warnings = [warning for warning in first.warnings if warning.code in LIMIT_CODES]
         codes = {warning.code for warning in self.warnings}
         limits = {limit: value for limit, value in new.limits.items() if value > 0}
@@ -87,16 +90,31 @@ class _Recheck:
             limit: self._clamp(limit, max(value + MARGIN, (value + 1) * (self.number + 1)))
             for limit, value in self.base.items()
         }
-        if not near or (self._search(near) and (far == near or self._search(far))):
+        if not near or (
+            self._search(near) and (far == near or (self._is_affordable(near, far) and self._search(far)))
+        ):
             return {}
-        for limit, value in self.base.items() if self.number > SMALL_NUMBER else ():
-            self._search({limit: self._clamp(limit, value + self.number + 1)})
+        amount = max(self.number, self.new.code.repetitions - self.old.code.repetitions)
+        for limit, value in self.base.items() if amount > 1 else ():
+            if (wanted := self._clamp(limit, value + amount + 1)) > self.searched[limit]:
+                self._search({limit: wanted})
+        if len(self.failed) == len(self.names):
+            return {}
         model, names = self._instantiate(far)
         result = self.searching.walk(model, names, self.first)
         if result is None:
             return {}
         self._record(result, far)
         return far
+
+    def _is_affordable(self, near: Limits, far: Limits) -> bool:
+        """False if the growth from the first search to the last one, as a power of the limits, nears the budget."""
+        if self.warnings or self.first.states is None or self.last.states is None:
+            return True
+        volumes = [sum(log(value + 1) for value in limits.values()) for limits in (self.base, near, far)]
+        before, after = (log(max(1, counts.distinct)) for counts in (self.first.states, self.last.states))
+        exponent = (after - before) / (volumes[1] - volumes[0])
+        return after + exponent * (volumes[2] - volumes[1]) <= log(MAX_STATES["native"] / 4)
 
     def _instantiate(self, limits: Limits) -> tuple[Model[Any], list[str]]:
         """Return an instance, and its properties that are still to be confirmed."""
@@ -111,14 +129,14 @@ class _Recheck:
         model, names = self._instantiate(limits)
         if not names:
             return True
-        with self.searching.phase("confirming the fix"):
-            result = self.searching.check(model, properties=names, max_states=MAX_STATES["python"])
-            if (
-                result.stop_reason is StopReason.STATE_LIMIT
-                and result.engine == "native"
-                and not result.violated
-            ):
-                result = self.searching.check(model, properties=names, max_states=MAX_STATES["native"])
+        budget = MAX_STATES[self.last.engine]
+        result = self.last = self.searching.check(model, properties=names, max_states=budget)
+        if (
+            result.stop_reason is StopReason.STATE_LIMIT
+            and MAX_STATES[result.engine] > budget
+            and not result.violated
+        ):
+            return self._search(limits)
         if result.violated:
             self._record(result, limits)
             return self._search(limits)

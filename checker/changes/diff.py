@@ -70,7 +70,7 @@ from checker.result.larger import WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 LOST_MAX_STATES = 500
-"""State limit for comparing steps in CPython once a property is lost. The verdict no longer depends on them."""
+"""State limit for comparing steps in CPython once a property is lost or gained. The verdict no longer depends on them."""
 
 MAX_STATES = 300_000
 """State limit for checking all properties of the old version.
@@ -238,7 +238,7 @@ class _Comparison:
         """Add the first step that only the new version takes, and the first that only the old one takes."""
         if self.searching.is_over():
             return attrs.evolve(diff, behaviours="not all behaviours were compared: time ran out")
-        if self.shared is not None and (diff.lost or diff.unconfirmed):
+        if self.shared is not None and (diff.lost or diff.gained or diff.unconfirmed):
             self.shared.limit(LOST_MAX_STATES)
         only_new, only_old, why = (self.shared or self.one_sided).compare()
         return attrs.evolve(diff, only_new=only_new, only_old=only_old, behaviours=why)
