@@ -44,8 +44,8 @@ def find_guards(routine: Routine, node: ast.AST) -> Iterator[Guard]:
                     yield from _split(test, field == "body", block)
                 case ast.For(iter=items):
                     yield Guard(items, field == "body", block)
-                case ast.match_case(pattern, test):
-                    yield from (Guard(part, True, block) for part in (pattern, test) if part)
+                case ast.match_case(pattern, condition):
+                    yield from (Guard(part, True, block) for part in (pattern, condition) if part is not None)
                 case ast.ExceptHandler(type=caught):
                     yield Guard(caught or ast.Name("BaseException"), True, block)
             for index, earlier in enumerate(block[: block.index(child)]):

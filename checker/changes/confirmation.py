@@ -58,8 +58,12 @@ class _Recheck:
         self.warnings = [warning for warning in first.warnings if warning.code in LIMIT_CODES]
         codes = {warning.code for warning in self.warnings}
         limits = {limit: value for limit, value in new.limits.items() if value > 0}
-        if WarningCode.FAULT_NOT_INJECTED in codes and new.code.lowering:
-            limits.setdefault("timeouts", 0)
+        if WarningCode.FAULT_NOT_INJECTED in codes and (lowering := new.code.lowering):
+            lacks_crashes = "crashes" not in limits and any(process.restart for process in lowering.processes)
+            if lacks_crashes:
+                limits["crashes"] = 0
+            if lowering.handlers or not lacks_crashes:
+                limits.setdefault("timeouts", 0)
         self.assumed = {key: value for key, value in limits.items() if self._clamp(key, value + 1) == value}
         self.base = {limit: value for limit, value in limits.items() if limit not in self.assumed}
         self.searched = dict(self.base)

@@ -126,7 +126,8 @@ class FaultModel:
         conditions = []
         for routine in (event for event in self.events if event.name == name):
             effects: list[ast.AST] = [*find_effects(self.code, routine.node.body)]
-            effects = effects or [node for node in routine.parents if isinstance(node, ast.Call)][-1:]
+            if not effects:  # it returns a new state
+                effects += [node for node in routine.parents if isinstance(node, ast.Call)][-1:]
             each = [{(guard.test, guard.wanted) for guard in find_guards(routine, node)} for node in effects]
             conditions += [
                 [wanted, *list_inputs(self.code, routine, test, self.limit_names)]

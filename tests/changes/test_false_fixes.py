@@ -173,6 +173,11 @@ FIXES = {
     "unlimited retries of a flaky service": (FLAKY, FOREVER),
     "fencing": (LEASE, FENCED),
     "fencing with its own time": (CLOCKS["own constant"], FENCED),
+    "fencing, with a lease beyond the horizon": (LEASE, FENCED, LONGER),
+    "a restart that only the recheck injects": (
+        edited(RETRY, ("@process", "@process(restart=True)")),
+        FOREVER,
+    ),
     "a handler": (edited(RETRY, FOREVER, ("TimeoutError", "KeyError")), ("KeyError", "TimeoutError")),
     "no more giving up": (
         edited(RETRY, ("    pass", "    pass\n        raise RuntimeError")),
@@ -233,6 +238,16 @@ def test_field_that_no_step_changes_belongs_to_the_property(tmp_path: Path) -> N
     )
     diff = change(tmp_path, old, ("lax: bool = False", "lax: bool = True"))
     assert (diff.exit_code, outcomes(diff)) == (3, {"saved": "restated"})
+
+
+def test_warning_that_remains_leaves_gain_unconfirmed(tmp_path: Path) -> None:
+    diff = change(
+        tmp_path,
+        RETRY,
+        FOREVER,
+        ("    pass", "    pass\n            except ConnectionError:\n                return"),
+    )
+    assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.WARNING])
 
 
 def test_formats_agree(tmp_path: Path) -> None:
