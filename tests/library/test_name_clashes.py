@@ -210,7 +210,11 @@ def test_quorate_never_runs_a_module_of_the_projects_checker() -> None:
     assert "is the name of two files" in python("-c", "import checker.api; from quorate import check", code=1)
 
 
-@pytest.mark.parametrize("before", [{}, {COPY: CORRECT, "specs/__init__.py": ""}], ids=["added", "edited"])
+@pytest.mark.parametrize(
+    "before",
+    [{}, pytest.param({COPY: CORRECT, "specs/__init__.py": ""}, marks=pytest.mark.full)],
+    ids=["added", "edited"],
+)
 def test_diff_sees_a_change_of_the_copy(before: dict[str, str]) -> None:
     write({"specs/ours.py": OURS, **before})
     commit()
