@@ -61,6 +61,7 @@ from specs.client.vote import NoMajority as NoMajority
 from specs.fault_tolerance.write_ahead_log import CorruptLog as CorruptLog
 from specs.services.clock import Clock as Clock
 from specs.services.key_value_store import KeyValueStore as KeyValueStore
+from specs.services.key_value_store import ResponseError as ResponseError
 from specs.services.message_queue import Delivery as Delivery
 from specs.services.message_queue import MessageQueue as MessageQueue
 from specs.services.table import Conflict as Conflict

@@ -76,6 +76,7 @@ SOURCES = {
     "run_node": "impl.node:run",
     "Clock": "specs.services.clock:Clock",
     "KeyValueStore": "specs.services.key_value_store:KeyValueStore",
+    "ResponseError": "specs.services.key_value_store:ResponseError",
     "Delivery": "specs.services.message_queue:Delivery",
     "MessageQueue": "specs.services.message_queue:MessageQueue",
     "Conflict": "specs.services.table:Conflict",
