@@ -31,6 +31,7 @@ from checker.result.why.named_steps import (
     take_step,
 )
 from checker.traces.conclusion import conclusion
+from checker.traces.migration import migrate
 from checker.traces.partial_values import PartialText
 from checker.traces.recorded import RESULT_SCHEMA as RESULT_SCHEMA
 from checker.traces.recorded import RUN_SCHEMA as RUN_SCHEMA
@@ -83,7 +84,8 @@ class Replay:
 @restart_if_outgrown
 def replay(declaration: Declaration, recorded: RecordedTrace) -> Replay:
     """Replay a trace in a model; raise CallError if its values do not fit the model's types."""
-    return _Replayer(lift_caps(declaration), recorded).run()
+    declaration = lift_caps(declaration)
+    return _Replayer(declaration, migrate(declaration, recorded)).run()
 
 
 class _Replayer:
