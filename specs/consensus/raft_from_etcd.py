@@ -53,6 +53,7 @@ class EtcdNode(LoggedNode[Node, Member]):
         "a leader may propose a change of membership before it has committed an entry of its own term",
         "a server that knows the leader of a term grants no vote in that term",
         "a server ignores an append whose previous index is below its commit index",
+        "pre-votes are not logged, and a missing line can pass for a lost message, so neither is checked",
     )
     rules: EtcdServer
     starting: dict[str, Any] | None = None  # the state read so far during a start

@@ -337,7 +337,7 @@ class Transaction:
             if self.is_new:
                 self.id = tx
             else:  # a parallel statement was faster
-                self.table.tx_close(tx)
+                self.table.tx_close(tx)  # type: ignore[unreachable]
             self.is_new = False
         try:
             return await statement(NO_SESSION if self.aborted else self.id, key)
