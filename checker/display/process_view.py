@@ -16,7 +16,7 @@ from attrs import frozen
 
 from checker.display.show import mark_lists, show
 from checker.frontend.declared import Declaration
-from checker.frontend.lowering.lowered import Lowering, Outcome, Process, ProcessStep, lowering_of
+from checker.frontend.lowering.lowered import Await, Lowering, Outcome, Process, ProcessStep, lowering_of
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.plain import ABSENT, build, python_class, record_class
@@ -96,7 +96,7 @@ class ProcessView:
             return f"has failed: {failure}" if (failure := self.failure(frame, action)) else "has ended"
         if point.kind == "start":
             return "has not started"
-        return f"waits {'for the reply to' if point.kind == 'reply' else 'at'} {quote(point.at)}"
+        return f"waits {'for the reply to' if point.kind == 'reply' else 'at'} {quote(locate_await(point))}"
 
     def failure(self, frame: Any, action: str | None = None) -> str:
         """Return the assertion or exception that has ended a process, with its line; otherwise an empty string.
@@ -166,7 +166,9 @@ class ProcessView:
         parts = [FAULTS.get(step.outcome, ""), *(details_of(step, arguments) if arguments else ())]
         if step.start is not None:
             reply = "the reply to " * (step.start.kind == "reply")
-            parts.insert(0, "starts" if step.start.kind == "start" else reply + quote(step.start.at))
+            parts.insert(
+                0, "starts" if step.start.kind == "start" else reply + quote(locate_await(step.start))
+            )
         return ", ".join(filter(None, parts))
 
     def names_of(self, action: str) -> list[str]:
@@ -266,6 +268,12 @@ def format_locals(values: Sequence[tuple[str, Any]]) -> str:
 def format_place(at: Location) -> str:
     """Format a location briefly, as `counter.py:29`."""
     return f"{Path(at.file).name}:{at.line}"
+
+
+def locate_await(point: Await) -> Location:
+    """Return the location of an await, or of the user's statement if the await is inside a `Transaction`."""
+    places = (point.at, *(at for _, at in reversed(point.stack)))
+    return next((at for at in places if not Path(at.file).match("specs/services/table.py")), point.at)
 
 
 def quote(at: Location) -> str:
