@@ -9,6 +9,7 @@ always reported, and a change that no property tests is inconclusive.
 
 from __future__ import annotations
 
+import ast
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
@@ -203,7 +204,7 @@ class _Comparison:
             behaviours=None,
             properties=properties,
             narrowed=() if same else self._narrowed(new),
-            weakened=() if same else tuple(self.matcher.weakened_assertions),
+            weakened=() if same else self._list_weakened(properties),
             warnings=tuple(warning for warning in new.warnings if warning.code in LIMIT_CODES),
             rolling=self.request.rolling,
             given_to_one=given_to_one(self.request.constants, self.old.cls, self.new.cls),
@@ -233,6 +234,19 @@ class _Comparison:
         if found.exit_code != 1 and not (same or found.gained or found.unconfirmed or found.weakened):
             found = self._with_evidence(found)
         return attrs.evolve(found, seconds=time.monotonic() - self.searching.began)
+
+    def _list_weakened(self, properties: Sequence[ComparedProperty]) -> tuple[str, ...]:
+        """Return the checks inside the steps that have changed: assertions, and a cluster's history variable."""
+        is_selected = self.request.properties is None or any(
+            prop.name == self.matcher.failure_invariant for prop in properties
+        )
+        weakened = [*self.matcher.weakened_assertions] if is_selected else []
+        if is_protocol(self.old.cls) and any(prop.outcome == "gained" for prop in properties):
+            old, new = (
+                [ast.dump(r.node) for r in code.find_routines("remember")] for code in self.matcher.code
+            )
+            weakened += ["remember"] if old and old != new else []
+        return tuple(weakened)
 
     def _with_steps(self, diff: Difference) -> Difference:
         """Add the first step that only the new version takes, and the first that only the old one takes."""
@@ -322,8 +336,14 @@ class _Comparison:
                 new, max(MIN_FURTHER_STATES, FURTHER_STATES_FACTOR * old.states.distinct), constants
             )
         before = {prop.name: prop for prop in old.properties}
-        if old.stopped or constants != constants_of(self.new_model):
-            before |= self._check_old_for_violations(results, new) | {
+        is_larger = constants != constants_of(self.new_model)
+        if old.stopped or is_larger:
+            unsettled = {
+                name: prop
+                for name, prop in results.items()
+                if is_larger or classify_outcome(before.get(name), prop) == "violated"
+            }
+            before |= self._check_old_for_violations(unsettled, new) | {
                 prop.name: prop for prop in old.violated if prop.trace
             }
         failure = self.matcher.failure_invariant

@@ -10,6 +10,7 @@ from checker.lang.errors import counted
 from checker.report import difference
 from checker.report.as_json import dump
 from checker.report.difference_data import difference_data
+from checker.report.evidence import summarise_limits
 from checker.report.findings import WIDTH, Finding, Level, Report, place
 from checker.report.verdict_line import format_verdict_line
 from checker.result.difference import LOSSES, ComparedProperty, Difference
@@ -55,9 +56,9 @@ class DifferenceReport(Report):
             parts = []
         if self.left_out:
             parts.append(f"{counted(len(self.left_out), 'change')} not compared")
-        if self.exit_code == 0:
-            warnings = (warning for diff in self.differences for warning in diff.warnings)
-            parts += dict.fromkeys(f"but {warning.partition('. ')[0].rstrip('.')}" for warning in warnings)
+        limits = summarise_limits(warning for diff in self.differences for warning in diff.warnings)
+        if self.exit_code == 0 and limits:
+            parts.append(f"but {limits}")
         if self.exit_code == 2:
             parts.append("a spec has an error")
         return "; ".join(parts) or "no spec has changed"

@@ -285,3 +285,46 @@ class Spec(Model[State]):
 def test_step_moved_to_a_fair_action_is_not_a_fix(tmp_path: Path) -> None:
     diff = change(tmp_path, FAIRNESS, ("< 1", "< 2"), (">= 1", ">= 2"))
     assert (outcomes(diff), obstacles(diff)) == ({"ends": "unconfirmed"}, [Obstacle.MOVED_STEP])
+
+
+CLUSTER = """
+class Node(Sort): pass
+
+@frozen
+class Disk:
+    boots: Durable[Annotated[int, Between(0, 5)]] = 0
+
+@frozen
+class Spec(Cluster[Node, Disk, None, None, None, None, bool]):
+    nodes: Size[Node] = 1
+    crashes: Annotated[int, Between(0, 9)] = 1
+
+    def boot(self, me: Node) -> Disk:
+        return Disk()
+
+    def start(self, me: Node, disk: Disk):
+        return Disk((disk.boots + 1) % 2), ()
+
+    def begin_history(self) -> bool:
+        return False
+
+    def remember(self, history: bool, me: Node, before: Disk, after: Disk) -> bool:
+        return history or after.boots < before.boots
+
+    @final
+    def done(self, w: World) -> bool:
+        return True
+
+    @always
+    def monotonic(self, w: World) -> bool:
+        return not w.history
+"""
+
+
+@pytest.mark.parametrize(
+    ("edit", "code"),
+    [(("% 2", "% 6"), 3), ((" or after.boots < before.boots", ""), 3), (("(disk.boots + 1) % 2", "1"), 0)],
+)
+def test_gain_in_a_cluster(tmp_path: Path, edit: tuple[str, str], code: int) -> None:
+    diff = change(tmp_path, CLUSTER, edit)
+    assert (diff.exit_code, [*outcomes(diff)]) == (code, ["monotonic"]), diff.open
