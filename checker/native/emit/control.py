@@ -33,6 +33,7 @@ from checker.native.emit.in_place import try_update_in_place
 from checker.native.emit.sinks import ReturnSink, SuccessorSink, is_none_literal
 from checker.native.emit.unit import EmittedFunction, Unit, format_comment
 from checker.native.emit.value import Value, negate
+from checker.native.layout.literals import Unrepresentable
 
 
 def _local(body: Body, node: Local) -> Value:
@@ -40,7 +41,11 @@ def _local(body: Body, node: Local) -> Value:
 
 
 def _literal(body: Body, node: Literal) -> Value:
-    return body.literal(node.type, node.value)
+    try:
+        return body.literal(node.type, node.value)
+    except Unrepresentable:
+        body.write(body.escape())
+        return body.declare(node.type, initial="{ 0 }")
 
 
 def _constant(body: Body, node: Constant) -> Value:

@@ -12,8 +12,12 @@ from checker.native.layout.base import BaseLayouts
 from checker.native.layout.canonical import canonical_options, option_index, sort_canonically
 from checker.native.layout.comparisons import payload_member, struct_members
 from checker.native.layout.ranks import option_offsets
-from checker.native.layout.shapes import WORD, universe
+from checker.native.layout.shapes import WORD, storage_bits, universe
 from checker.native.layout.structs import bit_set_words
+
+
+class Unrepresentable(InternalError):
+    """A constant is so far outside its bounds that the C type cannot hold it."""
 
 
 def format_literal(layouts: BaseLayouts, type_: FiniteType, value: Any) -> str:
@@ -23,8 +27,9 @@ def format_literal(layouts: BaseLayouts, type_: FiniteType, value: Any) -> str:
 
 
 def _int(layouts: BaseLayouts, type_: Any, value: int) -> str:
-    if not -(2**63) <= value < 2**63:
-        raise InternalError(f"{value} does not fit 64 bits")
+    bits = storage_bits(type_)
+    if not -(2 ** (bits - 1)) <= value < 2 ** (bits - 1):
+        raise Unrepresentable(f"{value} does not fit {bits} bits")
     if value == -(2**63):
         return "INT64_MIN"
     return str(value) if abs(value) < 2**31 else f"INT64_C({value})"
@@ -72,11 +77,13 @@ def _items(layouts: BaseLayouts, type_: Any, value: Any) -> str:
 
 def _check_capacity(layouts: BaseLayouts, type_: Any, length: int) -> None:
     if length > layouts.capacity(type_):
-        raise InternalError(f"a constant with {length} items exceeds the capacity of {type_}")
+        raise Unrepresentable(f"a constant with {length} items exceeds the capacity of {type_}")
 
 
 def _mask(type_: Any, value: Any) -> int:
     ranks = {item: index for index, item in enumerate(universe(type_.item))}
+    if not ranks.keys() >= value:
+        raise Unrepresentable(f"a constant has a member outside {type_.item}")
     return sum(1 << ranks[item] for item in value)
 
 
