@@ -147,7 +147,8 @@ class Context:
             raise
         except Exception as error:  # a compiler bug must not prevent the fallback to CPython
             raise not_understood_error(f"`{ast.unparse(node)}`", self.at(node)) from error
-        self.unit.expression_types.append((self.source.file, node, value.type))
+        if self.source.function is not _template:  # all parts of a template have the position of its result
+            self.unit.expression_types.append((self.source.file, node, value.type))
         self.compiled[node] = value if value.at is not None else evolve(value, at=self.at(node))
         return self.compiled[node]
 
