@@ -131,6 +131,11 @@ def compile_while(ctx: Context, node: ast.While, scope: Scope, flow: Flow) -> Ex
 
 def compile_for(ctx: Context, node: ast.For, scope: Scope, flow: Flow) -> Expr:
     """Compile a `for` statement and its continuation."""
+    match node.target, node.body:  # a lowered process unpacks the item in a statement of its own
+        case ast.Name(item), [ast.Assign([ast.Tuple(parts) as target], ast.Name(value)), *body] if body:
+            is_unused = item not in flow.live | used_names([*body, *node.orelse])
+            if item == value and is_unused and all(isinstance(part, ast.Name) for part in parts):
+                node = ast.copy_location(ast.For(target, node.iter, body, node.orelse), node)
     name = node.target.id if isinstance(node.target, ast.Name) else "item"
     iteration = compile_domain(ctx, node.iter, scope, name)
     if ctx.unit.types.is_empty(iteration.item.type):
