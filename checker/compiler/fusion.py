@@ -61,8 +61,8 @@ class _Fuser:
         else:
             lets.append((node.name, value))
         body = self.fuse(node.body)
-        for name, operand in reversed(lets):
-            body = Let(name, operand, body, type=body.type, at=operand.at)
+        for name, operand in reversed(lets):  # a dict may have a body whose flavour is that of a list
+            body = Let(name, operand, body, type=node.type, at=operand.at)
         return body
 
     def _bind(self, value: Expr, lets: Lets) -> Expr:

@@ -126,6 +126,10 @@ def changed(node, **changes):
     return replace(node, **changes)
 
 
+def doubled(d):
+    return {k: 2 * v for k, v in d.items()}
+
+
 def values_of(d):
     return d.values()
 

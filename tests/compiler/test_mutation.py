@@ -76,6 +76,8 @@ EXACT = [
     "s.n = len(s.b.log) + s.b.log.pop() + len(s.b.log)",
     "if s.xs and s.xs.pop() > 0:\n    s.n = s.b.take()",
     "drain(s.xs, s.ys)",
+    "s.n = 1\ns.d = doubled(dict(s.d))",
+    "s.n = 1\ns.m = int(2 in doubled(dict(s.d)))",
     "for k, v in {**s.d, 0: 1}.items():\n    s.n = max(s.n, v)",
     "e = {}\ne[2] = 1\ne[0] = 2\ne[2] = 3\ns.xs = list(e) + list(e.values())",
     "e = {}\nfor x in s.xs:\n    e.setdefault(x % 2, []).append(x)\ns.ys = e.get(0, [])",
