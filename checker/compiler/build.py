@@ -474,7 +474,7 @@ def _convert_items(value: Expr, target: SeqType | SetType | BagType) -> Expr | N
 
         return gather(value) if isinstance(value, MakeTuple) else _once(value, gather)
     item = Local("member", type=direct_parts(source)[0], at=at)
-    element = _misfit(NOTHING, at) if target.item == NOTHING else cast(item, target.item)
+    element = _misfit(target.item, at) if _has_no_values(target.item) else cast(item, target.item)
     if element is None:
         return None
     if isinstance(value, MakeSeq | MakeSet):
@@ -489,6 +489,13 @@ def _convert_items(value: Expr, target: SeqType | SetType | BagType) -> Expr | N
         members = Comprehension((For(item.name, bag), For("copy", copies)), element, type=target, at=at)
         return Let(bag.name, value, members, type=target, at=at)
     return Comprehension((For(item.name, value),), element, type=target, at=at)
+
+
+def _has_no_values(type_: FiniteType) -> bool:
+    """True for the inferred item type of a collection that has always been empty."""
+    return type_ == NOTHING or (
+        isinstance(type_, RecordType | TupleType) and any(map(_has_no_values, direct_parts(type_)))
+    )
 
 
 def _convert_map(pairs: Expr, target: MapType) -> Expr:
