@@ -1,0 +1,38 @@
+from quorate import Clock, Model, Shared, Size, Sort, Table, action, always, frozen, process, sometimes
+
+
+class Client(Sort):
+    pass
+
+
+class State(Shared):
+    db: Table
+    clock: Clock
+    inside: int = 0
+
+
+@frozen
+class Spec(Model[State]):
+    clients: Size[Client] = 2
+    lease: int = 3
+
+    @process
+    async def client(self, s: State, me: Client) -> None:
+        old = await s.db.get("lease")
+        if old is None or old < s.clock.time():
+            if await s.db.compare_and_set("lease", old, s.clock.time() + self.lease):
+                s.inside += 1
+                await s.clock.pause()
+                s.inside -= 1
+
+    @action
+    def tick(self, s: State) -> None:
+        s.clock.tick()
+
+    @always
+    def exclusive(self, s: State) -> bool:
+        return s.inside <= 1
+
+    @sometimes
+    def entered(self, s: State) -> bool:
+        return s.inside == 1

@@ -1,0 +1,74 @@
+"""Small specs that invite a false pass, a false alarm or a crash, each with the exit code that is right for it."""
+
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from checker.cli.app import group
+
+FOLDER = Path(__file__).parent / "cases"
+DIFF = "diff {}:Old {}:New"
+
+CASES = [  # the file, the command, its exit code, and a part of its output
+    ("cap_coupon_cents", "check {}", 1, "at_most_two_uses is violated"),
+    ("cap_coupon_cents", "prove {}", 1, "at_most_two_uses is violated"),
+    ("cap_audit_list", "check {}", 1, "never_oversold is violated"),
+    ("hang_polling_locks", "check {}", 1, "deadlock_freedom is violated"),
+    ("limit_clock_horizon", "check {} --strict", 3, "Clock(horizon=4)"),
+    ("limit_ttl_without_tick", "check {} --strict", 3, "never expires"),
+    ("limit_handler_never_runs", "check {} --strict", 3, "never runs"),
+    ("selected_at_end_vacuous", "check {} --property total_is_two", 1, "processes_end"),
+    ("exception_errno_lost", "check {}", 2, "errno"),
+    ("gather_filter_sees_task", "check {}", 2, "gather"),
+    ("gather_filter_sees_task", "prove {}", 2, "gather"),
+    ("skipped_log_attribute", "check {}", 2, "AttributeError"),
+    ("identity_across_await", "check {}", 2, "s.config is before"),
+    ("delay_none_hangs", "check {}", 1, "deadlock_freedom is violated"),
+    ("dict_changed_by_helper", "check {}", 2, "pending"),
+    ("order_two_dicts", "check {}", 2, "same_order"),
+    ("alias_snapshot", "check {}", 2, "state/shared-object"),
+    ("alias_snapshot", "prove {}", 2, "state/shared-object"),
+    ("row_method_raises", "check {}", 0, "PASS"),
+    ("redis_keys_expire_together", "check {}", 1, "no_process_fails is violated"),
+    ("redis_zero_ttl", "check {}", 1, "no_process_fails is violated"),
+    ("table_blind_writes", "check {}", 1, "Conflict"),
+    ("table_no_snapshot", "check {}", 0, "PASS"),
+    ("diff_longer_lease", DIFF, 3, "exclusive"),
+    ("diff_restart_dropped", DIFF, 3, "restart"),
+    ("diff_unknown_property", DIFF, 1, "no_process_fails"),
+    ("diff_weakened_no_walks", DIFF, 1, "lags_by_one"),
+    ("diff_assert_behind_flag", DIFF, 1, "no_process_fails"),
+    ("diff_old_version_raises", "diff {}:Before {}:After", 0, "gained"),
+    ("larger_bounds_assigned_constant", "check {}", 0, "PASS"),
+    ("native_truncate_log", "check {}", 0, "engine native"),
+    ("budget_without_annotation", "check {}", 2, "timeouts: int"),
+    ("list_unpack_called_unordered", "check {} --strict", 0, "symmetry over Client"),
+    ("prove_list_of_ids_crash", "prove {}", 0, "PASS"),
+    pytest.param("prove_wal_crash", "prove {}:After --method induction", 0, "PASS", marks=pytest.mark.full),
+]
+
+
+def run(*arguments):
+    return CliRunner().invoke(group, list(map(str, arguments)), prog_name="quorate")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("name", "command", "exit_code", "text"), CASES)
+def test_verdict(name, command, exit_code, text):
+    result = run(*(word.format(FOLDER / f"{name}.py") for word in command.split()))
+    assert result.exit_code == exit_code, result.output
+    assert text in " ".join(result.output.split())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "conclusion"),
+    [("cap_audit_list", "`never_oversold` is false"), ("hang_polling_locks", "the last state is a deadlock")],
+)
+def test_a_saved_counterexample_replays(name, conclusion, tmp_path):
+    spec, trace = FOLDER / f"{name}.py", tmp_path / "trace.json"
+    assert run("check", spec, "--save-trace", trace).exit_code == 1
+    replayed = run("replay", spec, trace)
+    assert replayed.exit_code == 0, replayed.output
+    assert conclusion in replayed.output
