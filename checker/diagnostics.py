@@ -93,6 +93,7 @@ class NoteCode(Enum):
     SOLVER_MEMORY_UNLIMITED = "solver-memory-unlimited"
     CROSS_CHECKED = "cross-checked"
     NOT_CROSS_CHECKED = "not-cross-checked"
+    SERVICE_LIMIT = "service-limit"
     OTHER = "other-note"
 
 

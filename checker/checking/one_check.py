@@ -26,11 +26,12 @@ from checker.checking.selection import (
     select,
     without_temporal,
 )
+from checker.checking.service_limits import describe_service_limits
 from checker.checking.task import Task
 from checker.checking.time_limits import add_time_limits
 from checker.checking.verdicts import build_result
 from checker.checking.widening import search_with_widening
-from checker.diagnostics import Diagnostic, NoteCode, WarningCode
+from checker.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
 from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
 from checker.explore.reference.hangs import may_hide_deadlock
@@ -109,6 +110,8 @@ def _check(
     with attach_error_trace(declaration, meter):
         explored = add_time_limits(task, explore(task))
         limits = check_exactness(declaration, explored, meter.poll) if compare else ()
+    if not explored.exploration.violations:
+        notes += all_with_code(NoteCode.SERVICE_LIMIT, describe_service_limits(declaration))
     return build_result(
         declaration,
         [*chosen.properties, *chosen.temporal, *refined.mappings],

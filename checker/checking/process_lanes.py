@@ -9,7 +9,14 @@ from typing import Any
 import attrs
 from attrs import evolve
 
-from checker.display.process_view import FAULTS, ProcessView, details_of, format_locals, format_place
+from checker.display.process_view import (
+    FAULTS,
+    ProcessView,
+    details_of,
+    format_locals,
+    format_place,
+    locate_await,
+)
 from checker.display.show import call, show
 from checker.explore.exploration import Move
 from checker.explore.twin.records import ReplayedCall, ReplayedStep
@@ -81,7 +88,8 @@ def _narrate(
         event = Event(own, label)
     else:
         event = Event(own, label, service) if start.kind == "reply" else Event(service, label, own)
-    line = start and f"{format_place(start.at)}  {linecache.getline(start.at.file, start.at.line).strip()}"
+    at = start and locate_await(start)
+    line = at and f"{format_place(at)}  {linecache.getline(at.file, at.line).strip()}"
     frame = instance.read(step.state, taken.process.field)
     end, values = view.awaits.get(type(frame)), tuple(view.locals_of(frame))
     if replayed is not None and replayed.end is not None:
@@ -95,9 +103,10 @@ def _narrate(
     elif end.kind in ("start", "reply"):
         after = ("restarts" if end.kind == "start" else "awaits the reply") + format_locals(values)
     else:
-        where = f"`{end.label}`" if end.label else f"line {end.at.line}"
-        is_elsewhere = not end.label and (start is None or start.at.file != end.at.file)
-        after = f"now at {format_place(end.at) if is_elsewhere else where}{format_locals(values)}"
+        end_at = locate_await(end)
+        where = f"`{end.label}`" if end.label else f"line {end_at.line}"
+        is_elsewhere = not end.label and (at is None or at.file != end_at.file)
+        after = f"now at {format_place(end_at) if is_elsewhere else where}{format_locals(values)}"
     return evolve(step, event=event, of_process=True, source=line or "", outcome=after)
 
 

@@ -198,7 +198,8 @@ class Guesses:
         self._max_items = max(self._max_items, max_items)
         self._saturated |= saturated
         for owner, name, seen in places:
-            self.at(_class_named(owner) if ":" in owner else owner, name).merge(seen)
+            if (owner := _class_named(owner) if ":" in owner else owner) is not None:
+                self.at(owner, name).merge(seen)
         self.version += 1
 
     # -- the guesses --

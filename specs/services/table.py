@@ -266,7 +266,10 @@ def _after_autocommit(sessions: dict[int, Session], read: set[Any], written: set
 
 
 def _after_commit(sessions: dict[int, Session], tx: int) -> dict[int, Session]:
-    return {number: _meet(other, tx, sessions[tx]) for number, other in sessions.items()}
+    return {
+        number: other if number == tx else _meet(other, tx, sessions[tx])
+        for number, other in sessions.items()
+    }
 
 
 def _meet(other: Session, tx: int, committed: Session) -> Session:
