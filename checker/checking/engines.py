@@ -25,6 +25,7 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Search
 from checker.explore.system import NO_MEMORY, OutOfBudget, State
 from checker.lang.errors import CallError, SpecError
+from checker.lang.guesses import Outgrown
 from checker.lang.values import order
 
 TRIAL_STATES = 500
@@ -148,7 +149,12 @@ def _size_of(state: State) -> int:
 def _search_natively(task: Task) -> Explored:
     from checker.checking.native_search import search_by_native_code  # small models never need this import
 
-    return search_by_native_code(task)
+    try:
+        return search_by_native_code(task)
+    except Outgrown:
+        if task.declaration.adapter is not None:
+            task.declaration.adapter.table.misses += 1
+        raise
 
 
 def is_native_obstacle(error: SpecError | CallError) -> bool:

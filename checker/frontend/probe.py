@@ -25,6 +25,9 @@ from checker.lang.values import order
 CALLS = 1500
 """The budget of a probe, in calls of actions. A call that finds its action disabled counts as a quarter."""
 
+MAX_DOUBLINGS = 4
+"""The budget doubles whenever a native search outgrows a guess, since each restart costs a compilation."""
+
 WIDENING = 10
 """The cost of a widening, in calls."""
 
@@ -41,7 +44,7 @@ def probe(declaration: Declaration, guesses: Guesses, read: Callable[[], Declara
     walker.add_class(type(declaration.model))
     for function, _ in marked_methods(type(declaration.model)).values():
         walker.walk(function, Origin())
-    run = _Probe(Random(0))
+    run = _Probe(Random(guesses.misses), CALLS * 2 ** min(guesses.misses, MAX_DOUBLINGS))
     while run.budget > 0:
         try:
             run.explore(declaration, guesses.frontier)
@@ -73,8 +76,8 @@ class _Literals(Walker):
 class _Probe:
     """A random search that prefers to go deep, and ends early if it has seen every state."""
 
-    def __init__(self, random: Random) -> None:
-        self.budget: float = CALLS
+    def __init__(self, random: Random, budget: float) -> None:
+        self.budget = budget
         self._random = random
 
     def explore(self, declaration: Declaration, frontier: Any) -> None:

@@ -108,6 +108,7 @@ class Guesses:
 
     def __init__(self) -> None:
         self.level = 0
+        self.misses = 0  # native searches that have outgrown the guesses
         self.version = 0
         self.needs_probe = True
         self.frontier: Any = None
