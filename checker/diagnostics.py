@@ -94,6 +94,7 @@ class NoteCode(Enum):
     CROSS_CHECKED = "cross-checked"
     NOT_CROSS_CHECKED = "not-cross-checked"
     SERVICE_LIMIT = "service-limit"
+    LINES_NOT_REPLAYED = "lines-not-replayed"
     OTHER = "other-note"
 
 

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from checker.checking.task import Explored
-from checker.diagnostics import Diagnostic, WarningCode
+from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.display.process_view import ProcessView, format_place
 from checker.explore.system import OutOfBudget
 from checker.explore.twin.replay import can_replay
@@ -38,7 +38,7 @@ _replayed: deque[tuple[Any, Coverage]] = deque(maxlen=32)
 def check_exactness(
     declaration: Declaration, explored: Explored | None = None, poll: Callable[[], None] = lambda: None
 ) -> tuple[Diagnostic, ...]:
-    """Return the warnings for a search, or without one, for a proof. Raises SpecError if the model is not exact."""
+    """Return the warnings and notes for a search, or without one, for a proof. Raises SpecError if the model is not exact."""
     adapter, search = declaration.adapter, explored and explored.exploration
     if adapter is None or not adapter.plain or declaration.first is not None:
         return ()
@@ -80,6 +80,12 @@ def _check_processes(
             "an exception, so store the attribute in a field of its own."
         )
         yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
+    for at in dict.fromkeys(point.at for point in lowering.awaits.values() if point.takes_defaults):
+        text = (
+            f"the call at {format_place(at)} chooses in a loop, and only the defaults were checked. Keys that get "
+            "a time to live there expire in step with the previous key. Make one call for each item."
+        )
+        yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
     if not can_replay(declaration):
         return
     view, transitions = ProcessView(declaration), 0
@@ -100,6 +106,12 @@ def _check_processes(
         others = f" Nor were: {', '.join(titles[1:])}." if titles[1:] else ""
         text = f"{titles[0]} was not replayed with the real coroutines.{others} {advice}"
         yield Diagnostic(WarningCode.NOT_REPLAYED, text, start.at if start else None)
+    if coverage.missed_lines:
+        places = ", ".join(map(format_place, coverage.missed_lines))
+        text = (
+            f"these lines are unreachable, or were checked without a replay of the real coroutines: {places}."
+        )
+        yield Diagnostic(NoteCode.LINES_NOT_REPLAYED, text, coverage.missed_lines[0])
     for at in lowering.unchecked:
         text = (
             f"an expression at {format_place(at)} was evaluated only on samples. It needs a value that the state "

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from checker.explore.reference.clocks import find_services, service_types
+from checker.explore.reference.clocks import QUEUE, TABLE, find_services, service_types
 from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import counted
 from checker.lang.types import MapType
-
-TABLE, QUEUE = "specs.services.table.Table", "specs.services.message_queue.MessageQueue"
 
 
 def describe_service_limits(declaration: Declaration) -> list[str]:

@@ -52,7 +52,7 @@ class _NoChoices:
     def __init__(self, function: Callable[..., Any]) -> None:
         self._function = function
 
-    def choose(self, options: Collection[Any]) -> NoReturn:
+    def choose(self, options: Collection[Any], default: Any) -> NoReturn:
         raise misuse.unexplored_choice(self._function)
 
 

@@ -45,7 +45,7 @@ class Scheduler(Protocol):
     async def wait(self, condition: Callable[[], object], label: str) -> None:
         """Return when the process continues, which requires `condition`."""
 
-    def choose(self, options: Collection[Any]) -> Any:
+    def choose(self, options: Collection[Any], default: Any) -> Any:
         """Return one of the options."""
 
 
@@ -167,9 +167,10 @@ def choose(options: Collection[T], *, default: T | None = None) -> T:
     """Return any of the options, which must be hashable. The checker explores each.
 
     If there are none, the checker does not take the step. Plain asyncio takes `default`, or else a random option.
+    So does the checker, with a warning, in a method of a service that chooses in a loop.
     """
     if (current := scheduler.get()) is not None:
-        return cast(T, current.choose(options))
+        return cast(T, current.choose(options, default))
     import asyncio  # a check should not pay for this import
 
     try:

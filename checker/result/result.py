@@ -156,7 +156,10 @@ def _as_notes(texts: Iterable[str]) -> tuple[Diagnostic, ...]:
 
 
 def _as_warnings(texts: Iterable[str]) -> tuple[Diagnostic, ...]:
-    return all_with_code(WarningCode.OTHER, texts)
+    """Keep the warnings among some caveats. `Result.notes` has them all."""
+    return tuple(
+        text for text in all_with_code(WarningCode.OTHER, texts) if not isinstance(text.code, NoteCode)
+    )
 
 
 @frozen

@@ -12,15 +12,13 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.explore.reference.clocks import STORE, service_types
+from checker.explore.reference.clocks import STORE, TABLE, service_types
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import State
 from checker.frontend.declarations import Declaration
 from checker.result.codec import encode
 from checker.result.tags import NOTHING
 from checker.traces.recorded import RecordedTrace
-
-TABLE = "specs.services.table.Table"
 
 ADDED_FIELDS = {"phases", "fractions", "false_conflicts", "open_sessions", "session_rows"}
 

@@ -21,7 +21,8 @@ from quorate import (
     step,
 )
 
-from checker.diagnostics import LIMIT_CODES, WarningCode
+from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
+from checker.explore.twin import coverage
 
 
 def limits(result):
@@ -166,6 +167,37 @@ def test_a_key_that_can_expire_is_no_warning(model):
     assert limits(check(model)) == []
 
 
+class BatchStore(KeyValueStore):
+    async def set_all(self, names: list[str]) -> None:
+        for name in names:
+            await self.set(name, 1, ex=1)
+
+
+class Batches(Shared):
+    store: BatchStore
+
+
+@frozen
+class SetsInLoop(Model[Batches]):
+    @process
+    async def client(self, s: Batches) -> None:
+        await s.store.set_all(["a", "b"])
+
+    @action
+    def tick(self, s: Batches) -> None:
+        s.store.tick()
+
+    @always
+    def expire_together(self, s: Batches) -> bool:
+        return len(s.store.data) != 1
+
+
+@pytest.mark.slow
+def test_a_subclass_can_set_times_to_live_in_a_loop():
+    result = check(SetsInLoop())
+    assert (result.holds, limits(result)) == (True, [WarningCode.MODEL_LIMIT])
+
+
 class Gateway(Service):
     async def charge(self) -> None:
         pass
@@ -283,3 +315,31 @@ def test_a_selection_keeps_the_sometimes_properties_as_guards(fails, codes):
     result = check(Guarded(fails), properties=["fails_only_if_asked"])
     assert [prop.name for prop in result.properties] == ["fails_only_if_asked"]
     assert [warning.code for warning in result.warnings] == codes
+
+
+class Counter(Shared):
+    count: int = 0
+    alarm: bool = False
+
+
+@frozen
+class DeepBranch(Model[Counter]):
+    depth: int = 50
+
+    @process
+    async def client(self, s: Counter) -> None:
+        while True:
+            await step()
+            s.count = (s.count + 1) % 60
+            if s.count == self.depth:
+                s.alarm = True
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("depth", "is_missed"), [(10, False), (50, True)])
+def test_a_line_that_the_replay_misses_is_a_note(depth, is_missed, monkeypatch):
+    for name, value in (("SMALL_MODEL", 5), ("PATIENCE", 5), ("LINE_PATIENCE", 20)):
+        monkeypatch.setattr(coverage, name, value)
+    result = check(DeepBranch(depth))
+    assert (NoteCode.LINES_NOT_REPLAYED in [note.code for note in result.notes]) == is_missed
+    assert [warning.code for warning in result.warnings] == [WarningCode.NO_SOMETIMES]

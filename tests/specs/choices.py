@@ -12,7 +12,7 @@ class Script:
     def __init__(self, prefix):
         self.prefix, self.taken, self.alternatives = prefix, [], []
 
-    def choose(self, options):
+    def choose(self, options, default):
         options, depth = list(options), len(self.taken)
         if depth >= len(self.prefix):
             self.alternatives += [[*self.taken, index] for index in range(1, len(options))]

@@ -15,7 +15,8 @@ from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType
 
 CLOCK, STORE = "specs.services.clock.Clock", "specs.services.key_value_store.KeyValueStore"
-"""The ready-made services that keep time. The checker does not import the library."""
+TABLE, QUEUE = "specs.services.table.Table", "specs.services.message_queue.MessageQueue"
+"""The ready-made services by name. The checker does not import the library."""
 
 PERIOD = 840
 """Leaps are multiples of this, so that they keep the remainder of the time for every divisor up to 8."""

@@ -120,6 +120,7 @@ class Twin:
         if real_move not in self.real.moves():
             raise self.mismatch("the real coroutines cannot take this step")
         self.expected = thaw(self.declaration.state, move.state)
+        self.real.takes_defaults = step.start is not None and step.start.takes_defaults
         call = self._take(real_move, choices)
         self._compare([instance])
         frame = self._frames(instance).get(real_move.address) if step.outcome is not Outcome.LATE else None

@@ -6,9 +6,9 @@ The budgets count transitions, so every run replays the same ones.
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Collection, Hashable
+from collections.abc import Callable, Collection
 from contextlib import suppress
-from itertools import islice, pairwise
+from itertools import islice, pairwise, starmap
 from types import FrameType
 from typing import Any
 
@@ -21,26 +21,33 @@ from checker.explore.twin.frontier import Frontier
 from checker.explore.twin.paths import compare_path
 from checker.frontend.declared import Declaration
 from checker.frontend.owners import is_spec_file
-from checker.lang.errors import SpecError
+from checker.lang import source
+from checker.lang.errors import Location, SpecError
 from checker.lang.freezing import thaw
 from checker.lang.wrappers import as_written
 
 SMALL_MODEL = 600
 """Maximum number of transitions of a model that is replayed completely."""
 
-PATIENCE = 200
-"""The search for new branches ends after this many transitions without one."""
+PATIENCE, LINE_PATIENCE = 200, 1000
+"""The search for new branches ends after this many transitions without one; later if some line has not run."""
 
 MAX_TRANSITIONS = 6000
 """Maximum number of transitions that are generated while a required action is missing."""
 
+Line = tuple[str, int]
+
 
 @frozen
 class Coverage:
-    """The names of the actions that were replayed. `is_complete` if every reachable transition was."""
+    """The names of the actions that were replayed. `is_complete` if every reachable transition was.
+
+    `missed_lines` belong to these actions, were not replayed, and are not known to be unreachable.
+    """
 
     actions: frozenset[str]
     is_complete: bool
+    missed_lines: tuple[Location, ...] = ()
 
 
 def replay_by_coverage(
@@ -56,7 +63,8 @@ def replay_by_coverage(
     graph, missing = _Graph(ReferenceSystem(declaration, poll=poll)), set(required)
     minimum = SMALL_MODEL if transitions <= SMALL_MODEL else 0
     while graph.frontier and graph.size < MAX_TRANSITIONS:
-        if graph.size > max(minimum, graph.last_discovery + PATIENCE) and missing <= graph.actions:
+        patience = LINE_PATIENCE if graph.lines - graph.lines_run else PATIENCE
+        if graph.size > max(minimum, graph.last_discovery + patience) and missing <= graph.actions:
             break
         graph.expand(graph.frontier.pop())
     is_complete = not graph.frontier and graph.size <= SMALL_MODEL
@@ -65,7 +73,8 @@ def replay_by_coverage(
         while state in pending:
             poll()
             compare_path(declaration, *graph.take_path(state, pending))
-    return Coverage(frozenset(graph.actions), is_complete)
+    missed = sorted(graph.lines - graph.lines_run) if graph.frontier else []
+    return Coverage(frozenset(graph.actions), is_complete, tuple(starmap(Location, missed)))
 
 
 class _Graph:
@@ -74,7 +83,9 @@ class _Graph:
     def __init__(self, system: ReferenceSystem) -> None:
         self._system = system
         self._arrivals: dict[State, tuple[State | None, Move]] = {}
-        self._branches: set[Hashable] = set()
+        self._branches: set[tuple[int, Line, Line]] = set()
+        self.lines: set[Line] = set()
+        self.lines_run: set[Line] = set()
         self.frontier: Frontier[State] = Frontier()
         self.moves: dict[State, list[Move]] = {}
         self.novel: dict[State, list[Move]] = {}
@@ -104,6 +115,8 @@ class _Graph:
                     self.novel.setdefault(state, []).append(move)
                     self.actions.add(system.action_names[move.action or 0])
                     self.last_discovery = self.size
+                    self.lines |= _list_lines(system.declaration, move)
+                    self.lines_run |= {_origin(*line) for _, _, line in branches}
 
     def take_path(
         self, state: State, pending: dict[State, list[Move]]
@@ -122,17 +135,29 @@ class _Graph:
         return path, options
 
 
-def _trace_branches(declaration: Declaration, state: State, move: Move) -> set[Hashable]:
+def _origin(file: str, line: int) -> Line:
+    at = source.origin_of(Location(file, line))
+    return at.file, at.line
+
+
+def _list_lines(declaration: Declaration, move: Move) -> set[Line]:
+    """Return the user's lines from which the action of a move was generated, if it was."""
+    code = as_written(declaration.actions[move.action or 0].function).__code__
+    numbers = [line for *_, line in code.co_lines() if line] if source.is_generated(code.co_filename) else []
+    return {_origin(code.co_filename, line) for line in numbers}
+
+
+def _trace_branches(declaration: Declaration, state: State, move: Move) -> set[tuple[int, Line, Line]]:
     """Return the pairs of consecutive lines that a transition runs, in generated code and in the user's helpers."""
     action = declaration.actions[move.action or 0]
     kinds = [declaration.state, *(parameter.type for parameter in action.parameters)]
     function, values = as_written(action.function), list(map(thaw, kinds, (state, *move.arguments)))
-    lines: list[Hashable] = [None, None]
+    lines = [("", 0)] * 2
 
     def trace(frame: FrameType, event: str, argument: Any) -> Any:
         if event == "call" and not is_spec_file(frame.f_code.co_filename):
             return None
-        lines.append((frame.f_code.co_filename, frame.f_lineno))
+        lines.append((frame.f_code.co_filename, frame.f_lineno or 0))
         return trace
 
     previous = sys.gettrace()
@@ -141,4 +166,4 @@ def _trace_branches(declaration: Declaration, state: State, move: Move) -> set[H
         function(declaration.model, *values)
     finally:
         sys.settrace(previous)
-    return {(move.action, *pair) for pair in pairwise(lines)}
+    return {(move.action or 0, *pair) for pair in pairwise(lines)}

@@ -369,7 +369,8 @@ def _choose(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Ca
         return b.refuse(
             "choose", "these options cannot be stored", "Choose a key, and look up the service by it."
         )
-    return choose_from(b, b.value(bound["options"]), may_be_empty=not is_listed)
+    default = b.value(named["default"]) if "default" in named else None
+    return choose_from(b, b.value(bound["options"]), may_be_empty=not is_listed, default=default)
 
 
 def _any_order(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call) -> Binding:
