@@ -177,6 +177,19 @@ class StepCode:
         """The integers that the steps use, and the lengths of their tables. Any may count retries or ticks."""
         values = [*self.initial_values.values()]
         sizes = {name for _, name, _ in marks_of_constants(type(self.model), SizeOf)}
+        for (
+            routine,
+            node,
+        ) in self.nodes:  # a number that was already in use counts again as the limit of a loop
+            for part in (
+                ast.walk(node.iter if isinstance(node, ast.For) else node)
+                if isinstance(node, ast.For | ast.Compare)
+                else ()
+            ):
+                if isinstance(part, ast.Attribute) and part.attr not in sizes:
+                    values += [value for value in self.settings.get(part.attr, ()) if type(value) is int]
+                elif isinstance(part, ast.Name) and type(value := lookup(routine.function, part.id)) is int:
+                    values.append(value)
         for routine in dict.fromkeys(routine for routine, _ in self.nodes):
             function = routine.function
             values += [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]

@@ -20,7 +20,7 @@ def list_uninjected_faults(declaration: Declaration) -> Iterator[Diagnostic]:
     for handler in lowering.handlers:
         if not (handler.runs_on_timeout and timeouts):
             names = " or ".join(cls.__name__ for cls in handler.classes)
-            text = f"the handler for {names} at {format_place(handler.at)} never runs. {_advise(handler, timeouts)}"
+            text = f"the handler for {names} at {format_place(handler.at)} never runs for a fault. {_advise(handler, timeouts)}"
             yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, handler.at)
     for process in lowering.processes:
         if process.restart and not crashes:

@@ -15,7 +15,6 @@ from typing import Any
 from attrs import evolve
 
 from checker.checking.caveats import lint_warnings, warn_of_unreached
-from checker.checking.engines import explore
 from checker.checking.error_trace import attach_error_trace
 from checker.checking.exactness import check_exactness
 from checker.checking.selection import (
@@ -28,7 +27,7 @@ from checker.checking.selection import (
 )
 from checker.checking.service_limits import describe_service_limits
 from checker.checking.task import Task
-from checker.checking.time_limits import add_time_limits
+from checker.checking.time_limits import explore_with_time_limits
 from checker.checking.verdicts import build_result
 from checker.checking.widening import search_with_widening
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
@@ -108,7 +107,7 @@ def _check(
         ),
     )
     with attach_error_trace(declaration, meter):
-        explored = add_time_limits(task, explore(task))
+        explored = explore_with_time_limits(task)
         limits = check_exactness(declaration, explored, meter.poll) if compare else ()
     if not explored.exploration.violations:
         notes += all_with_code(NoteCode.SERVICE_LIMIT, describe_service_limits(declaration))

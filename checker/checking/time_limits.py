@@ -9,6 +9,7 @@ from bisect import bisect_left
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from heapq import heapify, heappop, heappush
 from itertools import count, islice
 from random import Random
@@ -16,12 +17,13 @@ from typing import Any
 
 from attrs import evolve
 
+from checker.checking.engines import explore
 from checker.checking.task import Explored, Task
 from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.bounds import general_path
 from checker.explore.exploration import BoundReached
 from checker.explore.reference.clocks import CLOCK, STORE, Clocks, find_services, service_types
-from checker.explore.reference.hangs import HangDetector
+from checker.explore.reference.hangs import Activity, HangDetector
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget, State, Transition
@@ -40,15 +42,33 @@ LOOKAHEAD = 4
 EXPIRY_STATES = 1000
 """The search for an expiry gives up after this many states in which the time to live has not decreased."""
 
+OUT_OF_PHASE = Diagnostic(
+    WarningCode.MODEL_LIMIT,
+    "a key in this counterexample may expire later than the `Clock` says. With several keys, a store's tick() can be "
+    "less than a second; in an action that also ticks the clock, call tick(together=True).",
+)
+
 Sample = dict[State, list[Transition]]
 
 
-def add_time_limits(task: Task, explored: Explored) -> Explored:
-    """Add the horizons that a search has reached to its bounds, and warn of deadlines that cannot pass."""
+def explore_with_time_limits(task: Task) -> Explored:
+    """Run a search. Add the horizons that it reaches to its bounds, and warn of deadlines that cannot pass."""
+    explored = explore(task)
     declaration, exploration = task.declaration, explored.exploration
     ttls = [dict(store.fields)["ttls"] for store in service_types(declaration, STORE)]
     has_ttls = any(isinstance(kind, MapType) and kind.key.count() for kind in ttls)  # the keys are inferred
     has_clocks = bool(service_types(declaration, CLOCK))
+    if (
+        has_ttls
+        and has_clocks
+        and any(
+            store.phases
+            for violation in exploration.violations
+            for move in violation.behaviour
+            for _, store in find_services(declaration.thaw(move.state), STORE)
+        )
+    ):
+        explored = evolve(explored, warnings=(*explored.warnings, OUT_OF_PHASE))
     deadlock = next((each.behaviour for each in exploration.violations if each.name == DEADLOCK), ())
     if not (has_ttls or has_clocks) or not (deadlock or exploration.complete or not exploration.violations):
         return explored
@@ -62,7 +82,17 @@ def add_time_limits(task: Task, explored: Explored) -> Explored:
         if has_clocks:
             bounds, spans = _find_horizons(clocks, sample)
             warnings += _check_deadlines(clocks, sample, spans)
-        if deadlock and not warnings and HangDetector(clocks.system).waits_for_time(deadlock[-1].state):
+        if (
+            deadlock
+            and has_clocks
+            and not warnings
+            and HangDetector(clocks.system).classify(deadlock[-1].state) is not Activity.DEADLOCKED
+        ):
+            if task.liveness is not None and task.liveness.final_atoms:
+                # Any wait can begin just before the horizon. The state graph tells these from real deadlocks.
+                further = explore_with_time_limits(evolve(task, deadlock=False))
+                if further.exploration.complete or further.exploration.violations:
+                    return further
             text = (
                 "the deadlock is a wait for a time beyond the clock's horizon. Give the `Clock` a later one."
             )
@@ -89,13 +119,8 @@ def _sample(clocks: Clocks, wanted: set[int]) -> Sample:
         if state in sample or not clocks.is_inside(state):
             continue
         sample[state] = clocks.successors(state) or []
-        before = clocks.read(state)
         for index, _, after in sample[state]:
-            is_drift = any(
-                path in before and clock.now == before[path].now and clock.offsets != before[path].offsets
-                for path, clock in (clocks.read(after).items() if before else ())
-            )
-            pending.setdefault(index, []).extend([] if is_drift else [after])
+            pending.setdefault(index, []).extend([] if clocks.is_drift(state, after) else [after])
     return sample
 
 
@@ -123,22 +148,29 @@ def _check_deadlines(clocks: Clocks, sample: Sample, spans: Mapping[str, int]) -
         near, far = (clocks.advance(state, spans, ticks) for ticks in (extra, extra + clocks.leap))
         return _find_difference(clocks, near, far, seen)
 
+    def suffices(state: State, extra: int) -> bool:
+        return not compare(state, extra, set())
+
     seen: set[State] = set()
     state, culprit = next(((s, name) for s in sample if (name := compare(s, 0, seen))), (None, None))
     if culprit is None or not spans:
         return
     path = min(spans, key=spans.__getitem__)
     if spans[path]:
-        extra = bisect_left(range(clocks.leap // 4), True, key=lambda ticks: not compare(state, ticks, set()))
+        seen.clear()
+        extra, longest = 0, clocks.leap // 4
+        for start in sample:  # in most states, a part of the delay has passed already
+            if extra < longest and compare(start, extra, seen):
+                extra = bisect_left(range(longest), True, lo=extra, key=partial(suffices, start))
         horizon = clocks.read(state)[path].horizon
         text = (
             f"a deadline lies beyond the horizon of `{path}`. Time stops after {counted(spans[path], 'tick')}, "
-            f"so what {culprit} does later was not checked. Write Clock(horizon={horizon + extra}) or more, or "
+            f"too early for {culprit}. Write Clock(horizon={horizon + extra}) or more, or "
             "shorten the delay."
         )
     else:
         text = (
-            f"`{path}` never ticks, so no deadline passes. What {culprit} does later was not checked. Add an "
+            f"`{path}` never ticks, so no deadline passes. That affects {culprit}. Add an "
             f"action that calls s.{path}.tick()."
         )
     yield Diagnostic(WarningCode.CLOCK_HORIZON, text)
@@ -206,6 +238,8 @@ def _check_expiry(clocks: Clocks, sample: Sample) -> Iterator[Diagnostic]:
     reported = set()
     for key, states in starts.items():
         path, name = key
+        longest = max(read_ttls(state)[key] for state in states)
+        states = [state for state in states if read_ttls(state)[key] == longest]
         if general_path(path) not in reported and not _can_expire(clocks, states, key, read_ttls):
             reported.add(general_path(path))
             text = (
@@ -230,9 +264,11 @@ def _can_expire(
             if after in seen or not clocks.is_inside(after):
                 continue
             step = system.processes.steps.get(system.action_names[action])
-            if (left := read_ttls(after).get(key)) is not None:
-                seen.add(after)
-                heappush(queue, (left, next(numbers), after))
-            elif step is None or step.start is None or step.start.kind != "call":
+            left = read_ttls(after).get(key)
+            if left != ttl and step is not None and step.start is not None and step.start.kind == "call":
+                continue
+            if left is None:
                 return True
+            seen.add(after)
+            heappush(queue, (left, next(numbers), after))
     return False

@@ -46,13 +46,16 @@ def register_final_atoms(letters: Letters) -> int:
 
 
 def find_hidden_deadlock(graph: StateGraph, source: Source, final_atoms: int) -> TemporalOutcome:
-    """Decide deadlock freedom on a complete graph in which every state is final or has a successor."""
+    """Decide deadlock freedom on a complete graph."""
     declaration = source.letters.declaration
     system, lowering = ReferenceSystem(declaration, poll=source.poll), lowering_of(declaration.model)
     assert lowering is not None
     detector = HangDetector(system, source.stored)
     marks = sum(1 << index for index, action in enumerate(declaration.actions) if not action.fault)
     examples: dict[Activity, State] = {}
+    daemons = {point.name for point in lowering.awaits.values() if point.process.daemon}
+    is_endless = any(edge.is_endless and edge.start not in daemons for edge in lowering.edges)
+    is_cut = False
     for number in graph.bottom_components(marks, final_atoms):
         source.poll()
         activity = detector.classify(state := graph.state(number))
@@ -62,6 +65,7 @@ def find_hidden_deadlock(graph: StateGraph, source: Source, final_atoms: int) ->
             return TemporalOutcome(
                 DEADLOCK, False, "", moves, why=_explain(system, detector, moves[-1].state)
             )
+        is_cut |= activity is Activity.WAITING
         if activity in WARNINGS and (activity is not Activity.ENDED or lowering.end_guard):
             examples.setdefault(activity, state)
     texts = (
@@ -69,6 +73,9 @@ def find_hidden_deadlock(graph: StateGraph, source: Source, final_atoms: int) ->
         for kind, state in examples.items()
     )
     warnings = tuple(Diagnostic(WarningCode.HIDDEN_DEADLOCK, text) for text in texts)
+    if is_cut and not is_endless and not graph.ever()[0] & final_atoms:
+        text = "the processes cannot end before the clock's horizon. Their last steps were not checked; give the `Clock` a later one."
+        warnings += (Diagnostic(WarningCode.CLOCK_HORIZON, text),)
     return TemporalOutcome(DEADLOCK, True, "", warnings=warnings)
 
 
@@ -78,7 +85,7 @@ def _explain(system: ReferenceSystem, detector: HangDetector, state: State) -> t
     return (
         "no process can ever get past its wait:",
         *(f"  {line}" for line in view.whereabouts(state)),
-        "only these steps remain, and they repeat forever:",
+        "only these steps remain, and they repeat forever:" if repeated else "no step is enabled",
         *(f"  {title}" for title in repeated),
         "if a process may wait forever, say so: @process(daemon=True)",
     )

@@ -3,7 +3,21 @@
 import asyncio
 
 import pytest
-from quorate import Clock, Model, Service, Shared, action, at_end, check, frozen, process, prove, step, until
+from quorate import (
+    Clock,
+    Model,
+    Service,
+    Shared,
+    Table,
+    action,
+    at_end,
+    check,
+    frozen,
+    process,
+    prove,
+    step,
+    until,
+)
 
 from checker.diagnostics import WarningCode
 from checker.explore.reference import hangs
@@ -221,6 +235,35 @@ class Drifts(Model[Timed]):
         s.clock.drift(0, forward)
 
 
-def test_drift_hides_no_deadlock_and_the_horizon_causes_none():
-    assert outcome(check(Drifts(wakes=False))) == ["deadlock_freedom"]
-    assert outcome(check(Drifts())) == []
+@frozen
+class BacksOffByClock(Drifts):
+    @process
+    async def client(self, s: Timed) -> None:
+        while True:
+            await s.clock.sleep(1)
+            if self.wakes:
+                return
+
+
+@pytest.mark.parametrize("cls", [Drifts, BacksOffByClock])
+def test_drift_hides_no_deadlock_and_the_horizon_causes_none(cls):
+    assert outcome(check(cls(wakes=False))) == ["deadlock_freedom"]
+    assert outcome(check(cls())) == []
+
+
+class Database(Shared):
+    db: Table
+
+
+@frozen
+class PollsInTransaction(Model[Database]):
+    @process
+    async def client(self, s: Database) -> None:
+        while True:
+            async with s.db.transaction() as tx:
+                if await tx.get("ready"):
+                    return
+
+
+def test_a_read_only_transaction_is_no_progress():
+    assert outcome(check(PollsInTransaction())) == ["deadlock_freedom"]

@@ -19,6 +19,7 @@ from quorate import (
     prove,
     sometimes,
     step,
+    until,
 )
 
 from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
@@ -95,16 +96,32 @@ def test_a_lease_beyond_the_horizon_is_a_warning(cls):
 
 @frozen
 class Sleeps(StoredDeadline):
+    blocks: bool = False
+
     @process
     async def client(self, s: Timed) -> None:
         await s.clock.sleep(self.lease)
+        await s.clock.sleep(self.lease)
+        await until(lambda: not self.blocks)
 
 
 @pytest.mark.slow
 def test_a_deadlock_at_the_horizon_names_it():
-    result = check(Sleeps())
+    result = check(Sleeps(lease=4))
     assert result.violated
     assert limits(result) == [WarningCode.CLOCK_HORIZON]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("lease", "codes"), [(1, []), (2, [WarningCode.CLOCK_HORIZON])])
+def test_a_late_start_is_no_deadlock_but_delays_must_fit_the_horizon(lease, codes):
+    result = check(Sleeps(lease))
+    assert (result.holds, limits(result)) == (True, codes)
+
+
+@pytest.mark.slow
+def test_a_wait_at_the_horizon_hides_no_later_deadlock():
+    assert [prop.name for prop in check(Sleeps(lease=1, blocks=True)).violated] == ["deadlock_freedom"]
 
 
 class Stores(Shared):
@@ -155,8 +172,16 @@ class TicksTooRarely(NoTick):
             s.locks.tick()
 
 
+@frozen
+class RenewsForTooLong(TicksTooRarely):
+    @process
+    async def client(self, s: Stores) -> None:
+        await s.locks.set("lock", 1, ex=1)
+        await s.locks.expire("lock", self.ttl)
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("cls", [NoTick, TicksAnotherStore, TicksTooRarely])
+@pytest.mark.parametrize("cls", [NoTick, TicksAnotherStore, TicksTooRarely, RenewsForTooLong])
 def test_a_key_that_cannot_expire_is_a_warning(cls):
     assert limits(check(cls())) == [WarningCode.NO_EXPIRY]
 
@@ -165,6 +190,18 @@ def test_a_key_that_cannot_expire_is_a_warning(cls):
 @pytest.mark.parametrize("model", [Ticks(), Ticks(ttl=200), TicksInProcess()], ids=repr)
 def test_a_key_that_can_expire_is_no_warning(model):
     assert limits(check(model)) == []
+
+
+@frozen
+class CatchesEverything(Model[Stores]):
+    @process
+    async def client(self, s: Stores) -> None:
+        with contextlib.suppress(Exception):
+            await s.cache.incr("visits")
+
+
+def test_an_error_of_the_store_does_not_stand_in_for_a_timeout():
+    assert limits(check(CatchesEverything())) == [WarningCode.FAULT_NOT_INJECTED]
 
 
 class BatchStore(KeyValueStore):

@@ -35,6 +35,7 @@ CASES = [  # the file, the command, its exit code, and a part of its output
     ("table_blind_writes", "check {}", 1, "Conflict"),
     ("table_no_snapshot", "check {}", 0, "PASS"),
     ("diff_longer_lease", DIFF, 3, "exclusive"),
+    ("diff_retries_by_known_constant", DIFF, 3, "unconfirmed"),
     ("diff_restart_dropped", DIFF, 3, "restart"),
     ("diff_unknown_property", DIFF, 3, "is_consistent"),
     ("diff_weakened_no_walks", DIFF, 1, "lags_by_one"),

@@ -45,22 +45,31 @@ def find_services(value: Any, service: str, path: str = "") -> Iterator[tuple[st
 
 
 class Clocks:
-    """The clocks of a model that has plain types. `leap` is a number of ticks that outlasts every deadline."""
+    """The clocks of a model that has plain types. `leap` is a number of ticks far beyond the numbers in the spec."""
 
     def __init__(self, system: ReferenceSystem) -> None:
         assert system.declaration.adapter is not None
         self.system, self._adapter = system, system.declaration.adapter
-        self.leap = PERIOD * (self._adapter.table.max_integer // 8)
+        self.leap = PERIOD * (self._adapter.table.max_integer + 1) * 4
 
     def read(self, state: State) -> dict[str, Any]:
         """Return the clocks of a frozen state by path."""
         return dict(find_services(self.system.declaration.thaw(state), CLOCK))
 
-    def advance(self, state: State, ticks: Mapping[str, int], extra: int = 0) -> State:
-        """Return a state in which each clock is later by its `ticks` and by `extra`, and has stopped there."""
+    def is_drift(self, before: State, after: State) -> bool:
+        """True if a step moves the clock of a node, and not the true time."""
+        old = self.read(before)
+        return any(
+            path in old and clock.now == old[path].now and clock.offsets != old[path].offsets
+            for path, clock in (self.read(after).items() if old else ())
+        )
+
+    def advance(self, state: State, ticks: Mapping[str, int], extra: int = 0, room: int = 0) -> State:
+        """Return a state in which each clock is later by its `ticks` and by `extra`, and can tick `room` more times."""
         value = self.system.declaration.thaw(state)
         for path, clock in find_services(value, CLOCK):
-            clock.now = clock.horizon = clock.now + ticks.get(path, 0) + extra
+            clock.now += ticks.get(path, 0) + extra
+            clock.horizon = clock.now + room
         with self._adapter.without_widening():
             return self._adapter.freeze_state(value)
 

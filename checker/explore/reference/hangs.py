@@ -11,12 +11,16 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable
 from enum import Enum, auto
 from functools import partial
+from typing import Any
+
+import attrs
 
 from checker.explore.reference.clocks import CLOCK, Clocks, service_types
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import State, Transition, faults_of
 from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.lowered import AwaitEdge, lowering_of
+from checker.lang.values import Map, order
 
 MAX_STATES = 20_000
 """Maximum number of states that CPython expands, over all components of one search."""
@@ -24,12 +28,16 @@ MAX_STATES = 20_000
 MAX_LATER_STATES = 2_000
 """Maximum number of states beyond a clock's horizon that are tried for one component."""
 
+SESSION_FIELDS = frozenset({"open_sessions", "session_rows"})
+
 
 class Activity(Enum):
     """What the processes that are not daemons do from some state on."""
 
     WORKING = auto()
     """They make progress, or would beyond a bound that the result reports."""
+    WAITING = auto()
+    """They wait for a time beyond the horizon of a clock."""
     DEADLOCKED = auto()
     RETRYING = auto()
     """They change the state, but only in loops that they are meant to leave and never do."""
@@ -100,9 +108,12 @@ class HangDetector:
             repeats = repeats or (len(self.taken) > known and self._repeats_endless_loop())
             if (writes and repeats) or system.final(state):
                 return Activity.WORKING
-        if self.waits_for_time(start, writes=writes):
-            return Activity.WORKING
-        if writes or repeats:
+        if self.is_at_horizon(start):
+            return self._classify_later(start, writes=writes, is_cut=is_cut)
+        return self._conclude(writes=writes, is_cut=is_cut)
+
+    def _conclude(self, *, writes: bool, is_cut: bool) -> Activity:
+        if writes or self._repeats_endless_loop():
             return Activity.RETRYING if writes else Activity.IDLE
         return Activity.UNKNOWN if is_cut else Activity.DEADLOCKED
 
@@ -121,7 +132,7 @@ class HangDetector:
     def _is_write(self, before: State, action: int, after: State) -> bool:
         fields = self._view.state_type.fields
         return action in self._awaits and any(
-            getattr(before, name) != getattr(after, name) for name, _ in fields
+            _differs(getattr(before, name), getattr(after, name)) for name, _ in fields
         )
 
     def _repeats_endless_loop(self) -> bool:
@@ -130,24 +141,60 @@ class HangDetector:
         edges = [edge for edge in self._view.lowering.edges if {edge.start, edge.end} <= passed]
         return any(edge.is_endless and _is_on_cycle(edges, edge) for edge in edges)
 
-    def waits_for_time(self, start: State, *, writes: bool = False) -> bool:
-        """True if a process would do something new after a clock's horizon. With `writes`, a write is nothing new."""
+    def is_at_horizon(self, state: State) -> bool:
+        """True if a clock has stopped."""
+        clocks = self._clocks.read(state).values() if self._clocks else ()
+        return any(clock.now >= clock.horizon for clock in clocks)
+
+    def _classify_later(self, start: State, *, writes: bool, is_cut: bool) -> Activity:
+        """Continue beyond the horizon, by ticks and by leaps, until the states repeat apart from their time."""
         clocks = self._clocks
-        if clocks is None or all(clock.now < clock.horizon for clock in clocks.read(start).values()):
-            return False
-        states = [clocks.advance(start, {}, clocks.leap)]
-        seen = set(states)
-        for state in states:
+        assert clocks is not None
+        window = 1 + max(clock.horizon + 2 * clock.max_drift for clock in clocks.read(start).values())
+        running, seen, pending = self._count_running(start), set(), [(start, 0), (start, clocks.leap)]
+        while pending:
+            before, ticks = pending.pop()
+            state = clocks.advance(before, {}, ticks, room=1)
+            now = max(clock.now for clock in clocks.read(state).values())
+            key = _relative(order(state), now, window, clocks.leap // 2)
+            if key in seen or 2 * window < now < clocks.leap // 2:  # the states after a leap stand for these
+                continue
+            seen.add(key)
             self._budget -= 1
+            if self._budget < 0 or len(seen) > MAX_LATER_STATES:
+                return Activity.UNKNOWN
             transitions = clocks.successors(state)
-            if transitions is None or self._count_running(state) < self._count_running(start):
-                return True
-            for action, _, after in self._order(transitions):
-                if action in self._awaits and action not in self.taken:
-                    return True
-                if not writes and self._is_write(state, action, after):
-                    return True
-                if after not in seen and len(seen) < MAX_LATER_STATES:
-                    seen.add(after)
-                    states.append(after)
-        return False
+            if transitions is None or self._count_running(state) < running or self._system.final(state):
+                return Activity.WAITING
+            steps = self._order(transitions)
+            pending += [
+                (after, 0)
+                for action, _, after in steps
+                if action not in self._awaits and not clocks.is_drift(state, after)
+            ]
+            pending += [
+                (state, clocks.leap),
+                *((after, 0) for action, _, after in steps if action in self._awaits),
+            ]
+            self.taken.update(action for action, _, _ in steps)
+            writes = writes or any(self._is_write(state, action, after) for action, _, after in steps)
+            if writes and self._repeats_endless_loop():
+                return Activity.WAITING
+        return self._conclude(writes=writes, is_cut=is_cut)
+
+
+def _relative(key: Any, now: int, window: int, earliest: int) -> Any:
+    """Replace the times in a sort key, which are the numbers above `earliest`, by their capped distance from `now`."""
+    if type(key) is tuple:
+        return tuple(_relative(part, now, window, earliest) for part in key)
+    return ("time", max(-window, min(window, key - now))) if type(key) is int and key > earliest else key
+
+
+def _differs(before: Any, after: Any) -> bool:
+    """True if two frozen values differ in more than the open transactions of a `Table`."""
+    if before == after or type(before) is not type(after):
+        return bool(before != after)
+    if type(before) is Map:
+        return any(map(_differs, before.values(), after.values()))
+    names = attrs.fields_dict(type(before)).keys() - SESSION_FIELDS if attrs.has(type(before)) else ()
+    return not names or any(_differs(getattr(before, name), getattr(after, name)) for name in names)

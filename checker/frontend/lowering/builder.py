@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ast
 import asyncio
+import sys
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import contextmanager
@@ -174,6 +175,14 @@ class Clause:
     classes: tuple[type[Any], ...]
     awaits: bool
     entries: tuple[Label, ...]
+
+
+def _is_handled_fault(way: Way, classes: tuple[type[Any], ...]) -> bool:
+    """True if a clause catches an exception. A ready-made service's rejection does not stand in for a timeout."""
+    if not isinstance(way, Instance) or not issubclass(way.cls, classes):
+        return False
+    file = getattr(sys.modules.get(way.cls.__module__), "__file__", None)
+    return not (file and owner_of(file) is Owner.LIBRARY and issubclass(TimeoutError, classes))
 
 
 class Builder(ABC):
@@ -351,9 +360,7 @@ class Builder(ABC):
             body()
         for at, classes in region.clauses:
             ways = region.exits.values()
-            entries = (
-                label for way, label in ways if isinstance(way, Instance) and issubclass(way.cls, classes)
-            )
+            entries = (label for way, label in ways if _is_handled_fault(way, classes))
             awaits = any(isinstance(operation, Wait) for operation in self.operations[start:])
             self.clauses.append(Clause(at, classes, awaits, tuple(entries)))
         self.emit(Jump(end := Label()))
