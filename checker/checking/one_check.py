@@ -97,7 +97,8 @@ def _check(
     guards = () if options.disk or options.ray else list_guards(declaration, chosen)
     task = Task(
         declaration=declaration,
-        properties=(*chosen.properties, *guards),
+        properties=chosen.properties,
+        guards=guards,
         options=options,
         meter=meter,
         deadlock=chosen.deadlock,

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.diagnostics import Diagnostic, NoteCode, all_with_code
 from checker.explore.budget import Meter
@@ -38,10 +38,17 @@ class Task:
     deadlock: bool = True
     refinements: tuple[Predicate, ...] = ()
     liveness: Liveness | None = None
+    guards: tuple[Property, ...] = ()
+    """`sometimes` properties that are looked for, but get no witness."""
 
     def checks(self, system: ReferenceSystem) -> Checks:
         """Return the properties of this task as predicates for a search."""
-        return checks_of(system, self.properties, self.deadlock, self.refinements)
+        checks = checks_of(system, self.properties, self.deadlock, self.refinements)
+        guards = (
+            evolve(guard, needs_witness=False)
+            for guard in system.predicates([prop.name for prop in self.guards])
+        )
+        return evolve(checks, sometimes=(*checks.sometimes, *guards))
 
 
 def checks_of(

@@ -346,7 +346,11 @@ class Search:
         """Record that a `sometimes` property was reached, even if there is no time left to rebuild the witness."""
         name = predicate.name
         try:
-            path = self._path_to(state, parent, action, arguments, satisfies(predicate))
+            path = (
+                self._path_to(state, parent, action, arguments, satisfies(predicate))
+                if predicate.needs_witness
+                else ()
+            )
         except OutOfBudget as error:
             self._reached[name] = Violation(name, (), error.reason, self._depth_after(parent))
             raise

@@ -31,6 +31,7 @@ class Predicate:
     name: str
     holds: Callable[..., bool]
     is_refinement: bool = False
+    needs_witness: bool = True
 
 
 NO_MEMORY = Diagnostic(StopReason.OUT_OF_MEMORY, "the operating system refused to allocate more memory")

@@ -148,7 +148,10 @@ class Outcome:
         depth, states = self._witness(kind, number)
         if not depth:
             return
-        if self.running.overflows(kind, number):
+        behaviour: tuple[Move, ...]
+        if not predicate.needs_witness:
+            behaviour = ()
+        elif self.running.overflows(kind, number):
             behaviour = self.rebuilder.trace_with_step(
                 self._trace(states[0], depth - 1), None, shows(predicate)
             )
