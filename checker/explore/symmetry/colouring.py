@@ -73,7 +73,9 @@ def _plain() -> Signer:
 
 def _stable_hash(value: Any) -> int:
     """Return a hash of a value that is the same in every process."""
-    text = repr(order(value)).encode()
+    # The hash selects among equally short traces, which must not depend on the name that the library is loaded under.
+    text = repr(order(value)).replace("'quorate.", "'")
+    text = text.encode()
     return int.from_bytes(blake2b(text, digest_size=8).digest(), "big") & HASH_MASK
 
 
