@@ -88,7 +88,7 @@ def _narrate(
         event = Event(own, label)
     else:
         event = Event(own, label, service) if start.kind == "reply" else Event(service, label, own)
-    at = start and locate_await(start)
+    at = None if start is None else locate_await(start)
     line = at and f"{format_place(at)}  {linecache.getline(at.file, at.line).strip()}"
     frame = instance.read(step.state, taken.process.field)
     end, values = view.awaits.get(type(frame)), tuple(view.locals_of(frame))

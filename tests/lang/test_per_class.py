@@ -64,8 +64,17 @@ def test_an_error_is_raised_each_time() -> None:
 
 
 def test_choices_by_order_are_not_looked_for_at_every_check(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The second check asks for no source."""
+    """Only a class with a suspect is analysed again, because the types that may clear it depend on the constants."""
+
+    @frozen
+    class ElectingAny(Electing):
+        @action
+        def elect(self, s: Chosen, node: Node) -> Chosen:
+            return Chosen(node)
+
     (choice,) = order_dependent_choices(declare(Electing()))
     assert "`elect`" in choice
-    monkeypatch.setattr(MemberUseFinder, "of", lambda _: pytest.fail("looked at again"))
     assert order_dependent_choices(declare(Electing(nodes=4))) == (choice,)
+    assert order_dependent_choices(declare(ElectingAny())) == ()
+    monkeypatch.setattr(MemberUseFinder, "of", lambda _: pytest.fail("looked at again"))
+    assert order_dependent_choices(declare(ElectingAny(nodes=4))) == ()

@@ -74,8 +74,7 @@ def _plain() -> Signer:
 def _stable_hash(value: Any) -> int:
     """Return a hash of a value that is the same in every process."""
     # The hash selects among equally short traces, which must not depend on the name that the library is loaded under.
-    text = repr(order(value)).replace("'quorate.", "'")
-    text = text.encode()
+    text = repr(order(value)).replace("'quorate.", "'").encode()
     return int.from_bytes(blake2b(text, digest_size=8).digest(), "big") & HASH_MASK
 
 

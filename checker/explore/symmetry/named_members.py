@@ -116,6 +116,16 @@ def _may_choose(declaration: Declaration) -> bool:
 def _walk_actions(naming: MemberUseFinder, declaration: Declaration) -> None:
     for step in declaration.actions:
         naming.look(step.function, _title(declaration, step.name))
+    for cls in type(declaration.model).__mro__:
+        for name, helper in vars(
+            cls
+        ).items():  # the first lines of a process may run only in the initial state
+            if (
+                name.startswith("_")
+                and isinstance(helper, FunctionType)
+                and source.is_generated(helper.__code__.co_filename)
+            ):
+                naming.look(helper, "a process")
 
 
 def _analyse(declaration: Declaration, walk: Callable[[MemberUseFinder], None]) -> MemberUseFinder:
