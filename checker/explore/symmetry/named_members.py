@@ -117,9 +117,8 @@ def _walk_actions(naming: MemberUseFinder, declaration: Declaration) -> None:
     for step in declaration.actions:
         naming.look(step.function, _title(declaration, step.name))
     for cls in type(declaration.model).__mro__:
-        for name, helper in vars(
-            cls
-        ).items():  # the first lines of a process may run only in the initial state
+        # The first lines of a process may run only in the initial state.
+        for name, helper in vars(cls).items():
             if (
                 name.startswith("_")
                 and isinstance(helper, FunctionType)
