@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.changes.fault_model import FaultModel, format_limit
+from checker.changes.fault_model import FaultModel, find_unmarked_budgets, format_limit
 from checker.changes.raised_limits import with_limits
 from checker.changes.searching import Searching
 from checker.changes.step_code import Path
@@ -57,7 +57,13 @@ class _Recheck:
         self.last = first
         self.warnings = [warning for warning in first.warnings if warning.code in LIMIT_CODES]
         codes = {warning.code for warning in self.warnings}
-        limits = {limit: value for limit, value in new.limits.items() if value > 0}
+        self.added, self.removed = new.code.numbers - old.code.numbers, old.code.numbers - new.code.numbers
+        self.repeats_more = new.code.repetitions > old.code.repetitions
+        has_grown = self.repeats_more or max(self.added, default=0) > min(
+            [SMALL_NUMBER, *filter(None, self.removed)]
+        )
+        unmarked, self.fixed = find_unmarked_budgets(old, new, has_grown=has_grown)
+        limits = {limit: value for limit, value in new.limits.items() if value > 0} | unmarked
         if WarningCode.FAULT_NOT_INJECTED in codes and (lowering := new.code.lowering):
             lacks_crashes = "crashes" not in limits and any(process.restart for process in lowering.processes)
             if lacks_crashes:
@@ -69,12 +75,11 @@ class _Recheck:
         self.searched = dict(self.base)
         """The largest value of each limit in a search that finished."""
         self.failed: dict[str, Confirmation] = {}
-        self.added, self.removed = new.code.numbers - old.code.numbers, old.code.numbers - new.code.numbers
         is_late = bool(codes & {WarningCode.CLOCK_HORIZON, WarningCode.NO_EXPIRY})
         self.number = max(new.code.numbers if is_late else self.added, default=0)
 
     def run(self) -> dict[str, Confirmation]:
-        outcome = Confirmation(assumed=_format(self.assumed), fixed=tuple(self.new.fixed_counters))
+        outcome = Confirmation(assumed=_format(self.assumed), fixed=tuple(self.fixed))
         try:
             outcome = evolve(outcome, sampled=_format(self._explore()))
             obstacle, detail = next(self._find_obstacles(), (None, ""))
@@ -166,8 +171,8 @@ class _Recheck:
             if self.number > max(value, SMALL_NUMBER) and self.has_subject:
                 yield Obstacle.OUT_OF_REACH, f"{format_limit(limit)}={self.number}"
         has_grown = self.number > min([SMALL_NUMBER, *filter(None, self.removed)])
-        if has_grown or self.new.code.repetitions > self.old.code.repetitions:
-            for counter in self.new.fixed_counters:
+        if has_grown or self.repeats_more:
+            for counter in self.fixed:
                 yield Obstacle.FIXED_LIMIT, counter
 
     @property

@@ -17,6 +17,7 @@ from typing import Any
 
 import attrs
 
+from checker.changes import lost_work
 from checker.changes.changed import changed_methods, changed_records
 from checker.changes.compared_constants import (
     given_to_one,
@@ -28,6 +29,7 @@ from checker.changes.compared_constants import (
 from checker.changes.confirmation import confirm_gains
 from checker.changes.counterparts import narrowed_fields
 from checker.changes.fault_model import FaultModel, find_weaker_faults
+from checker.changes.footprint import footprint
 from checker.changes.mixtures import explain_unmixable
 from checker.changes.moved_steps import find_moved_step
 from checker.changes.newly_needed import newly_needed
@@ -36,13 +38,13 @@ from checker.changes.old_properties import check_old_properties
 from checker.changes.one_sided_steps import OneSidedSteps
 from checker.changes.rolling import UNDERSTOOD, Rolling
 from checker.changes.same_program import same_steps
-from checker.changes.same_property import Match, PropertyMatcher, properties_of
+from checker.changes.same_property import Match, PropertyMatcher, method_name, properties_of
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
 from checker.changes.searching import Searching, list_default_properties
 from checker.changes.shared_steps import SharedSteps
 from checker.changes.untested import untested_conditions
 from checker.changes.versions import Version
-from checker.changes.written import as_written, python_classes
+from checker.changes.written import as_written, python_classes, role_in
 from checker.checking.larger_bounds import larger_models
 from checker.checking.selection import names_of
 from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
@@ -190,7 +192,7 @@ class _Comparison:
             properties=self._select_properties(1),
             larger_bounds=False if self._is_unchanged(same) else self.free,
         )
-        properties = self._properties(new)
+        properties, old = self._properties(new)
         constants = dict(new.constants)
         found = Difference(
             old=_title(self.old, self.new),
@@ -233,7 +235,54 @@ class _Comparison:
             found = attrs.evolve(found, needs_decided=not self.request.assumptions)
         if found.exit_code != 1 and not (same or found.gained or found.unconfirmed or found.weakened):
             found = self._with_evidence(found)
+        if found.exit_code == 0 and not same:
+            found = self._with_lost_work(found, old, new)
         return attrs.evolve(found, seconds=time.monotonic() - self.searching.began)
+
+    def _with_lost_work(self, diff: Difference, old: Result, new: Result) -> Difference:
+        """Add the actions, processes and fields that are active only in the old version."""
+        if {WarningCode.CLOCK_HORIZON, WarningCode.NO_EXPIRY} & {warning.code for warning in new.warnings}:
+            return diff  # the work may only come later, as the warning says or the recheck has shown
+        before, after = declare(self.old_model), declare(self.new_model)
+        changed, effects = self._list_changed_actions(diff), None
+        if new.states and (new.states.represented or new.states.distinct) <= lost_work.MAX_STATES:
+            fields = set(self.matcher.code[1].own_writes)
+            for method in map(method_name, properties_of(after).values()):
+                if role_in(after, method):
+                    fields |= footprint(as_written(after), method).attributes
+            effects = lost_work.find_lost_effects(before, after, fields, self.searching.is_over)
+        actions = (
+            {}
+            if new.stopped or new.violated
+            else lost_work.find_lost_actions(old, new, after, self.matcher.renaming)
+        )
+        warnings = [w for w in new.warnings if actions and w.code is WarningCode.ACTION_NOT_TAKEN]
+        # An unchanged action that ended a counterexample is the symptom, which a fix may well prevent.
+        excused = {p.trace.steps[-1].action for p in old.violated if p.trace and not diff.other_constants}
+        excused -= {
+            *changed,
+            *(action.name for action in self.matcher.renaming.removed),
+        }
+        if (diff.only_new or diff.behaviours) and {*changed} - {*actions}:
+            excused |= {*actions}  # another action may have taken over, as when two are made atomic
+        if effects is not None:  # an await, such as a retry, matters only by its effects
+            excused |= {action.name for action in new.actions if action.title}
+        idle = [*(effects or ()), *(title for name, title in actions.items() if name not in excused)]
+        diff = attrs.evolve(diff, idle=tuple(dict.fromkeys(idle)), warnings=(*diff.warnings, *warnings))
+        restricted = diff.only_old.trace.steps[-1].action if diff.only_old and not diff.only_new else None
+        if restricted not in changed:
+            restricted = None
+        properties = (
+            with_confirmation(
+                prop,
+                prop.confirmation
+                and attrs.evolve(
+                    prop.confirmation, obstacle=Obstacle.IDLE if idle else None, restricted=restricted
+                ),
+            )
+            for prop in diff.properties
+        )
+        return attrs.evolve(diff, properties=tuple(properties))
 
     def _list_weakened(self, properties: Sequence[ComparedProperty]) -> tuple[str, ...]:
         """Return the checks inside the steps that have changed: assertions, and a cluster's history variable."""
@@ -273,15 +322,19 @@ class _Comparison:
         is_lifted = any(outcome.obstacle is None for outcome in outcomes.values())
         return attrs.evolve(diff, properties=tuple(properties), warnings=() if is_lifted else diff.warnings)
 
-    def _find_moved_step(self, diff: Difference) -> str | None:
-        """Compare the spec's own actions that reach changed code. Those of a `Cluster` keep their events."""
+    def _list_changed_actions(self, diff: Difference) -> list[str]:
+        """Return the spec's own actions that reach changed code. Those of a `Cluster` keep their events."""
         edited = {method.name for method in diff.methods}
-        changed = [
+        return [
             name
             for name in self.matcher.renaming.origins
-            if not (reached := methods_reached(self.new.cls, [name]))[0].is_of_language
+            if (reached := methods_reached(self.new.cls, [name]))
+            and not reached[0].is_of_language
             and any(method.name in edited for method in reached)
         ]
+
+    def _find_moved_step(self, diff: Difference) -> str | None:
+        changed = self._list_changed_actions(diff)
         return find_moved_step(
             declare(self.old_model), declare(self.new_model), changed, self.searching.is_over
         )
@@ -314,8 +367,8 @@ class _Comparison:
             self.matches.get(name) is Match.SAME for name in names_of(self.declared[1])
         )
 
-    def _properties(self, new: Result) -> tuple[ComparedProperty, ...]:
-        """Decide each property in both versions, given the first search of the new version."""
+    def _properties(self, new: Result) -> tuple[tuple[ComparedProperty, ...], Result]:
+        """Decide each property in both versions, given the new version's first search. Also return the old one's."""
         constants = dict(new.constants)
         results = {prop.name: prop for prop in new.properties}
         budget = (
@@ -361,7 +414,7 @@ class _Comparison:
             _compare(name, before.get(name), results.get(name), untested=name in untested)
             for name in dict.fromkeys((*results, *before))
         ]
-        return tuple(self._with_old_definitions(compared, budget))
+        return tuple(self._with_old_definitions(compared, budget)), old
 
     def _with_old_definitions(
         self, compared: list[ComparedProperty], budget: int

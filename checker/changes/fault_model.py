@@ -13,8 +13,9 @@ from checker.changes.step_code import Path, Routine, StepCode, has_word, last_na
 from checker.changes.written import process_roles
 from checker.frontend.bytecode import names_in
 from checker.frontend.marks import marked_methods
+from checker.frontend.relaxed import marks_of_constants
 from checker.frontend.same_code import SameCode
-from checker.lang.bounds import Between
+from checker.lang.bounds import Between, SizeOf
 from checker.lang.cluster import Cluster
 from checker.lang.hints import field_hints
 from checker.lang.introspection import is_record_class
@@ -33,10 +34,11 @@ _CLUSTER_HOOKS = ("may_fire", "deliverable", "interruptible")
 
 
 class FaultModel:
-    """The environment of one version."""
+    """The environment of one version. With `every_counter`, any counter of the spec is taken to count faults."""
 
-    def __init__(self, code: StepCode) -> None:
+    def __init__(self, code: StepCode, *, every_counter: bool = False) -> None:
         self.code = code
+        self._suspects = code.own_writes if every_counter else []
         self.constants = constants_of(code.model)
         self.roles = {name: role for name, (_, role) in marked_methods(type(code.model)).items()}
 
@@ -63,7 +65,8 @@ class FaultModel:
         counters = {}
         for name, writes in self.code.writes.items():
             operator, *others = {_find_count_operator(name, value) for _, value in writes}
-            if operator and not others and (has_word(name, _COUNTERS) or {*dict(writes)} <= {*self.events}):
+            is_of_events = has_word(name, _COUNTERS) or {*dict(writes)} <= {*self.events}
+            if operator and not others and (is_of_events or name in self._suspects):
                 counters[name] = operator
         return counters
 
@@ -117,7 +120,8 @@ class FaultModel:
         return [
             name
             for name, caps in self._caps.items()
-            if has_word(name, _COUNTERS) and not (caps and caps <= self.limit_names)
+            if has_word(name, _COUNTERS) or (name in self._suspects and "" in caps)
+            if not (caps and caps <= self.limit_names)
             if caps or {*dict(self.code.writes[name])} <= {*self.events}  # and not a mere statistic
         ]
 
@@ -168,6 +172,34 @@ def _list_compared(test: ast.AST, counter: str) -> list[str]:
 def format_limit(limit: str | Path) -> str:
     """Format a constant's name or a field's path."""
     return limit if isinstance(limit, str) else ".".join(limit).replace(".[]", "[]")
+
+
+def find_unmarked_budgets(
+    old: FaultModel, new: FaultModel, *, has_grown: bool
+) -> tuple[dict[str | Path, int], list[str]]:
+    """Return the limits of the other counters that a change may have outrun, and the counters with a literal limit.
+
+    Nothing tells an unmarked fault from a step of the protocol. So this is every limit that the change has lowered,
+    and if some other number `has_grown`, every limit that it has kept.
+    """
+    before, after = (FaultModel(model.code, every_counter=True) for model in (old, new))
+    sizes = {name for _, name, _ in marks_of_constants(type(new.code.model), SizeOf)}
+    budgets = {
+        limit: value
+        for limit, value in after.limits.items()
+        if limit in before.limits and limit not in sizes
+        if value < before.limits[limit] or (has_grown and value == before.limits[limit] > 0)
+    }
+    kept = [
+        name
+        for name in after.fixed_counters
+        if has_grown and _format_comparisons(old.code, name) == _format_comparisons(new.code, name)
+    ]
+    return budgets, list(dict.fromkeys([*new.fixed_counters, *kept]))
+
+
+def _format_comparisons(code: StepCode, counter: str) -> set[str]:
+    return {ast.unparse(node) for _, node in code.nodes if _list_compared(node, counter)}
 
 
 def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, same: SameCode) -> Iterator[str]:

@@ -140,6 +140,15 @@ class StepCode:
                             writes[name].append((routine, value))
         return dict(writes)
 
+    @property
+    def own_writes(self) -> list[str]:
+        """The attributes that code outside the ready-made services assigns."""
+        return [
+            name
+            for name, writes in self.writes.items()
+            if not all(is_ready_made(routine.function) for routine, _ in writes)
+        ]
+
     @cached_property
     def initial_values(self) -> dict[Path, Any]:
         """The scalars in the first initial state."""

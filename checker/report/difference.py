@@ -131,7 +131,7 @@ def describe_recheck(prop: ComparedProperty) -> str:
         if not any(name.isidentifier() for name, _ in recheck.limits):  # only fields, such as a horizon
             return f"fails again with {format_limits(recheck.limits)}"
         return (
-            f"fails again with {format_limits(recheck.limits)}. If the design tolerates only so many faults, "
+            f"fails again with {format_limits(recheck.limits)}. If the design tolerates a limited number of faults, "
             "state that in the constant's type, as in Annotated[int, Between(0, 1)]"
         )
     parts = {
@@ -140,6 +140,8 @@ def describe_recheck(prop: ComparedProperty) -> str:
         "the spec allows no more than": recheck.assumed,
     }
     texts = [f"{text} {format_limits(limits)}" for text, limits in parts.items() if limits]
+    if recheck.restricted:
+        texts.append(f"the fix restricts `{recheck.restricted}`: if that is a fault, mark it with fault=True")
     return "; ".join([*texts, *(f"the limit on `{name}` could not be raised" for name in recheck.fixed)])
 
 

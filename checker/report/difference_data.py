@@ -32,6 +32,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "open": list(diff.open),
             "observed_by": list(diff.observed_by),
             "narrowed": list(diff.narrowed),
+            "idle": list(diff.idle),
             "weakened": list(diff.weakened),
             "warnings": [{"code": warning.code.value, "message": str(warning)} for warning in diff.warnings],
             "only_new": _encode_side(diff.only_new),
@@ -82,6 +83,7 @@ def _encode_confirmation(recheck: Confirmation) -> dict[str, Any]:
         "sampled": dict(recheck.sampled),
         "assumed": dict(recheck.assumed),
         "fixed": list(recheck.fixed),
+        "restricted": recheck.restricted,
         "obstacle": recheck.obstacle and recheck.obstacle.value,
         "violation": None if recheck.violation is None else _encode_verdict(recheck.violation),
     }

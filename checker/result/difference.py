@@ -63,6 +63,7 @@ class Obstacle(Enum):
     OUT_OF_REACH = "out-of-reach"
     FIXED_LIMIT = "fixed-limit"
     MOVED_STEP = "moved-step"
+    IDLE = "idle"
     STOPPED = "stopped"
     ERROR = "error"
 
@@ -75,6 +76,7 @@ _OBSTACLES = {
     Obstacle.FIXED_LIMIT: "{name} may hold only within the limit on `{detail}`; compare that field with a constant of the "
     "model, so that the limit can be raised",
     Obstacle.MOVED_STEP: "{name} may hold only because steps of another action now have the fairness of `{detail}`",
+    Obstacle.IDLE: "{name} may hold only because the new version does less",
     Obstacle.STOPPED: "the run stopped before {name} was rechecked with more faults or time",
     Obstacle.ERROR: "{name} could not be rechecked with more faults or time: {detail}",
 }
@@ -103,6 +105,8 @@ class Confirmation:
     obstacle: Obstacle | None = None
     detail: str = ""
     violation: PropertyResult | None = None
+    restricted: str | None = None
+    """An action from which the change has only removed steps. That is no fix if the action is an unmarked fault."""
 
 
 @frozen
@@ -221,6 +225,8 @@ class Difference(InNotebook):
     """Limits of the checker that may hide a bug in the new version."""
     cut_short: bool = False
     """True if the time limit or an interrupt ended the checks of the properties."""
+    idle: tuple[str, ...] = ()
+    """Actions that are taken, processes that have an effect, and fields that change, in the old version only."""
 
     def __str__(self) -> str:
         lost = [prop.name for prop in self.lost] + ["safety during a rolling upgrade"] * self.unsafe_together
@@ -291,6 +297,8 @@ class Difference(InNotebook):
         ]
         if self.narrowed:
             reasons.append(f"the new version is searched within tighter limits ({', '.join(self.narrowed)})")
+        if self.idle:
+            reasons.append(f"only the old version ever runs or changes {', '.join(self.idle)}")
         reasons += [f"`{text}` is removed, changed or bypassed in the new version" for text in self.weakened]
         reasons += [
             _OBSTACLES[recheck.obstacle].format(

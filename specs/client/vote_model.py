@@ -1,8 +1,21 @@
 """A model of `vote`. A faulty run may return a wrong result, fail, or never finish, and faulty runs may agree."""
 
-from typing import Literal
+from typing import Annotated, Literal
 
-from checker.lang import Model, Service, Shared, Size, Sort, at_end, choose, frozen, process, step, until
+from checker.lang import (
+    Model,
+    Relaxed,
+    Service,
+    Shared,
+    Size,
+    Sort,
+    at_end,
+    choose,
+    frozen,
+    process,
+    step,
+    until,
+)
 from specs.client import pictures
 from specs.client.vote import RunFailed, vote
 
@@ -39,7 +52,7 @@ class VoteClient(Model[State]):
     """`vote` outvotes a faulty minority, and does not wait for it."""
 
     runs: Size[Run] = 3
-    faulty: int = 1
+    faulty: Annotated[int, Relaxed(2, "two runs may be faulty")] = 1
 
     @process
     async def run(self, s: State, me: Run) -> None:

@@ -8,6 +8,8 @@ from pathlib import Path
 import pytest
 
 from checker.changes import confirmation
+from checker.changes.diff import ComparisonRequest, compare_versions
+from checker.changes.versions import two_versions
 from checker.report.difference_report import DifferenceReport
 from checker.result.difference import Difference, Obstacle
 from tests.changes.comparing import compare, edited, outcomes
@@ -132,6 +134,35 @@ class Spec(Model[State]):
     def arrives(self, s: State) -> bool:
         return s.lost < s.sent or not s.over
 """
+UNMARKED = edited(RESEND, ("(fault=True)", ""), ("lost", "eaten"))
+
+PAYMENTS = """
+class State(Shared):
+    paid: int = 0
+    closed: bool = False
+    overdrawn: bool = False
+    done: bool = False
+
+@frozen
+class Spec(Model[State]):
+    @process
+    async def payer(self, s: State) -> None:
+        for _ in range(3):
+            await step()
+            #guard
+            s.paid += 1
+            if s.closed:
+                s.overdrawn = True
+        #end
+
+    @process
+    async def closer(self, s: State) -> None:
+        s.closed = True
+
+    @at_end
+    def covered(self, s: State) -> bool:
+        return not s.overdrawn
+"""
 
 
 def change(folder: Path, text: str, *edits: tuple[str, str]) -> Difference:
@@ -150,6 +181,15 @@ MOVED = {
     "a table of delays": (RETRY, ("range(ATTEMPTS)", "(1, 1, 1, 1, 1, 1, 1, 1, 1, 1, 1)")),
     "a service with its own budget": (FLAKY, ("ATTEMPTS = 1", "ATTEMPTS = 3")),
     "a fault action with its own budget": (RESEND, ("copies: int = 1", "copies: int = 6")),
+    "an unmarked fault": (UNMARKED, ("copies: int = 1", "copies: int = 2")),
+    "an unmarked fault with a lower budget": (
+        edited(UNMARKED, ("int = 1", "int = 2")),
+        ("budget: int = 2", "budget: int = 1"),
+    ),
+    "an unmarked budget of a service": (
+        edited(FLAKY, ("failures_left", "hiccups")),
+        ("ATTEMPTS = 1", "ATTEMPTS = 2"),
+    ),
     "a budget in a type": (
         edited(
             RESEND,
@@ -169,6 +209,7 @@ def test_moved_bug_is_found_again(tmp_path: Path, case: str) -> None:
 
 
 FIXES = {
+    "a flag that is never set again": (PAYMENTS, ("#guard", "if s.closed: return")),
     "unlimited retries": (RETRY, FOREVER),
     "unlimited retries of a flaky service": (FLAKY, FOREVER),
     "fencing": (LEASE, FENCED),
@@ -214,6 +255,53 @@ def test_weaker_fault_model_is_not_a_fix(tmp_path: Path, case: str) -> None:
     name, text, edit = WEAKER[case]
     diff = change(tmp_path, text, edit)
     assert (diff.exit_code, diff.gained, diff.narrowed) == (3, (), (name,))
+
+
+NO_ROUNDS = ("range(3)", "range(0)")
+IDLE = {
+    "no rounds": ("payer", PAYMENTS, NO_ROUNDS),
+    "other work remains": ("paid", edited(PAYMENTS, ("#end", "s.done = True")), NO_ROUNDS),
+    "an early return": ("payer", PAYMENTS, ("#guard", "return")),
+    "no rival": ("closer", PAYMENTS, ("s.closed = True", "await step()")),
+    "a certain violation": ("paid", edited(PAYMENTS, ("not s.overdrawn", "s.paid < 3")), NO_ROUNDS),
+    "no violation": (
+        "paid",
+        edited(PAYMENTS, ("at_end", "always"), ("not s.overdrawn", "s.paid < 4")),
+        NO_ROUNDS,
+    ),
+    "a disabled action": ("eat", UNMARKED, ("if s.eaten >=", "if s.over or s.eaten >=")),
+    "a removed action": ("eat", UNMARKED, ("@action\n    def eat", "def _eat")),
+}
+
+
+@pytest.mark.parametrize("case", IDLE)
+def test_removed_work_is_not_approved(tmp_path: Path, case: str) -> None:
+    name, text, edit = IDLE[case]
+    diff = change(tmp_path, text, edit)
+    assert (diff.exit_code, diff.gained) == (3, ())
+    assert name in diff.idle
+
+
+def test_removed_work_in_a_large_model(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("checker.changes.lost_work.MAX_STATES", 1)
+    assert change(tmp_path, PAYMENTS, NO_ROUNDS).idle
+
+
+def test_restricted_action_is_named(tmp_path: Path) -> None:
+    diff = change(
+        tmp_path, edited(UNMARKED, ("int = 1", "int = 2")), ("if s.eaten >=", "if s.over or s.eaten >=")
+    )
+    assert "restricts `eat`" in DifferenceReport((diff,)).text()
+
+
+def test_unmarked_literal_budget_leaves_gain_unconfirmed(tmp_path: Path) -> None:
+    diff = change(tmp_path, edited(UNMARKED, ("self.budget", "1")), ("copies: int = 1", "copies: int = 2"))
+    assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.FIXED_LIMIT])
+
+
+def test_vote_is_a_fix_for_a_faulty_minority() -> None:
+    versions = two_versions("vote-client-takes-first", "vote-client")
+    assert compare_versions(*versions, ComparisonRequest()).exit_code == 0
 
 
 def test_literal_horizon_leaves_gain_unconfirmed(tmp_path: Path) -> None:

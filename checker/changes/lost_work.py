@@ -1,0 +1,129 @@
+"""Finds what the old version does and the new one never does. A system that does nothing violates no invariant.
+
+A fix also stops something from happening: the bug, and whatever records it. So a step of the old version counts
+as work only if a violation can still be avoided after it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterator
+from contextlib import suppress
+from typing import Any
+
+import attrs
+
+from checker.changes.counterparts import field_names_in
+from checker.changes.renamed_actions import Renaming
+from checker.explore.exploration import Move
+from checker.explore.reference.projection import Graph, TooLarge, shared_fields
+from checker.explore.reference.system import ReferenceSystem
+from checker.explore.system import State
+from checker.frontend.declarations import Declaration
+from checker.frontend.lowering.lowered import lowering_of
+from checker.lang.errors import SpecError
+from checker.lang.values import Map
+from checker.result.result import Result
+
+MAX_STATES = 3_000
+"""Maximum number of states of each version to expand, in Python."""
+
+
+def find_lost_actions(
+    old: Result, new: Result, declaration: Declaration, renaming: Renaming
+) -> dict[str, str]:
+    """Return the title of each action or await that only the old version takes, by name."""
+    taken = {action.name: action for action in old.actions if action.taken}
+    lost = {
+        action.name: action.title or action.name
+        for action in new.actions
+        if not (action.taken or action.optional)
+        if action.name in renaming.origins and renaming.origins[action.name].name in taken
+    }
+    for action in () if renaming.added else renaming.removed:
+        if action.name in taken and not taken[action.name].title:
+            lost[action.name] = action.name
+    if lowering := lowering_of(
+        declaration.model
+    ):  # an await that is plainly unreachable gets no action at all
+        active = {
+            lowering.steps[action.name].process for action in new.actions if action.taken and action.title
+        }
+        lost |= {process.name: process.name for process in lowering.processes if process not in active}
+    return lost
+
+
+def find_lost_effects(
+    old: Declaration, new: Declaration, fields: Collection[str], stopped: Callable[[], bool]
+) -> list[str] | None:
+    """Return the processes that have lost every effect, and those of the `fields` that no longer change.
+
+    Return None if the new version cannot be searched in Python.
+    """
+    lowering, graph = lowering_of(new.model), Graph(new, MAX_STATES, stopped)
+    idle = field_names_in(new.state) & {*fields}
+    idle |= {process.name for process in lowering.processes} if lowering else set()
+    is_active = False
+    try:
+        for state in graph.states():
+            for move in graph.moves(state):
+                effects = _list_effects(new, state, move)
+                idle -= effects
+                is_active |= bool(effects)
+    except (TooLarge, SpecError):
+        return None
+    steps = _list_work(old, stopped, with_bugs=not is_active) if idle else ()
+    return sorted(idle & {name for step in steps for name in _list_effects(old, *step)})
+
+
+def _list_work(old: Declaration, stopped: Callable[[], bool], *, with_bugs: bool) -> list[tuple[State, Move]]:
+    """Return the steps after which a violation can be avoided; if it never can, those before the violation."""
+    graph = Graph(old, MAX_STATES, stopped)
+    names = [prop.name for prop in old.properties if prop.kind == "always" and not with_bugs]
+    invariants = ReferenceSystem(old).predicates(names)
+    moves: dict[State | None, list[Move]] = {}
+    sources: dict[State | None, set[State | None]] = defaultdict(set)
+    violating: list[State | None] = []
+    queue: list[State | None] = [None]
+    for state in queue:
+        with suppress(TooLarge, SpecError):
+            if state is not None and not all(invariant.holds(state) for invariant in invariants):
+                violating.append(state)
+                continue
+            moves[state] = [move for move in graph.moves(state) if move.state != state]
+            for move in moves[state]:
+                if move.state not in sources:
+                    queue.append(move.state)
+                sources[move.state].add(state)
+    exits = {state: len({move.state for move in steps}) for state, steps in moves.items()}
+    doomed = [*violating]
+    for state in doomed:
+        for source in sources[state]:
+            exits[source] -= 1
+            if not exits[source]:
+                doomed.append(source)
+    excluded = set(violating if None in doomed else doomed)
+    moves.pop(None, None)
+    return [(state, move) for state, steps in moves.items() for move in steps if move.state not in excluded]
+
+
+def _list_effects(declaration: Declaration, state: State, move: Move) -> set[str]:
+    """Return the names of the fields that a step changes, at any depth, and if there is one, of its process."""
+    names = set(_find_changes(state, move.state, shared_fields(declaration)))
+    lowering = lowering_of(declaration.model)
+    assert move.action is not None
+    if names and lowering and (step := lowering.steps.get(declaration.actions[move.action].name)):
+        names.add(step.process.name)
+    return names
+
+
+def _find_changes(before: Any, after: Any, fields: Collection[str] = ()) -> Iterator[str]:
+    if isinstance(before, Map) and isinstance(after, Map):
+        for (_, old), (_, new) in zip(before.pairs(), after.pairs(), strict=False):
+            yield from _find_changes(old, new)
+    elif attrs.has(type(after)):
+        for name in fields or attrs.fields_dict(type(after)):
+            old, new = getattr(before, name, None), getattr(after, name)
+            if old != new:
+                yield name
+                yield from _find_changes(old, new)
