@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import ast
 import itertools
-import linecache
 import sys
 import types
 from collections import defaultdict
@@ -183,7 +182,7 @@ def derived(
     assert isinstance(shown, ast.ClassDef)
     shown.body = body
     text = ast.unparse(ast.fix_missing_locations(shown)) + "\n"
-    linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
+    source.register_text(file, text)
     tree = source.module_tree(file)
     assert tree is not None
     codes = _codes_of(compile(tree, file, "exec", dont_inherit=True))

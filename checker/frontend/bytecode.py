@@ -10,7 +10,6 @@ instantiating it. If Python keeps no positions, a use counts as the most general
 from __future__ import annotations
 
 import dis
-import linecache
 from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from types import CodeType
@@ -91,7 +90,7 @@ class Reference:
         call = None if parent is None else _span(steps[parent])
         if span is None or call is None or span[0] != call[0] or call[0][0] != call[1][0]:
             return ""
-        line = linecache.getline(self.code.co_filename, call[0][0]).encode()
+        line = source.line_text(self.code.co_filename, call[0][0]).encode()
         return line[call[0][1] : call[1][1]].decode(errors="replace")
 
 

@@ -26,11 +26,30 @@ _BODIES = ("body", "handlers", "orelse", "finalbody", "cases")
 """The attributes in which a syntax node holds statements."""
 
 _origins: dict[str, Sequence[Location | None]] = {}
+_texts: dict[str, str] = {}
+"""The source that has no file. `linecache` only has a copy, because any code may clear it."""
+
+
+def register_text(file: str, text: str) -> None:
+    """Make source that has no file readable under the name `file`, also in tracebacks."""
+    _texts[file] = text
+    linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
+
+
+def _restore(file: str) -> None:
+    if file in _texts and file not in linecache.cache:
+        register_text(file, _texts[file])
+
+
+def line_text(file: str, line: int) -> str:
+    """Return one line of a source file, or "" if it cannot be read."""
+    _restore(file)
+    return linecache.getline(file, line)
 
 
 def register_generated(file: str, text: str, origins: Sequence[Location | None]) -> None:
     """Make generated source readable under the name `file`. `origins[i]` is the user's location for line i + 1."""
-    linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
+    register_text(file, text)
     nearest = next(filter(None, origins), None)
     _origins[file] = [nearest := at or nearest for at in origins]
 
@@ -56,6 +75,7 @@ def _tree(file: str, text: str) -> ast.Module:
 
 def module_text(file: str) -> str:
     """Return the text of a source file, or "" if it cannot be read."""
+    _restore(file)
     return "".join(linecache.getlines(file))
 
 
@@ -71,7 +91,7 @@ def module_tree(file: str) -> ast.Module | None:
 def at_node(file: str, node: Node) -> Location:
     """Return the location of a syntax node, limited to its first line."""
     same_line = node.end_lineno == node.lineno
-    line = linecache.getline(file, node.lineno)
+    line = line_text(file, node.lineno)
     end = node.end_col_offset if same_line else len(line.rstrip())
     start = _character_column(line, node.col_offset) + 1
     return origin_of(Location(file, node.lineno, start, _character_column(line, end or 0) + 1))
@@ -235,7 +255,7 @@ def at_class(cls: type[Any]) -> Location | None:
     if definition is None:
         return None
     file, node = definition
-    line = linecache.getline(file, node.lineno)
+    line = line_text(file, node.lineno)
     start = line.find(cls.__name__, line.find("class")) + 1
     return origin_of(Location(file, node.lineno, max(start, 1), max(start, 1) + len(cls.__name__)))
 
@@ -253,7 +273,7 @@ def at_field(cls: type[Any], name: str) -> Location | None:
 
 def at_name(file: str, node: ast.stmt, name: str) -> Location:
     """Return the location of `name` in the first line of the statement that defines it."""
-    line = linecache.getline(file, node.lineno)
+    line = line_text(file, node.lineno)
     keyword = {ast.FunctionDef: "def", ast.AsyncFunctionDef: "async def", ast.ClassDef: "class"}
     start = line.find(name, node.col_offset + len(keyword.get(type(node), ""))) + 1
     return origin_of(Location(file, node.lineno, start, start + len(name)))
@@ -306,12 +326,12 @@ def at_instruction(code: CodeType, instruction: int, line: int) -> Location:
     if index < len(positions):
         first, last, start, end = positions[index]
         if first == line and start is not None and end is not None:
-            text = linecache.getline(code.co_filename, line)
+            text = line_text(code.co_filename, line)
             column = _character_column(text, start) + 1
             if last == first:
                 return Location(code.co_filename, line, column, _character_column(text, end) + 1)
             return Location(code.co_filename, line, column, len(text.rstrip()) + 1)
-    text = linecache.getline(code.co_filename, line)
+    text = line_text(code.co_filename, line)
     indent = len(text) - len(text.lstrip())
     return Location(code.co_filename, line, indent + 1, len(text.rstrip()) + 1)
 

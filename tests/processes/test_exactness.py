@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import linecache
 from textwrap import indent
 
 import pytest
@@ -198,6 +199,12 @@ def test_identity_in_a_helper_is_refused(tmp_path):
         state_graph(
             build_model("before = s.row\nawait step()\ns.n = int(is_current(s.row, before))", tmp_path)
         )
+
+
+def test_generated_source_survives_a_cleared_line_cache(tmp_path):
+    graph = state_graph(build_model("s.n = 1", tmp_path))
+    linecache.clearcache()
+    compile_model(graph.declaration)
 
 
 def build_model(body, folder):

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import ast
 import builtins
-import linecache
 import re
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -123,7 +122,7 @@ class Walker:
         self.depth = depth
         self.tests: list[Reason] = []
         self.loops: dict[str, Any] = {}
-        self.source = "".join(linecache.getlines(function.__code__.co_filename))
+        self.source = source.module_text(function.__code__.co_filename)
 
     # -- statements --
 

@@ -14,7 +14,6 @@ ordinary declaration, so the engines need no special support.
 from __future__ import annotations
 
 import inspect
-import linecache
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import count, product
@@ -26,7 +25,7 @@ from checker.frontend.constants import with_shared_constants
 from checker.frontend.declarations import Action, Constant, Declaration, Fairness, declare
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.relaxed import relaxed_constants
-from checker.lang import records
+from checker.lang import records, source
 from checker.lang.errors import CallError, SpecError, suggestion
 from checker.lang.hints import durability, function_hints, type_arguments
 from checker.lang.introspection import own_annotations, signature
@@ -322,7 +321,7 @@ def _make_volatile(model: Model[Any], field: str) -> Model[Any]:
     cls = type(model)
     file = f"<{cls.__name__} without {field} {next(_serial)}>"
     text = _VOLATILE_TEMPLATE.format(name=cls.__name__, field=field)
-    linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
+    source.register_text(file, text)
     names: dict[str, Any] = {"__name__": cls.__module__, "Original": cls, "evolve": records.evolve}
     exec(compile(text, file, "exec", dont_inherit=True), names)  # noqa: S102 - our text, and names of the spec
     subclass: type[Model[Any]] = names[cls.__name__]
