@@ -11,10 +11,12 @@ from checker.checking.task import Explored, Task, symmetry_of
 from checker.diagnostics import Diagnostic
 from checker.explore.budget import Meter
 from checker.explore.exploration import Exploration
+from checker.explore.reference.recording import RecordingSystem
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.vacuity import untested_properties
 from checker.explore.search import Checks, Search
 from checker.explore.simulate import Simulation
+from checker.explore.system import State, Transition
 from checker.temporal.check import check_liveness
 from checker.temporal.explicit_graph import explicit_graph_context
 from checker.temporal.graph import Source
@@ -31,7 +33,11 @@ def search_by_python(
     if task.options.walks is not None:
         return _walk(task)
     meter = trial or task.meter
-    system = ReferenceSystem(task.declaration, task.options.seed, meter.poll)
+    recorded: dict[State, list[Transition]] = {}
+    if task.liveness is None or task.options.seed is not None:  # the graph needs the canonical order
+        system = ReferenceSystem(task.declaration, task.options.seed, meter.poll)
+    else:
+        system = RecordingSystem(task.declaration, meter.poll, recorded)
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
     search = Search(
@@ -45,7 +51,7 @@ def search_by_python(
     )
     exploration = search.run()
     if task.liveness is not None and (exploration.complete or (exploration.stopped and not trial)):
-        fresh_system = ReferenceSystem(task.declaration, poll=task.meter.poll)
+        fresh_system = RecordingSystem(task.declaration, task.meter.poll, recorded)
         source = Source(fresh_system, task.liveness.letters, search.states, reduction, task.meter.poll)
         exploration = check_liveness(exploration, task.liveness, source, explicit_graph_context(source))
     sorts = reduction.sorts if reduction else ()
