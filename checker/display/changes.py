@@ -8,6 +8,7 @@ import attrs
 from attrs import frozen
 
 from checker.display.show import show
+from checker.lang.plain import python_class
 from checker.lang.values import Bag, Map, order
 
 
@@ -33,8 +34,11 @@ class _Absent:
 ABSENT: Any = _Absent()
 
 
-def changes(before: Any, after: Any, path: str = "") -> list[Change]:
-    """Return the differences between two values, descending into records, maps, sets and bags."""
+def changes(before: Any, after: Any, path: str = "", *, bookkeeping: bool = True) -> list[Change]:
+    """Return the differences between two values, descending into records, maps, sets and bags.
+
+    Without `bookkeeping`, skip the fields that a service lists in `__quorate_bookkeeping__`.
+    """
     if before == after:
         return []
     cls = type(before)
@@ -43,7 +47,7 @@ def changes(before: Any, after: Any, path: str = "") -> list[Change]:
     if cls is Map and before.keys() == after.keys():
         differences = []
         for key in before:
-            differences += changes(before[key], after[key], f"{path}[{show(key)}]")
+            differences += changes(before[key], after[key], f"{path}[{show(key)}]", bookkeeping=bookkeeping)
         return differences
     if cls is frozenset:
         return _diff_sets(path, before - after, after - before)
@@ -51,10 +55,12 @@ def changes(before: Any, after: Any, path: str = "") -> list[Change]:
         return _diff_bags(path, before, after)
     if attrs.has(cls):
         differences = []
-        for attribute in attrs.fields(cls):
-            name = attribute.name
+        skipped = () if bookkeeping else getattr(python_class(cls), "__quorate_bookkeeping__", ())
+        for name in (attribute.name for attribute in attrs.fields(cls) if attribute.name not in skipped):
             field_path = f"{path}.{name}" if path else name
-            differences += changes(getattr(before, name), getattr(after, name), field_path)
+            differences += changes(
+                getattr(before, name), getattr(after, name), field_path, bookkeeping=bookkeeping
+            )
         return differences
     return [Change(path, before, after)]
 

@@ -19,9 +19,9 @@ from checker.frontend.declared import Declaration
 from checker.frontend.lowering.lowered import Await, Lowering, Outcome, Process, ProcessStep, lowering_of
 from checker.lang import source
 from checker.lang.errors import Location
-from checker.lang.plain import ABSENT, build, python_class, record_class
-from checker.lang.types import RecordType
-from checker.lang.values import Sort
+from checker.lang.plain import ABSENT, build, options_of, python_class, record_class
+from checker.lang.types import MapType, RecordType
+from checker.lang.values import Map, Sort
 
 FAULTS = {
     Outcome.LOST: "timeout before the effect",
@@ -93,6 +93,12 @@ class ProcessView:
         """Say where a frame is, after `action` if that is known: "waits at ...", "has ended" or "has failed: ..."."""
         point = self.awaits.get(type(frame))
         if point is None:
+            if (
+                action in self.steps
+                and self.steps[action].outcome is Outcome.CRASH
+                and not self.failure(frame)
+            ):
+                return "has crashed"
             return f"has failed: {failure}" if (failure := self.failure(frame, action)) else "has ended"
         if point.kind == "start":
             return "has not started"
@@ -137,9 +143,32 @@ class ProcessView:
     def whereabouts(self, state: Any, instances: Sequence[Instance] = ()) -> list[str]:
         """Say where some instances are, by default all, and where their tasks are."""
         frames = [pair for instance in instances or self.instances for pair in self.frames(instance, state)]
+        may_have_crashed = {  # a crash leaves the same frame as a return
+            type(self._final_frame(step.process))
+            for step in self.steps.values()
+            if step.outcome is Outcome.CRASH and not step.process.restart and state.crashes_so_far
+        }
         return [
-            f"{name} {self.status(frame)}{format_locals(self.locals_of(frame))}" for name, frame in frames
+            f"{name} {self.status(frame)}{' or crashed' * (type(frame) in may_have_crashed)}"
+            f"{format_locals(self.locals_of(frame))}"
+            for name, frame in frames
         ]
+
+    def end_daemons(self, state: Any) -> Any:
+        """Return a frozen state in which every daemon has returned."""
+        values = {name: getattr(state, name) for name, _ in self._declaration.state.fields}
+        for process in {instance.process for instance in self.instances if instance.process.daemon}:
+            frame = self._final_frame(process)
+            values[process.field] = (
+                Map(dict.fromkeys(values[process.field], frame)) if process.identity else frame
+            )
+        return build(type(state), values)
+
+    def _final_frame(self, process: Process) -> Any:
+        kind = dict(self._declaration.state.fields)[process.field]
+        options = options_of(kind.value if isinstance(kind, MapType) else kind)
+        empty = (option.cls for option in options if isinstance(option, RecordType) and not option.fields)
+        return next(cls for cls in empty if cls not in self.awaits)()
 
     # -- steps --
 

@@ -87,7 +87,7 @@ def detail_lines(step: Step, before: Step, width: int, indent: int) -> list[Line
     """Format what a step of a model with processes does: its source line, its changes, and where it ends."""
     return [
         *wrapped(step.source, width, indent, "dim"),
-        *change_lines(changes(before.visible, step.visible), width, indent),
+        *change_lines(changes(before.visible, step.visible, bookkeeping=False), width, indent),
         *wrapped(step.outcome, width, indent),
     ]
 

@@ -61,6 +61,8 @@ class Table(Service):
     open_sessions: dict[int, Session] = {}  # by id, from the first statement on
     session_rows: dict[int, dict[Any, Any]] = {}  # their snapshots
 
+    __quorate_bookkeeping__ = ("open_sessions", "session_rows")  # neither progress, nor shown in traces
+
     async def get(self, key: Any) -> Any:
         """Return a row, or None."""
         self._autocommit({key}, set())
