@@ -33,7 +33,8 @@ from checker.checking.widening import search_with_widening
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
 from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
-from checker.explore.reference.hangs import may_hide_deadlock
+from checker.explore.reference.hangs import list_hidden_properties
+from checker.explore.search import DEADLOCK
 from checker.explore.symmetry.named_members import order_dependent_choices
 from checker.frontend.declarations import Declaration, declare, redeclare
 from checker.lang.guesses import restart_if_outgrown
@@ -47,6 +48,12 @@ from checker.temporal.refinement.fairness import fairness_of, without_fairness
 OUTGROWN = (
     "the search in {folder} was started again from the initial states: it reached a value that its saved states "
     "had no room for. Explicit bounds and Literal types prevent this."
+)
+
+UNGUARDED = Diagnostic(
+    WarningCode.VACUOUS_PROPERTY,
+    "the selected properties may hold vacuously: the saved search did not look for the other `sometimes` "
+    "properties. A new search does.",
 )
 
 
@@ -90,11 +97,14 @@ def _check(
     declaration = refined.declaration
     abstract_fairness = fairness_of(refined.mappings) if options.temporal and not options.compact_bits else ()
     temporal = (*chosen.temporal, *abstract_fairness)
-    hangs = chosen.deadlock and options.hangs and may_hide_deadlock(declaration)
+    guards = list_guards(declaration, chosen)
+    if guards and _resumes_without_guards(options, chosen):
+        guards, warnings = (), (*warnings, UNGUARDED)
+    names = [*[DEADLOCK] * chosen.deadlock, *(prop.name for prop in (*chosen.properties, *guards))]
+    hangs = list_hidden_properties(declaration, names) if options.hangs else ()
     if hangs and (options.compact_bits or options.disk or options.ray):
         reason = "That needs the state graph, which --compact, --disk and --ray do not keep."
-        hangs, warnings = False, (*warnings, warn_of_unchecked_hangs(reason))
-    guards = () if options.disk or options.ray else list_guards(declaration, chosen)
+        hangs, warnings = (), (*warnings, warn_of_unchecked_hangs(hangs, reason))
     task = Task(
         declaration=declaration,
         properties=chosen.properties,
@@ -124,6 +134,18 @@ def _check(
         warnings=(*warnings, *explored.warnings, *limits, *warn_of_unreached(guards, explored.exploration)),
         not_native=explored.not_native,
         sorts=explored.sorts,
+    )
+
+
+def _resumes_without_guards(options: CheckOptions, chosen: Selection) -> bool:
+    """True for a search that an earlier release has saved, with only the selected `sometimes` properties."""
+    if options.disk is None or not options.disk.resume:
+        return False
+    from checker.native.partitions import checkpoint
+
+    saved = checkpoint.read(options.disk.folder).asked.get("sometimes")
+    return saved is not None and saved.bit_count() == sum(
+        prop.kind == "sometimes" for prop in chosen.properties
     )
 
 

@@ -11,22 +11,24 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from heapq import heapify, heappop, heappush
-from itertools import count, islice
+from itertools import count, islice, pairwise
 from random import Random
 from typing import Any
 
 from attrs import evolve
 
+from checker.checking.deadline_probe import DeadlineProbe, Steps
 from checker.checking.engines import explore
 from checker.checking.task import Explored, Task
 from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.bounds import general_path
-from checker.explore.exploration import BoundReached
+from checker.explore.exploration import BoundReached, Move
 from checker.explore.reference.clocks import CLOCK, STORE, Clocks, find_services, service_types
 from checker.explore.reference.hangs import Activity, HangDetector
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget, State, Transition
+from checker.frontend.declarations import Declaration
 from checker.lang.errors import SpecError, counted
 from checker.lang.types import MapType
 from checker.lang.values import order
@@ -55,18 +57,12 @@ def explore_with_time_limits(task: Task) -> Explored:
     """Run a search. Add the horizons that it reaches to its bounds, and warn of deadlines that cannot pass."""
     explored = explore(task)
     declaration, exploration = task.declaration, explored.exploration
-    ttls = [dict(store.fields)["ttls"] for store in service_types(declaration, STORE)]
-    has_ttls = any(isinstance(kind, MapType) and kind.key.count() for kind in ttls)  # the keys are inferred
+    has_ttls = has_expiring_keys(declaration)
     has_clocks = bool(service_types(declaration, CLOCK))
     if (
         has_ttls
         and has_clocks
-        and any(
-            store.phases
-            for violation in exploration.violations
-            for move in violation.behaviour
-            for _, store in find_services(declaration.thaw(move.state), STORE)
-        )
+        and any(_is_out_of_phase(declaration, violation.behaviour) for violation in exploration.violations)
     ):
         explored = evolve(explored, warnings=(*explored.warnings, OUT_OF_PHASE))
     deadlock = next((each.behaviour for each in exploration.violations if each.name == DEADLOCK), ())
@@ -88,7 +84,7 @@ def explore_with_time_limits(task: Task) -> Explored:
             and not warnings
             and HangDetector(clocks.system).classify(deadlock[-1].state) is not Activity.DEADLOCKED
         ):
-            if task.liveness is not None and task.liveness.final_atoms:
+            if task.liveness is not None and DEADLOCK in task.liveness.hangs:
                 # Any wait can begin just before the horizon. The state graph tells these from real deadlocks.
                 further = explore_with_time_limits(evolve(task, deadlock=False))
                 if further.exploration.complete or further.exploration.violations:
@@ -144,25 +140,27 @@ def _find_horizons(clocks: Clocks, sample: Sample) -> tuple[list[BoundReached], 
 def _check_deadlines(clocks: Clocks, sample: Sample, spans: Mapping[str, int]) -> Iterator[Diagnostic]:
     """Warn if the spec can tell a wait as long as the whole horizon from a much longer one."""
 
-    def compare(state: State, extra: int, seen: set[State]) -> str | None:
+    def compare(state: State, extra: int, seen: set[State], probe: DeadlineProbe | None = None) -> str | None:
         near, far = (clocks.advance(state, spans, ticks) for ticks in (extra, extra + clocks.leap))
-        return _find_difference(clocks, near, far, seen)
+        return _find_difference(clocks, near, far, seen, probe)
 
     def suffices(state: State, extra: int) -> bool:
         return not compare(state, extra, set())
 
     seen: set[State] = set()
-    state, culprit = next(((s, name) for s in sample if (name := compare(s, 0, seen))), (None, None))
+    probe = DeadlineProbe(clocks.system, spans)
+    differing = next(filter(None, (compare(state, 0, seen, probe) for state in sample)), None)
+    culprit = differing or probe.culprit
     if culprit is None or not spans:
         return
     path = min(spans, key=spans.__getitem__)
     if spans[path]:
         seen.clear()
-        extra, longest = 0, clocks.leap // 4
+        extra, longest = 0 if differing else probe.ticks + 1, clocks.leap // 4
         for start in sample:  # in most states, a part of the delay has passed already
-            if extra < longest and compare(start, extra, seen):
+            if differing and extra < longest and compare(start, extra, seen):
                 extra = bisect_left(range(longest), True, lo=extra, key=partial(suffices, start))
-        horizon = clocks.read(state)[path].horizon
+        horizon = clocks.read(next(iter(sample)))[path].horizon
         text = (
             f"a deadline lies beyond the horizon of `{path}`. Time stops after {counted(spans[path], 'tick')}, "
             f"too early for {culprit}. Write Clock(horizon={horizon + extra}) or more, or "
@@ -176,15 +174,20 @@ def _check_deadlines(clocks: Clocks, sample: Sample, spans: Mapping[str, int]) -
     yield Diagnostic(WarningCode.CLOCK_HORIZON, text)
 
 
-def _find_difference(clocks: Clocks, near: State, far: State, seen: set[State]) -> str | None:
+def _find_difference(
+    clocks: Clocks, near: State, far: State, seen: set[State], probe: DeadlineProbe | None
+) -> str | None:
     """Take the same steps from two states that differ in their time. Name the first step or property that differs."""
     system, margin = clocks.system, clocks.leap // 2
     names = [prop.name for prop in system.declaration.properties if prop.kind != "step"]
-    pairs = [(near, far, 0)]
-    for near, far, depth in pairs:
+    start = near
+    pairs: list[tuple[State, State, Steps]] = [(near, far, ())]
+    for near, far, steps in pairs:
         if (near, far) in seen:
             continue
         seen.add((near, far))
+        if probe is not None:
+            probe.probe(start, steps, near)
         for predicate in system.predicates(names):
             with suppress(SpecError):
                 if predicate.holds(near) != predicate.holds(far):
@@ -196,13 +199,13 @@ def _find_difference(clocks: Clocks, near: State, far: State, seen: set[State]) 
                 if sooner != later:
                     return system.processes.title(name)
                 continue
-            for (*_, first), (*_, second) in zip(sooner, later, strict=True):
+            for (_, arguments, first), (*_, second) in zip(sooner, later, strict=True):
                 after = _count_readings(order(first), order(second), margin)
                 if after is None:
                     return system.processes.title(name)
                 # The sample has the other successors, in which no new reading of a clock is stored.
-                if depth < LOOKAHEAD and (depth or after != readings) and len(pairs) < LOOKAHEAD**2:
-                    pairs.append((first, second, depth + 1))
+                if len(steps) < LOOKAHEAD and (steps or after != readings) and len(pairs) < LOOKAHEAD**2:
+                    pairs.append((first, second, (*steps, (action, arguments))))
     return None
 
 
@@ -219,6 +222,24 @@ def _count_readings(near: Any, far: Any, margin: int) -> int | None:
 
 
 # -- keys --
+
+
+def has_expiring_keys(declaration: Declaration) -> bool:
+    """True if a search has given a key a time to live, as the inferred types show."""
+    ttls = (dict(store.fields)["ttls"] for store in service_types(declaration, STORE))
+    return any(isinstance(kind, MapType) and kind.key.count() for kind in ttls)
+
+
+def _is_out_of_phase(declaration: Declaration, behaviour: Sequence[Move]) -> bool:
+    """True if some step advances a clock by a whole tick, and only some of the keys of a store."""
+    for before, after in pairwise(declaration.thaw(move.state) for move in behaviour):
+        if dict(find_services(before, CLOCK)) != dict(find_services(after, CLOCK)):
+            for (_, old), (_, new) in zip(
+                find_services(before, STORE), find_services(after, STORE), strict=False
+            ):
+                if old.ttls != new.ttls and dict.items(old.ttls) & dict.items(new.ttls):
+                    return True
+    return False
 
 
 def _check_expiry(clocks: Clocks, sample: Sample) -> Iterator[Diagnostic]:

@@ -240,6 +240,9 @@ class _VerdictBuilder:
 
     def property(self, prop: Property) -> PropertyResult:
         """Return the result of an invariant, lemma, step property or `sometimes`."""
+        hidden = self.findings.get(prop.name)
+        if hidden is not None and hidden.holds is None and prop.name not in self.refuted:
+            return PropertyResult(prop.name, prop.kind, prop.doc, Verdict(Evidence.UNKNOWN), hidden.ground)
         if prop.kind == "sometimes":
             return self._sometimes(prop)
         violation = self.refuted.get(prop.name)

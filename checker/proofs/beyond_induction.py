@@ -9,15 +9,13 @@ from __future__ import annotations
 from attrs import evolve
 
 from checker.checking.selection import names_of
+from checker.checking.time_limits import has_expiring_keys
 from checker.diagnostics import LIMIT_CODES, Diagnostic, WarningCode
 from checker.explore.reference.clocks import CLOCK, STORE, service_types
-from checker.explore.reference.hangs import may_hide_deadlock
-from checker.explore.search import DEADLOCK
-from checker.lang.errors import SpecError
+from checker.explore.reference.hangs import list_hidden_properties
 from checker.lang.plain import is_capped
 from checker.proofs.api import ProofRequest
-from checker.proofs.attempt import SEARCH_S
-from checker.proofs.reachable_states import search_reachable_states
+from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
 from checker.proofs.verdicts import overall
 from checker.result.result import Result
@@ -34,12 +32,13 @@ def search_beyond_proof(request: ProofRequest, session: Session, result: Result)
         for prop in result.properties
         if prop.holds and prop.kind != "sometimes" and prop.name in known
     ]
-    may_hang = DEADLOCK in names and may_hide_deadlock(declaration)
+    hangs = list_hidden_properties(declaration, names)
     may_be_cut = bool(proof.bounds) and is_capped(declaration.state) and not proof.any_size
     keeps_time = service_types(declaration, CLOCK) or service_types(declaration, STORE)
-    if result.violated or not names or not (may_hang or may_be_cut or keeps_time):
+    if result.violated or not names or not (hangs or may_be_cut or keeps_time):
         return result
-    searched = _search(request, session, names)
+    options = evolve(request.search, keep_going=False, temporal=False)
+    searched = search_in_session(declaration.model, names, options, session)
     warnings = []
     if searched is not None:
         violated = {prop.name: prop for prop in searched.violated if prop.name in names}
@@ -55,32 +54,19 @@ def search_beyond_proof(request: ProofRequest, session: Session, result: Result)
     if may_be_cut and is_open:
         text = f"the proof assumes guessed bounds: {proof.bounds[0]}. Write explicit bounds, or use `quorate check`."
         warnings.append(Diagnostic(WarningCode.GUESSED_BOUND, text))
-    if may_hang and is_open:
-        warnings.append(warn_of_unchecked_hangs("That needs a complete search; use `quorate check`."))
-    elif may_hang and proof.any_size:
+    if is_open and (service_types(declaration, CLOCK) or has_expiring_keys(declaration)):
+        text = (
+            "it was not checked whether every deadline can pass and every key can expire. That needs a complete "
+            "search; use `quorate check`."
+        )
+        warnings.append(Diagnostic(WarningCode.MODEL_LIMIT, text))
+    if hangs and is_open:
+        warnings.append(warn_of_unchecked_hangs(hangs, "That needs a complete search; use `quorate check`."))
+    elif hangs and proof.any_size:
         warnings.append(
-            warn_of_unchecked_hangs("A search has excluded it only for the model's own constants.")
+            warn_of_unchecked_hangs(hangs, "A search has excluded it only for the model's own constants.")
         )
     return _add_warnings(result, warnings)
-
-
-def _search(request: ProofRequest, session: Session, names: list[str]) -> Result | None:
-    if session.out_of_budget():
-        return None
-    session.begin("searching reachable states")
-    options = evolve(request.search, keep_going=False, temporal=False)
-    try:
-        return search_reachable_states(
-            request.declaration.model,
-            names,
-            options,
-            timeout_s=session.seconds_left(SEARCH_S),
-            stopped=options.stopped,
-        )
-    except SpecError as error:
-        if error.problem.code != "run/unfinished":
-            raise
-        return None
 
 
 def _add_warnings(result: Result, warnings: list[Diagnostic]) -> Result:

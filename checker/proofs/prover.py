@@ -26,13 +26,11 @@ from checker.explore.options import CheckOptions
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration, Property
-from checker.lang.errors import SpecError
 from checker.proofs.attempt import (
     AUTO_K,
     BOUNDED_S,
     K_S,
     LEMMAS_S,
-    SEARCH_S,
     Attempt,
     LemmaSearch,
     Plan,
@@ -45,7 +43,7 @@ from checker.proofs.guessed_types import Unconfirmed
 from checker.proofs.houdini import useful_lemmas
 from checker.proofs.induction import InductionProver, InductionResult
 from checker.proofs.lemmas.instances import small_instance
-from checker.proofs.reachable_states import search_reachable_states
+from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Conditions, Session
 from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.theory import Theory, checked_out_of_bounds
@@ -287,21 +285,12 @@ class Prover:
         """Search the reachable states for violations of unproved goals, and classify the counterexamples to
         induction.
         """
-        self.session.begin("searching reachable states")
-        remaining_s = self.session.seconds_left(SEARCH_S)
         lemmas = [failure.conjunct for failure in self.attempt.failures if failure.conjunct != WELL_DEFINED]
         names = dict.fromkeys([*self.missing, *lemmas, *self.reachable])
-        if not names or self.session.out_of_budget():
+        searched = search_in_session(self.declaration.model, list(names), self.search, self.session)
+        if searched is None:
             return
-        model, options = self.declaration.model, self.search
-        try:
-            searched = self.attempt.searched = search_reachable_states(
-                model, list(names), options, timeout_s=remaining_s or SEARCH_S, stopped=options.stopped
-            )
-        except SpecError as error:
-            if error.problem.code != "run/unfinished":  # that code means the search had no result
-                raise
-            return
+        self.attempt.searched = searched
         if self.declaration.adapter is not None and self.declaration.adapter.guesses:
             self.declaration.adapter.require_current()  # the search may have met values that the program lacks
         self.attempt.failures = [classify_failure(failure, searched) for failure in self.attempt.failures]

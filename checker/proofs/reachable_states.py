@@ -10,8 +10,29 @@ from attrs import evolve
 from checker.checking.one_check import run_check
 from checker.explore.options import CheckOptions
 from checker.explore.reference.watchdog import with_watchdog
+from checker.lang.errors import SpecError
 from checker.lang.model import Model
+from checker.proofs.attempt import SEARCH_S
+from checker.proofs.session import Session
 from checker.result.result import Result
+
+
+def search_in_session(
+    model: Model[Any], names: Sequence[str], options: CheckOptions, session: Session
+) -> Result | None:
+    """Check the named properties as a stage of a proof. Return None if time runs out before there is a result."""
+    session.begin("searching reachable states")
+    remaining_s = session.seconds_left(SEARCH_S)
+    if not names or session.out_of_budget():
+        return None
+    try:
+        return search_reachable_states(
+            model, names, options, timeout_s=remaining_s or SEARCH_S, stopped=options.stopped
+        )
+    except SpecError as error:
+        if error.problem.code != "run/unfinished":
+            raise
+        return None
 
 
 @with_watchdog

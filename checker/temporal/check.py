@@ -31,7 +31,7 @@ from checker.temporal.evaluate import Evaluation
 from checker.temporal.explain import why_fair, why_false
 from checker.temporal.first_state import first_state_warning
 from checker.temporal.graph import Constraint, Source, StateGraph
-from checker.temporal.hidden_deadlocks import find_hidden_deadlock, register_final_atoms
+from checker.temporal.hidden_deadlocks import check_hidden_ends, find_hidden_deadlock, register_final_atoms
 from checker.temporal.hints import Candidate, candidates, hints
 from checker.temporal.lasso import Lasso, replay_lasso
 from checker.temporal.vacuity import VacuousClaim, no_cause, no_premise, trigger_formula, vacuity_warnings
@@ -51,8 +51,10 @@ class Liveness:
     offered: tuple[Candidate, ...] = field(factory=tuple)
     cut_loops: bool = True
     """If true, warn about claims that may hold only because of a bound."""
+    hangs: tuple[str, ...] = ()
+    """The safety properties that need the graph too, because polling can hide a deadlock or an end."""
     final_atoms: int = 0
-    """The atoms of the final states, if the graph is also searched for hidden deadlocks."""
+    """The atoms of the final states, if there are such properties."""
 
 
 def liveness_of(
@@ -61,10 +63,9 @@ def liveness_of(
     *,
     symmetry: bool = True,
     cut_loops: bool = True,
-    hangs: bool = False,
+    hangs: tuple[str, ...] = (),
 ) -> Liveness | None:
-    """Prepare the given temporal properties for checking; None if there are none, unless `hangs` asks
-    for hidden deadlocks.
+    """Prepare the given temporal properties for checking; None if there are none, and no `hangs`.
 
     With `symmetry`, the search may permute every sort whose members the claims do not distinguish. Raises
     SpecError for an invalid formula or fairness condition.
@@ -77,7 +78,13 @@ def liveness_of(
     apart = find_asymmetric_sorts(letters)
     offered = candidates(declaration, letters, None if not symmetry else set(apart)) if claims else ()
     return Liveness(
-        letters, tuple(claims), apart, offered, cut_loops, register_final_atoms(letters) if hangs else 0
+        letters,
+        tuple(claims),
+        apart,
+        offered,
+        cut_loops,
+        hangs,
+        register_final_atoms(letters) if hangs else 0,
     )
 
 
@@ -88,8 +95,8 @@ def check_liveness(
 
     Building the graph counts towards the time limit. If a budget runs out, the properties are undecided.
     """
-    is_decided = any(violation.name == DEADLOCK for violation in exploration.violations)
-    hangs = bool(liveness.final_atoms) and exploration.complete and not is_decided
+    decided = {each.name for each in (*exploration.violations, *exploration.reached)}
+    hangs = [name for name in liveness.hangs if exploration.complete and name not in decided]
     if not liveness.claims and not hangs:
         return exploration
     began = time.monotonic()
@@ -99,12 +106,15 @@ def check_liveness(
             outcomes = findings(
                 liveness, states, source, whole=exploration.complete, bounds=exploration.bounds
             )
-            if hangs:
+            if ends := [name for name in hangs if name != DEADLOCK]:
+                exploration = check_hidden_ends(exploration, states, source, liveness.final_atoms, ends)
+                outcomes += exploration.findings
+            if DEADLOCK in hangs:
                 outcomes += (find_hidden_deadlock(states, source, liveness.final_atoms),)
                 exploration = evolve(exploration, stuttering=None)  # a self-loop is one such component
     except OutOfBudget as error:
         outcomes = outcomes or undecided(liveness, error.reason)
-        outcomes += (_undecided(DEADLOCK, error.reason),) if hangs else ()
+        outcomes += tuple(_undecided(name, error.reason) for name in hangs)
     seconds = exploration.seconds + time.monotonic() - began
     stopped = exploration.stopped or next((outcome.stopped for outcome in outcomes if outcome.stopped), None)
     return evolve(exploration, findings=outcomes, stopped=stopped, seconds=seconds)

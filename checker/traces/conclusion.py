@@ -7,7 +7,13 @@ from itertools import pairwise
 
 from checker.explore.deadlocks import is_deadlock
 from checker.explore.exploration import Move
-from checker.explore.reference.hangs import Activity, HangDetector, may_hide_deadlock
+from checker.explore.reference.hangs import (
+    POLLING,
+    Activity,
+    HangDetector,
+    list_hidden_properties,
+    may_hide_deadlock,
+)
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration
@@ -44,7 +50,8 @@ def _evaluate_at_end(
     last = behaviour[-1].state
     if name == DEADLOCK:
         stuck = is_deadlock(system, last) or (
-            may_hide_deadlock(declaration) and HangDetector(system).classify(last) is Activity.DEADLOCKED
+            may_hide_deadlock(declaration)
+            and HangDetector(system).classify(last) in (Activity.DEADLOCKED, Activity.RETRYING)
         )
         return (f"the last state is {'a deadlock' if stuck else 'not a deadlock in this spec'}",)
     properties = (*declaration.properties, *declaration.lemmas)
@@ -56,6 +63,11 @@ def _evaluate_at_end(
         if len(behaviour) < 2:
             return ()
         return (f"`{name}` is {_format_bool(predicate.holds(behaviour[-2].state, last))} for the last step",)
+    if (
+        list_hidden_properties(declaration, [name])
+        and HangDetector(system, daemons=True).classify(last) in POLLING
+    ):
+        last = system.processes.end_daemons(last)
     return (f"`{name}` is {_format_bool(predicate.holds(last))} in the last state",)
 
 

@@ -69,6 +69,15 @@ class Polls(Locks):
 
 
 @frozen
+class PollsAndWrites(Locks):
+    async def acquire(self, s, lock):
+        while lock in s.locks:
+            s.noise = not s.noise
+            await asyncio.sleep(1)
+        s.locks.add(lock)
+
+
+@frozen
 class PollsUntilReturn(Locks):
     async def acquire(self, s, lock):
         while True:
@@ -125,6 +134,7 @@ def outcome(result):
 WAITS = [
     Locks,
     Polls,
+    PollsAndWrites,
     PollsUntilReturn,
     PollsInEndlessWorker,
     PollsInTasks,
@@ -136,7 +146,12 @@ WAITS = [
 
 @pytest.mark.parametrize(
     ("cls", "engine"),
-    [*((cls, "python") for cls in WAITS), (PollsAndMayCrash, "native"), (WithDaemon, "native")],
+    [
+        *((cls, "python") for cls in WAITS),
+        (PollsAndMayCrash, "native"),
+        (PollsAndWrites, "native"),
+        (WithDaemon, "native"),
+    ],
 )
 def test_every_way_to_wait_gets_the_verdict_of_until(cls, engine):
     assert outcome(check(cls(), engine=engine)) == ["deadlock_freedom"]
@@ -195,7 +210,12 @@ class ReadsForever(Model[State]):
 
 
 @frozen
-class DaemonHidesTheEnd(PollingDaemon):
+class DaemonHidesTheEnd(Model[State]):
+    @process(daemon=True)
+    async def consumer(self, s: State) -> None:
+        while not await s.flag.read():
+            s.locks ^= {True}
+
     @process
     async def producer(self, s: State) -> None:
         s.flag.value = True
@@ -207,9 +227,87 @@ class DaemonHidesTheEnd(PollingDaemon):
         return not s.noise
 
 
-@pytest.mark.parametrize("cls", [WritesWhilePolling, ReadsForever, DaemonHidesTheEnd])
+@frozen
+class EndsOnlyByCrash(WritesWhilePolling):
+    crashes: int = 1
+
+
+@pytest.mark.parametrize("cls", [WritesWhilePolling, EndsOnlyByCrash, ReadsForever, DaemonHidesTheEnd])
 def test_a_loop_that_may_be_intended_is_a_warning(cls):
     assert outcome(check(cls())) == [WarningCode.HIDDEN_DEADLOCK]
+
+
+@frozen
+class Cleans(Model[State]):
+    """Daemons remove a lock when the flag is set. If that comes `early`, the lock can remain."""
+
+    early: bool = False
+
+    async def wait(self, s):
+        await until(lambda: s.flag.value)
+
+    @process
+    async def producer(self, s: State) -> None:
+        s.flag.value = self.early
+        await step()
+        s.locks.add(True)
+        s.flag.value = s.flag.value or not self.early
+
+    @process(daemon=True)
+    async def cleaner(self, s: State, me: bool) -> None:
+        while True:
+            await self.wait(s)
+            s.flag.value = False
+            s.locks.clear()
+
+    @at_end
+    def is_clean(self, s: State) -> bool:
+        return not s.locks
+
+
+@frozen
+class CleansByPolling(Cleans):
+    async def wait(self, s):
+        while not await s.flag.read():
+            await asyncio.sleep(1)
+
+
+@frozen
+class CleansBeforeAction(CleansByPolling):
+    @action
+    def expire(self, s: State) -> None:
+        s.locks.clear()
+
+
+@pytest.mark.parametrize(
+    ("cls", "options"),
+    [
+        (Cleans, {}),
+        (CleansByPolling, {"engine": "python"}),
+        (CleansByPolling, {"properties": ["is_clean"]}),
+        (CleansBeforeAction, {"engine": "native"}),
+    ],
+)
+def test_a_polling_daemon_counts_as_ended(cls, options):
+    assert outcome(check(cls(early=True), **options)) == ["is_clean"]
+    result = check(cls(), **options)
+    assert (result.holds, outcome(result)) == (True, [])
+
+
+def test_a_proof_evaluates_the_end_behind_a_polling_daemon():
+    assert outcome(prove(CleansByPolling(early=True), properties=["is_clean"])) == ["is_clean"]
+
+
+@frozen
+class CrashesHoldingLock(Locks):
+    ordered: bool = True
+    crashes: int = 1
+
+
+def test_a_crashed_process_is_not_described_as_ended():
+    (deadlock,) = check(CrashesHoldingLock(), engine="python").violated
+    assert any(move.outcome.endswith("has crashed") for move in deadlock.trace.steps)
+    assert any(line.endswith("has ended or crashed") for line in deadlock.why)
 
 
 class Timed(Shared):
@@ -249,6 +347,25 @@ class BacksOffByClock(Drifts):
 def test_drift_hides_no_deadlock_and_the_horizon_causes_none(cls):
     assert outcome(check(cls(wakes=False))) == ["deadlock_freedom"]
     assert outcome(check(cls())) == []
+
+
+@frozen
+class FailsBeyondHorizon(Drifts):
+    asserts: bool = True
+
+    @process
+    async def client(self, s: Timed) -> None:
+        began = s.clock.time()
+        await s.clock.sleep(1)
+        if self.asserts:
+            assert began < 3
+        elif 1 // (3 - began):
+            await step()
+
+
+@pytest.mark.parametrize("asserts", [False, True])
+def test_a_failure_beyond_the_horizon_is_no_harmless_wait(asserts):
+    assert WarningCode.CLOCK_HORIZON in outcome(check(FailsBeyondHorizon(asserts=asserts)))
 
 
 class Database(Shared):

@@ -22,8 +22,12 @@ from quorate import (
     until,
 )
 
+from checker.checking import one_check
+from checker.checking.time_limits import OUT_OF_PHASE
 from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
+from checker.explore.storage import DiskOptions
 from checker.explore.twin import coverage
+from checker.proofs import beyond_induction
 
 
 def limits(result):
@@ -92,6 +96,70 @@ def test_a_lease_beyond_the_horizon_is_a_warning(cls):
         result = check(cls(lease=lease))
         assert limits(result) == [WarningCode.CLOCK_HORIZON]
         assert any(f"Clock(horizon={lease + 1})" in warning for warning in result.warnings)
+
+
+class Timers(Service):
+    async def is_due(self, deadline: int, now: int) -> bool:
+        return now == deadline
+
+
+class WithTimers(Shared):
+    clock: Clock
+    timers: Timers
+    late: bool = False
+
+
+@frozen
+class Equals(Model[WithTimers]):
+    lease: int = 1
+
+    async def is_due(self, s, began):
+        return began + self.lease == s.clock.time()
+
+    @process
+    async def client(self, s: WithTimers) -> None:
+        began = s.clock.time()
+        await step()
+        s.late = await self.is_due(s, began)
+
+    @action
+    def tick(self, s: WithTimers) -> None:
+        s.clock.tick()
+
+
+@frozen
+class EqualsInService(Equals):
+    async def is_due(self, s, began):
+        return await s.timers.is_due(began + self.lease, s.clock.time())
+
+
+@frozen
+class Huge(Equals):
+    async def is_due(self, s, began):
+        return abs(began - s.clock.time()) > self.lease**9
+
+
+@frozen
+class Scaled(Equals):
+    async def is_due(self, s, began):
+        return (s.clock.time() - began) * 10 // 5 == 2 * self.lease
+
+
+@frozen
+class Periodic(Equals):
+    async def is_due(self, s, began):
+        return s.clock.time() % (self.lease + 1) == self.lease
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("cls", "horizon"), [(Equals, 12), (EqualsInService, 12), (Huge, 11**9 + 1), (Scaled, 12), (Periodic, 12)]
+)
+def test_an_exact_or_computed_deadline_beyond_the_horizon_is_a_warning(cls, horizon):
+    assert limits(check(cls())) == []
+    result = check(cls(lease=11))
+    assert limits(result) == [WarningCode.CLOCK_HORIZON]
+    assert any(f"Clock(horizon={horizon})" in warning for warning in result.warnings)
 
 
 @frozen
@@ -190,6 +258,40 @@ def test_a_key_that_cannot_expire_is_a_warning(cls):
 @pytest.mark.parametrize("model", [Ticks(), Ticks(ttl=200), TicksInProcess()], ids=repr)
 def test_a_key_that_can_expire_is_no_warning(model):
     assert limits(check(model)) == []
+
+
+class TimedStore(Shared):
+    clock: Clock
+    store: KeyValueStore
+
+
+@frozen
+class TicksBoth(Model[TimedStore]):
+    together: bool
+    wait: int
+
+    @process
+    async def client(self, s: TimedStore) -> None:
+        await s.store.set("a", 1, ex=2)
+        await s.store.set("b", 1, ex=2)
+        began = s.clock.time()
+        await step()
+        assert s.clock.time() < began + self.wait or "b" not in s.store.data
+
+    @action
+    def tick(self, s: TimedStore) -> None:
+        s.clock.tick()
+        s.store.tick(self.together)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("together", "wait", "holds", "warns"),
+    [(False, 3, False, True), (True, 3, True, False), (True, 1, False, False)],
+)
+def test_a_counterexample_in_which_a_key_lags_behind_the_clock_says_so(together, wait, holds, warns):
+    result = check(TicksBoth(together, wait), engine="python")
+    assert (result.holds, OUT_OF_PHASE in result.warnings) == (holds, warns)
 
 
 @frozen
@@ -330,6 +432,13 @@ def test_a_proof_reports_the_same_limits(model):
     assert limits(prove(model)) == limits(check(model)) != []
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("model", [NoTick(), StoredDeadline(lease=3, ticks=False)], ids=repr)
+def test_a_proof_without_time_for_a_search_warns_of_deadlines(model, monkeypatch):
+    monkeypatch.setattr(beyond_induction, "search_in_session", lambda *_: None)
+    assert WarningCode.MODEL_LIMIT in limits(prove(model))
+
+
 @frozen
 class Guarded(Model[Shop]):
     fails: bool = False
@@ -352,6 +461,24 @@ def test_a_selection_keeps_the_sometimes_properties_as_guards(fails, codes):
     result = check(Guarded(fails), properties=["fails_only_if_asked"])
     assert [prop.name for prop in result.properties] == ["fails_only_if_asked"]
     assert [warning.code for warning in result.warnings] == codes
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("fails", "codes"), [(False, [WarningCode.VACUOUS_PROPERTY]), (True, [])])
+def test_a_search_on_disk_keeps_the_guards(fails, codes, tmp_path):
+    for resume in (False, True):
+        disk = DiskOptions(tmp_path, keep=True, resume=resume)
+        result = check(Guarded(fails), properties=["fails_only_if_asked"], disk=disk)
+        assert [warning.code for warning in result.warnings] == codes
+
+
+@pytest.mark.slow
+def test_a_search_that_was_saved_without_guards_resumes_with_a_warning(tmp_path, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(one_check, "list_guards", lambda *_: ())
+        check(Guarded(), properties=["fails_only_if_asked"], disk=DiskOptions(tmp_path, keep=True))
+    result = check(Guarded(), properties=["fails_only_if_asked"], disk=DiskOptions(tmp_path, resume=True))
+    assert (result.holds, result.warnings) == (True, (one_check.UNGUARDED,))
 
 
 class Counter(Shared):

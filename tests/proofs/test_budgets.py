@@ -67,7 +67,7 @@ def test_a_search_that_found_nothing_out_is_no_search(monkeypatch: pytest.Monkey
     def nothing(*_: Any, **__: Any) -> NoReturn:
         raise unfinished(SPENT, None)
 
-    monkeypatch.setattr("checker.proofs.prover.search_reachable_states", nothing)
+    monkeypatch.setattr("checker.proofs.reachable_states.search_reachable_states", nothing)
     found = proved(method="induction")
     assert found.proof is not None
     assert found.proof.failures[0].reachable is None

@@ -8,27 +8,26 @@ that is meant to run forever. With neither sign the processes are deadlocked, ju
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from enum import Enum, auto
 from functools import partial
 from typing import Any
 
-import attrs
-
+from checker.display.changes import changes
 from checker.explore.reference.clocks import CLOCK, Clocks, service_types
 from checker.explore.reference.system import ReferenceSystem
+from checker.explore.search import DEADLOCK
 from checker.explore.system import State, Transition, faults_of
 from checker.frontend.declarations import Declaration
+from checker.frontend.lowering.graph import reach
 from checker.frontend.lowering.lowered import AwaitEdge, lowering_of
-from checker.lang.values import Map, order
+from checker.lang.values import order
 
 MAX_STATES = 20_000
 """Maximum number of states that CPython expands, over all components of one search."""
 
 MAX_LATER_STATES = 2_000
 """Maximum number of states beyond a clock's horizon that are tried for one component."""
-
-SESSION_FIELDS = frozenset({"open_sessions", "session_rows"})
 
 
 class Activity(Enum):
@@ -38,6 +37,8 @@ class Activity(Enum):
     """They make progress, or would beyond a bound that the result reports."""
     WAITING = auto()
     """They wait for a time beyond the horizon of a clock."""
+    FAILING = auto()
+    """They wait for such a time, and then fail or produce a value that the search has never seen."""
     DEADLOCKED = auto()
     RETRYING = auto()
     """They change the state, but only in loops that they are meant to leave and never do."""
@@ -46,6 +47,10 @@ class Activity(Enum):
     ENDED = auto()
     """They have ended, but a daemon never blocks."""
     UNKNOWN = auto()
+
+
+POLLING = (Activity.DEADLOCKED, Activity.IDLE)
+"""The activities with which a daemon counts as ended."""
 
 
 def may_hide_deadlock(declaration: Declaration) -> bool:
@@ -59,25 +64,43 @@ def may_hide_deadlock(declaration: Declaration) -> bool:
     return has_actions or any(map(partial(_is_on_cycle, lowering.edges), lowering.edges))
 
 
-def _is_on_cycle(edges: Collection[AwaitEdge], edge: AwaitEdge) -> bool:
-    reached = {edge.end}
-    while more := {other.end for other in edges if other.start in reached} - reached:
-        reached |= more
-    return edge.start in reached
+def list_hidden_properties(declaration: Declaration, names: Collection[str]) -> tuple[str, ...]:
+    """Return those of the named properties whose verdict can depend on telling endless steps from progress."""
+    lowering = lowering_of(declaration.model)
+    if lowering is None or not may_hide_deadlock(declaration):
+        return ()
+    has_daemons = any(process.daemon for process in lowering.processes)
+    about_end = (*lowering.at_end, lowering.end_guard) if has_daemons else ()
+    return tuple(name for name in names if name == DEADLOCK or name in about_end)
+
+
+def _is_on_cycle(edges: Sequence[AwaitEdge], edge: AwaitEdge) -> bool:
+    def following(index: int) -> Iterable[int]:
+        return (number for number, other in enumerate(edges) if other.start == edges[index].end)
+
+    return any(edges[index].end == edge.start for index in reach([edges.index(edge)], following))
 
 
 class HangDetector:
-    """Classifies states by running the spec. `canonical` maps a state to the representative of its orbit."""
+    """Classifies states by running the spec. `canonical` maps a state to the representative of its orbit.
+
+    With `daemons`, these count as ordinary processes.
+    """
 
     def __init__(
-        self, system: ReferenceSystem, canonical: Callable[[State], State] = lambda state: state
+        self,
+        system: ReferenceSystem,
+        canonical: Callable[[State], State] = lambda state: state,
+        *,
+        daemons: bool = False,
     ) -> None:
         self._system, self._canonical, self._view = system, canonical, system.processes
         self._faults, self._budget = faults_of(system), MAX_STATES
+        self._workers = [each for each in self._view.instances if daemons or not each.process.daemon]
         self._awaits = {
             index: step.start.name
             for index, name in enumerate(system.action_names)
-            if (step := self._view.steps.get(name)) and step.start and not step.process.daemon
+            if (step := self._view.steps.get(name)) and step.start and (daemons or not step.process.daemon)
         }
         self._clocks = Clocks(system) if service_types(system.declaration, CLOCK) else None
         self.taken: Counter[int] = Counter()
@@ -86,7 +109,7 @@ class HangDetector:
     def classify(self, start: State) -> Activity:
         """Say what the processes do in the states that are reachable from `start` without a fault."""
         self.taken.clear()
-        if not self._count_running(start):
+        if not self.count_running(start):
             return Activity.ENDED
         system, seen, pending = self._system, {start}, [start]
         writes = repeats = is_cut = False
@@ -113,26 +136,28 @@ class HangDetector:
         return self._conclude(writes=writes, is_cut=is_cut)
 
     def _conclude(self, *, writes: bool, is_cut: bool) -> Activity:
-        if writes or self._repeats_endless_loop():
-            return Activity.RETRYING if writes else Activity.IDLE
-        return Activity.UNKNOWN if is_cut else Activity.DEADLOCKED
+        if is_cut:
+            return Activity.UNKNOWN
+        if writes:
+            return Activity.RETRYING
+        return Activity.IDLE if self._repeats_endless_loop() else Activity.DEADLOCKED
 
     def _order(self, transitions: Iterable[Transition]) -> list[Transition]:
         """Drop the faults, and put last the steps that most probably lead to a sign of work."""
         steps = (step for step in transitions if step[0] not in self._faults)
         return sorted(steps, key=lambda step: (step[0] in self._awaits, -self.taken[step[0]]))
 
-    def _count_running(self, state: State) -> int:
+    def count_running(self, state: State) -> int:
+        """Return the number of processes that have not ended."""
         view = self._view
-        workers = (instance for instance in view.instances if not instance.process.daemon)
         return sum(
-            any(type(frame) in view.awaits for _, frame in view.frames(each, state)) for each in workers
+            any(type(frame) in view.awaits for _, frame in view.frames(each, state)) for each in self._workers
         )
 
     def _is_write(self, before: State, action: int, after: State) -> bool:
         fields = self._view.state_type.fields
         return action in self._awaits and any(
-            _differs(getattr(before, name), getattr(after, name)) for name, _ in fields
+            changes(getattr(before, name), getattr(after, name), bookkeeping=False) for name, _ in fields
         )
 
     def _repeats_endless_loop(self) -> bool:
@@ -151,7 +176,8 @@ class HangDetector:
         clocks = self._clocks
         assert clocks is not None
         window = 1 + max(clock.horizon + 2 * clock.max_drift for clock in clocks.read(start).values())
-        running, seen, pending = self._count_running(start), set(), [(start, 0), (start, clocks.leap)]
+        running, seen, pending = self.count_running(start), set(), [(start, 0), (start, clocks.leap)]
+        has_failed = False
         while pending:
             before, ticks = pending.pop()
             state = clocks.advance(before, {}, ticks, room=1)
@@ -164,7 +190,12 @@ class HangDetector:
             if self._budget < 0 or len(seen) > MAX_LATER_STATES:
                 return Activity.UNKNOWN
             transitions = clocks.successors(state)
-            if transitions is None or self._count_running(state) < running or self._system.final(state):
+            if transitions is None:
+                return Activity.FAILING
+            if self._view.list_failures(state, None):
+                has_failed = True  # perhaps only because a leap skips what else the ticks do
+                continue
+            if self.count_running(state) < running or self._system.final(state):
                 return Activity.WAITING
             steps = self._order(transitions)
             pending += [
@@ -180,7 +211,7 @@ class HangDetector:
             writes = writes or any(self._is_write(state, action, after) for action, _, after in steps)
             if writes and self._repeats_endless_loop():
                 return Activity.WAITING
-        return self._conclude(writes=writes, is_cut=is_cut)
+        return Activity.FAILING if has_failed else self._conclude(writes=writes, is_cut=is_cut)
 
 
 def _relative(key: Any, now: int, window: int, earliest: int) -> Any:
@@ -188,13 +219,3 @@ def _relative(key: Any, now: int, window: int, earliest: int) -> Any:
     if type(key) is tuple:
         return tuple(_relative(part, now, window, earliest) for part in key)
     return ("time", max(-window, min(window, key - now))) if type(key) is int and key > earliest else key
-
-
-def _differs(before: Any, after: Any) -> bool:
-    """True if two frozen values differ in more than the open transactions of a `Table`."""
-    if before == after or type(before) is not type(after):
-        return bool(before != after)
-    if type(before) is Map:
-        return any(map(_differs, before.values(), after.values()))
-    names = attrs.fields_dict(type(before)).keys() - SESSION_FIELDS if attrs.has(type(before)) else ()
-    return not names or any(_differs(getattr(before, name), getattr(after, name)) for name in names)
