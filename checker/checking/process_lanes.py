@@ -16,6 +16,7 @@ from checker.display.process_view import (
     format_locals,
     format_place,
     locate_await,
+    user_locals,
 )
 from checker.display.show import call, show
 from checker.explore.exploration import Move
@@ -93,7 +94,9 @@ def _narrate(
     frame = instance.read(step.state, taken.process.field)
     end, values = view.awaits.get(type(frame)), tuple(view.locals_of(frame))
     if replayed is not None and replayed.end is not None:
-        end, values = replayed.end, replayed.locals
+        end, shown = replayed.end, user_locals(replayed.end)
+        hidden = {local.name for local in end.locals if local not in shown}
+        values = tuple(pair for pair in replayed.locals if pair[0] not in hidden)
     if taken.outcome in (Outcome.LATE, Outcome.DROPPED):
         after = ""
     elif start is not None and start.gather is not None and not (replayed and replayed.end):

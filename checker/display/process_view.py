@@ -16,7 +16,15 @@ from attrs import frozen
 
 from checker.display.show import mark_lists, show
 from checker.frontend.declared import Declaration
-from checker.frontend.lowering.lowered import Await, Lowering, Outcome, Process, ProcessStep, lowering_of
+from checker.frontend.lowering.lowered import (
+    Await,
+    Local,
+    Lowering,
+    Outcome,
+    Process,
+    ProcessStep,
+    lowering_of,
+)
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.plain import ABSENT, build, options_of, python_class, record_class
@@ -87,14 +95,17 @@ class ProcessView:
     def locals_of(self, frame: Any) -> list[tuple[str, Any]]:
         """Return the user's live locals in a frame."""
         point = self.awaits.get(type(frame))
-        return list({one.name: getattr(frame, one.field) for one in point.locals}.items()) if point else []
+        return (
+            list({one.name: getattr(frame, one.field) for one in user_locals(point)}.items()) if point else []
+        )
 
     def status(self, frame: Any, action: str | None = None) -> str:
         """Say where a frame is, after `action` if that is known: "waits at ...", "has ended" or "has failed: ..."."""
         point = self.awaits.get(type(frame))
         if point is None:
             if (
-                action in self.steps
+                action
+                and action in self.steps
                 and self.steps[action].outcome is Outcome.CRASH
                 and not self.failure(frame)
             ):
@@ -302,7 +313,22 @@ def format_place(at: Location) -> str:
 def locate_await(point: Await) -> Location:
     """Return the location of an await, or of the user's statement if the await is inside a `Transaction`."""
     places = (point.at, *(at for _, at in reversed(point.stack)))
-    return next((at for at in places if not Path(at.file).match("specs/services/table.py")), point.at)
+    return next((at for at in places if not _is_in_transaction(at)), point.at)
+
+
+def user_locals(point: Await) -> list[Local]:
+    """Return the live locals at an await, without the locals and attributes of a `Transaction` that it is inside."""
+    inner = [local for local in point.locals if _is_in_transaction(point.stack[local.depth][1])]
+    attributes = {(local.field, local.name.partition(".")[2]) for local in inner if "." in local.name}
+    return [
+        local
+        for local in point.locals
+        if local not in inner and (local.field, local.name.rpartition(".")[2]) not in attributes
+    ]
+
+
+def _is_in_transaction(at: Location) -> bool:
+    return Path(at.file).match("specs/services/table.py")
 
 
 def quote(at: Location) -> str:

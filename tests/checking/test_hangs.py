@@ -383,4 +383,6 @@ class PollsInTransaction(Model[Database]):
 
 
 def test_a_read_only_transaction_is_no_progress():
-    assert outcome(check(PollsInTransaction())) == ["deadlock_freedom"]
+    result = check(PollsInTransaction())
+    assert outcome(result) == ["deadlock_freedom"]
+    assert not any("aborted" in line for line in result.violated[0].why)  # an attribute of the transaction
