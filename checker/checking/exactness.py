@@ -7,10 +7,12 @@ from __future__ import annotations
 
 from collections import Counter, deque
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
+from checker.checking.missed_lines import are_unreachable
 from checker.checking.task import Explored
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.display.process_view import ProcessView, format_place
@@ -18,6 +20,7 @@ from checker.explore.system import OutOfBudget
 from checker.explore.twin.replay import can_replay
 from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.lowered import Lowering, lowering_of
+from checker.frontend.owners import is_within
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Location, SpecError
@@ -25,11 +28,14 @@ from checker.lang.plain import Absent, is_mutable, python_class
 from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import EnumType, FiniteType, MapType, RecordType, SeqType
 from checker.lang.wrappers import as_written
+from checker.library.discovery import SPECS
 from checker.lint import diagnose
 from checker.lint.built_sets import find_picks
 
 if TYPE_CHECKING:
     from checker.explore.twin.coverage import Coverage
+
+_ADVICE = "Check smaller constants too: a small model is replayed completely."
 
 _replayed: deque[tuple[Any, Coverage]] = deque(maxlen=32)
 """The latest replays, because `diff` and `prove` search one model many times. A model need not be hashable."""
@@ -53,6 +59,43 @@ def check_exactness(
     except OutOfBudget as spent:
         text = f"the model was not compared with the real code. The reason: {spent.reason}."
         return () if search and search.stopped else (Diagnostic(WarningCode.NOT_REPLAYED, text),)
+
+
+def explore_exactly(
+    declaration: Declaration, search: Callable[[], Explored], poll: Callable[[], None]
+) -> Explored:
+    """Run a search. If it is refused for relying on order or identity, run it anyway if Python always agrees with it."""
+    try:
+        return search()
+    except SpecError as error:
+        if error.problem.code not in ("action/order-dependent", "process/inexact") or not _confirm(
+            declaration, poll
+        ):
+            raise
+    return search()
+
+
+def _confirm(declaration: Declaration, poll: Callable[[], None]) -> bool:
+    """Compare every behaviour with Python. If all agree, let the steps and invariants rely on order and identity."""
+    from checker.explore.twin.behaviours import compare_all_behaviours  # few models get here
+    from checker.explore.twin.sharing import compare_shared_objects, list_state_properties
+
+    adapter, is_exact = declaration.adapter, False
+    if adapter is None or declaration.first is not None:
+        return False
+    items: list[Any] = [*declaration.actions, *list_state_properties(declaration)]
+    adapter.replayed = {as_written(item.function) for item in items}
+    try:
+        with suppress(SpecError, OutOfBudget):
+            if (lowering := lowering_of(declaration.model)) is None:
+                is_exact = compare_shared_objects(declaration, poll, tests_identity=False, tests_order=True)
+            # An action that changes no value is in no behaviour, and may still reorder a dict or replace an object.
+            elif all(action.name in lowering.steps for action in declaration.actions):
+                is_exact = can_replay(declaration) and compare_all_behaviours(declaration, poll)
+    finally:
+        if not is_exact:
+            adapter.replayed = ()
+    return is_exact
 
 
 def _check_built_sets(declaration: Declaration) -> Iterator[Diagnostic]:
@@ -87,6 +130,8 @@ def _check_processes(
         )
         yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
     if not can_replay(declaration):
+        text = "the processes were not compared with the real coroutines. A browser cannot run them: use `quorate check`."
+        yield Diagnostic(WarningCode.NOT_REPLAYED, text)
         return
     view, transitions = ProcessView(declaration), 0
     required = [action.name for action in declaration.actions if action.name in lowering.steps]
@@ -97,27 +142,50 @@ def _check_processes(
         required = [name for name in required if search.actions[name].taken]
         transitions = 0 if search.behaviours else max(search.generated, search.represented or 0)
     coverage = _replay(declaration, required, transitions, poll)
+    for at in coverage.early_reads:
+        text = (
+            f"a task of the `gather` at {format_place(at)} reads an object of the state as soon as it is created. In "
+            "asyncio another step may change the object first. Pass the task a key to look up, or a copy."
+        )
+        yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
     if coverage.is_complete:
         return
-    advice = "Check smaller constants too: a small model is replayed completely."
     missing = [name for name in required if name not in coverage.actions]
     if missing and (explored or (missing := view.missed(lowering.steps.keys() - coverage.actions))):
         titles, start = list(dict.fromkeys(map(view.title, missing))), lowering.steps[missing[0]].start
         others = f" Nor were: {', '.join(titles[1:])}." if titles[1:] else ""
-        text = f"{titles[0]} was not replayed with the real coroutines.{others} {advice}"
+        text = f"{titles[0]} was not replayed with the real coroutines.{others} {_ADVICE}"
         yield Diagnostic(WarningCode.NOT_REPLAYED, text, start.at if start else None)
-    if coverage.missed_lines:
-        places = ", ".join(map(format_place, coverage.missed_lines))
-        text = (
-            f"these lines are unreachable, or were checked without a replay of the real coroutines: {places}."
-        )
-        yield Diagnostic(NoteCode.LINES_NOT_REPLAYED, text, coverage.missed_lines[0])
+    else:
+        yield from _check_missed_lines(declaration, lowering, coverage, explored, poll)
     for at in lowering.unchecked:
         text = (
             f"an expression at {format_place(at)} was evaluated only on samples. It needs a value that the state "
-            f"does not store, so the search assumes that it raises nothing, and that a delay is positive. {advice}"
+            f"does not store, so the search assumes that it raises nothing, and that a delay is positive. {_ADVICE}"
         )
         yield Diagnostic(WarningCode.NOT_REPLAYED, text, at)
+
+
+def _check_missed_lines(
+    declaration: Declaration,
+    lowering: Lowering,
+    coverage: Coverage,
+    explored: Explored | None,
+    poll: Callable[[], None],
+) -> Iterator[Diagnostic]:
+    """Most specs leave some branch of a ready-made service unused. The tests of those services cover it."""
+    lines = [at for at in coverage.missed_lines if not is_within(at.file, str(SPECS / "services"))]
+    if not lines:
+        return
+    places = ", ".join(map(format_place, lines))
+    if explored and not explored.exploration.complete:  # the verdict claims no coverage either
+        text = (
+            f"these lines are unreachable, or were checked without a replay of the real coroutines: {places}."
+        )
+        yield Diagnostic(NoteCode.LINES_NOT_REPLAYED, text, lines[0])
+    elif not are_unreachable(lines, declaration, lowering, explored, poll):
+        text = f"the replay with the real coroutines did not reach {places}. {_ADVICE}"
+        yield Diagnostic(WarningCode.NOT_REPLAYED, text, lines[0])
 
 
 def _replay(
@@ -174,29 +242,32 @@ def _check_sharing(
     if not compare_shared_objects(declaration, poll, tests_identity=identity_tests) and places:
         at = places[0]
         text = (
-            f"{f'the step at {format_place(at)}' if at else 'a step'} may store one object in two places. The "
-            "search gives each place a copy, and the model is too large to confirm that no later step changes the "
-            "object. Store a copy, such as list(x) or copy.deepcopy(x)."
+            f"{f'the step at {format_place(at)}' if at else 'a step'} may store one object in two places. One "
+            "of them may be a global or a constant. The search gives each place a copy, and could not confirm that "
+            "no later step changes the object. Store a copy, such as list(x) or copy.deepcopy(x)."
         )
         yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
 
 
 def _find_sharing_steps(declaration: Declaration) -> list[Location | None]:
     """Return the steps after which, by the compiler's alias analysis, the state may hold an object twice."""
-    if (
-        isinstance(declaration.model, Cluster)
-        or max(_count_objects(declaration.state).values(), default=0) < 2
-    ):
+    assert declaration.adapter is not None
+    is_cluster, fields = isinstance(declaration.model, Cluster), dict(declaration.state.fields)
+    # Each handler of a cluster gets a copy of one node's state, or of the history.
+    wholes = [*direct_parts(fields["nodes"]), fields["history"]] if is_cluster else [declaration.state]
+    counts = [count for kind in wholes for count in _count_objects(kind).values()]
+    may_repeat, may_borrow = max(counts, default=0) > 1, bool(counts and declaration.adapter.outside_objects)
+    if not may_repeat and not may_borrow:
         return []
     from checker.compiler.compile_model import ModelCompiler  # small models never need this import
 
     try:
         compiler = ModelCompiler(evolve(declaration, properties=(), lemmas=(), final=(), boundary=()))
-        compiler.unit.exclusive = True
+        compiler.unit.exclusive, compiler.unit.inspects_handlers = not is_cluster, is_cluster
         compiler.program(None)
     except SpecError as error:
         return [problem.at for problem in error.problems if problem.code == "subset/aliasing"]
-    return []
+    return [*compiler.unit.sharing_results * may_repeat, *compiler.unit.borrowing_results * may_borrow]
 
 
 def _count_objects(kind: FiniteType) -> Counter[type[Any]]:

@@ -198,6 +198,7 @@ def _build_call(
     values = [value for value in arguments.values() if isinstance(value, Expr)]
     if any(ctx.unit.types.is_empty(value.type) for value in values):
         return ctx.stuck("an argument of this call has no possible value", node), False
+    holds_twice &= not (target.isolated and ctx.unit.inspects_handlers)
     instance = specialise(
         ctx.unit, target.source, arguments, holds_twice=holds_twice, isolated=target.isolated
     )

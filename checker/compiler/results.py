@@ -15,6 +15,7 @@ from checker.compiler.ir.typing import is_open, is_subtype, options
 from checker.compiler.reads import read_reference
 from checker.compiler.scope import Scope
 from checker.compiler.sharing import reference_to, sources_of
+from checker.frontend.owners import is_user_function
 from checker.lang.types import NOTHING, NoneType
 
 ORIGINAL = "%original"
@@ -34,6 +35,7 @@ def compile_return_value(ctx: Context, scope: Scope, node: ast.Return | None) ->
         outside = {"", CONSTANT, SEALED, *scope.heap.borrowed}
         if scope.heap.partners(sources_of(ctx, expression, scope)) & outside:
             ctx.shared_results.append(expression)
+            _record_sharing(ctx, scope, expression)
         return value if ctx.result is None else ctx.coerce(value, scope, ctx.result, ctx.at(expression))
     if ctx.result is None:
         return value
@@ -41,6 +43,18 @@ def compile_return_value(ctx: Context, scope: Scope, node: ast.Return | None) ->
         type_ = NOTHING if is_open(ctx.result) else ctx.result
         return Stuck(f"`{ctx.source.title}` ends without a result", type=type_, at=ctx.at(where))
     return build.coerce(value, ctx.result)
+
+
+def _record_sharing(ctx: Context, scope: Scope, result: ast.expr) -> None:
+    """Record what the state in the result of a cluster's function may share. The effects beside it are copied."""
+    if ctx.unit.inspects_handlers and is_user_function(ctx.source.function):
+        state = result.elts[0] if isinstance(result, ast.Tuple) else result
+        partners = scope.heap.partners(sources_of(ctx, state, scope))
+        is_delegated = state in ctx.borrowing and state is result  # the callee records its own result
+        if "" in partners and not is_delegated:
+            ctx.unit.sharing_results.append(ctx.at(result))
+        if CONSTANT in partners and not is_delegated:
+            ctx.unit.borrowing_results.append(ctx.at(result))
 
 
 @frozen
@@ -97,9 +111,11 @@ class StepRules:
         state = _draft(ctx, scope, where)
         return build.conditional(Equal(state, _original(scope), type=BOOL), build.NONE, state, ctx.at(where))
 
-    @staticmethod
-    def _check_exclusive(ctx: Context, scope: Scope, sources: list[Source], node: ast.AST) -> None:
-        if ctx.unit.exclusive and "" in scope.heap.partners(sources):
+    def _check_exclusive(self, ctx: Context, scope: Scope, sources: list[Source], node: ast.AST) -> None:
+        partners = scope.heap.partners(sources) if ctx.unit.exclusive else ()
+        if CONSTANT in partners and not self.initial:
+            ctx.unit.borrowing_results.append(ctx.at(node))
+        if "" in partners:
             raise aliasing_error("after this step, the state may hold one object in two places", ctx.at(node))
 
 

@@ -62,6 +62,12 @@ class Unit:
         self.guessed = declaration.adapter is not None
         lowering = lowering_of(declaration.model)
         self.exclusive = lowering is not None
+        self.inspects_handlers = False
+        """True to find the handlers of a cluster that are the first to share an object. The program is then unusable."""
+        self.sharing_results: list[Location] = []
+        """The `return` statements of functions whose result, or its first item, may hold one object twice."""
+        self.borrowing_results: list[Location] = []
+        """Where a step or a handler of a cluster ends whose new state may hold a global or a constant."""
         self.pinned = {} if lowering is None else lowering.pinned
         self.records: dict[type[Any], RecordType] = {}
         parameters = [

@@ -9,25 +9,27 @@ from __future__ import annotations
 import copy
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from enum import Enum
 from functools import cached_property, wraps
 from typing import Any, TypeVar, cast
 
 from checker.frontend import misuse
 from checker.frontend.lowering.lowered import GUARD, lowering_of
-from checker.frontend.lowering.support import Inexact
+from checker.frontend.lowering.support import Inexact, identity_is_replayed
 from checker.frontend.outside_state import Outside, OutsideFinder, call_confined
 from checker.frontend.parameters import Parameter
+from checker.frontend.walker import contents
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.freezing import Freezing, Misfit, freeze, thaw
 from checker.lang.guesses import Guesses, Outgrown
 from checker.lang.model import Model, constants_of
-from checker.lang.plain import is_mutable, python_class
+from checker.lang.plain import is_mutable, is_mutable_value, python_class
 from checker.lang.records import evolve
 from checker.lang.resolve import Resolver
 from checker.lang.thawed import OTHER_ORDERS, SWAPS, Arrange, Iteration, seal
 from checker.lang.type_parts import all_parts
-from checker.lang.types import FiniteType, RecordType, SetType
+from checker.lang.types import FiniteType, MapType, RecordType, SetType
 from checker.lang.values import Map, order
 from checker.lang.wrappers import as_written, mark_adapted
 
@@ -45,7 +47,9 @@ class Adapter:
     """Converts between the frozen values of one declaration and the Python values of its spec.
 
     Unless `plain`, the two are the same, and the adapter only widens guessed bounds. `guesses` is true if
-    any type is guessed or inferred. `sharing_step` is the first function that has left one object in two places.
+    any type is guessed or inferred. `sharing_step` is the first function that has left one object in two places,
+    one of which may be a global or a constant. The `replayed` functions are compared with Python in every behaviour,
+    so they may rely on two dicts having the same order, and on identity.
     """
 
     def __init__(
@@ -64,6 +68,7 @@ class Adapter:
         self._lowering = lowering_of(model)
         self._may_widen = True
         self.sharing_step: Function | None = None
+        self.replayed: Collection[Function] = ()
         self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
 
     def is_current(self) -> bool:
@@ -100,7 +105,7 @@ class Adapter:
         """Return the frozen form of a state, which `step` has produced. Raises Outgrown, or Misfit if it has none."""
         freezing = Freezing(exclusive=self._lowering is not None)
         frozen = self._freeze(self._state, value, freezing, lambda: self.widen_state(value, initial=initial))
-        if freezing.shares:
+        if freezing.shares or (step and not initial and freezing.holds_any(self.outside_objects)):
             self.sharing_step = self.sharing_step or step
         return frozen
 
@@ -277,18 +282,25 @@ class Adapter:
     def run_in_place(
         self, function: Function, parameters: Sequence[Parameter], state: Any, arguments: Sequence[Any]
     ) -> Any:
-        """Run an action or @initial method on a Python state, if it takes one. Return the next state, unfrozen."""
+        """Run an action or @initial method on a Python state, if it takes one. Return the next state, unfrozen.
+
+        Nothing stops it from changing the `outside_objects`. For a property, return its value.
+        """
         values = self._thaw_all([parameter.type for parameter in parameters], arguments)
-        result = self._call(as_written(function), self._model, values if state is None else [state, *values])
+        result = as_written(function)(self._isolated, *(values if state is None else [state, *values]))
         return state if result is None else result
 
     def _in_any_order(self, function: Function, state: Any, attempt: Callable[[Iteration], T]) -> T:
         """Return the result of `attempt`. If it has iterated over a dict or set, other orders must agree."""
-        first = Iteration(is_tied=self._is_tied)
+
+        def is_tied(kind: FiniteType) -> bool:
+            return self._is_tied(kind) or (isinstance(kind, MapType) and function in self.replayed)
+
+        first = Iteration(is_tied=is_tied)
         result = attempt(first)
         sites = list(first.sites)
         for arrange, parts in _other_orders(first) if sites else ():
-            if attempt(Iteration(arrange, only_in=parts, is_tied=self._is_tied)) == result:
+            if attempt(Iteration(arrange, only_in=parts, is_tied=is_tied)) == result:
                 continue
             for site in sites:
                 with suppress(Exception):
@@ -329,21 +341,35 @@ class Adapter:
 
     def _call(self, function: Function, model: Any, values: Sequence[Any], state: Any = None) -> Any:
         isolated = self._isolated
+        token = identity_is_replayed.set(function in self.replayed)
         try:
             result = call_confined(
                 function, [isolated if model is self._model else model, *values], self._outside
             )
         except Inexact as error:
             raise misuse.inexact(error, state) from None
+        finally:
+            identity_is_replayed.reset(token)
         for name in self._mutable:
             if getattr(isolated, name) != getattr(self._model, name):
                 del self._isolated
+                vars(self).pop("outside_objects", None)
                 raise misuse.changed_constant(function, name)
         return result
 
     @cached_property
     def _outside(self) -> Outside:
         return self._finder.find(self._state)
+
+    @cached_property
+    def outside_objects(self) -> dict[int, Any]:
+        """The mutable objects in globals and constants, by id."""
+        self._finder.find(self._state)
+        parts = [getattr(self._isolated, name) for name in self._mutable]
+        for part in parts:  # a constant has a finite type, and so no cycle
+            parts += () if isinstance(part, str | Enum) else contents(part)
+        objects = (*self._finder.objects, *filter(is_mutable_value, parts))
+        return {id(value): value for value in objects}
 
     @cached_property
     def _isolated(self) -> Model[Any]:

@@ -113,8 +113,26 @@ def changed_shared(
         _at_attribute(function, names, is_ranked=False) or source.at_field(python_class(kind.cls), fields[0]),
         None,
     )
-    error.add("\n".join(["Steps:", *(f"{number}. {step}" for number, step in enumerate(steps, start=1))]))
+    error.add(_format_steps(steps))
     return error
+
+
+def changed_borrowed(function: Function, reader: str, steps: tuple[str, ...]) -> MisuseError:
+    """Return the error for a `reader` that notices that `function` has stored a global or a constant in the state."""
+    error = _error(
+        "state/shared-object",
+        f"{_describe(function)} stores a global or a constant in the state, and `{reader}` notices that they are one object",
+        "In Python a change of the field would change the original too, but a stored state has its own copy.",
+        "Store a copy, such as list(x), dict(x) or copy.deepcopy(x).",
+        source.at_function(function),
+        None,
+    )
+    error.add(_format_steps(steps))
+    return error
+
+
+def _format_steps(steps: tuple[str, ...]) -> str:
+    return "\n".join(["Steps:", *(f"{number}. {step}" for number, step in enumerate(steps, start=1))])
 
 
 def inexact(error: Exception, state: Any) -> MisuseError:

@@ -14,6 +14,7 @@ from checker.frontend.marks import Marked
 from checker.frontend.owners import is_user_class
 from checker.frontend.walker import Origin, Walker
 from checker.lang.errors import Location
+from checker.lang.plain import is_mutable_value
 from checker.lang.processes import Scheduler, scheduler
 from checker.lang.types import RecordType
 
@@ -28,6 +29,8 @@ class OutsideFinder(Walker):
         super().__init__()
         self._model = model
         self._found: list[tuple[Any, Location | None]] = []
+        self.objects: list[Any] = []
+        """Every mutable object that was found, including the collections."""
         self.follow([function for function, _ in marked.values()], Origin())
 
     def find(self, state: RecordType) -> Outside:
@@ -39,6 +42,8 @@ class OutsideFinder(Walker):
 
     def visit_object(self, value: Any, origin: Origin) -> None:
         """Record a collection, and follow what it holds."""
+        if is_mutable_value(value):
+            self.objects.append(value)
         if type(value) in (list, set, dict):
             self._found.append((value, origin.at))
         # The objects of libraries, such as loggers, may keep caches of their own.

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import cached_property
 from typing import Any
 
@@ -85,6 +85,10 @@ class Freezing:
                 raise HeldTwice(value, "a copy")
             self.shares = True
         self._held[id(value)] = value
+
+    def holds_any(self, objects: Mapping[int, Any]) -> bool:
+        """True if the value contains one of these mutable objects, which are given by id."""
+        return not self._held.keys().isdisjoint(objects.keys())
 
 
 def thaw(kind: FiniteType, frozen: Any, iteration: Iteration | None = None) -> Any:

@@ -16,6 +16,10 @@ SPEC = """
 class Job:
     done: bool = False
 
+EMPTY = []
+TABLE = {{1: [0]}}
+JOB = Job()
+
 class State(Shared):
     n: int = 0
     pair: tuple[str, int] = ("a", 1)
@@ -32,6 +36,8 @@ class State(Shared):
 
 @frozen
 class Spec(Model[State]):
+    start: list[int] = [0]
+
     @action
     def first(self, s):
         if s.n == 0:
@@ -74,6 +80,11 @@ def refusal(model, command=in_python):
         {"first": "s.a = s.b", "second": "del s.b[1]"},
         {"first": "s.current = s.jobs[0]", "holds": "s.current is not s.jobs[0]"},
         {"first": "s.old = s.pair", "holds": "s.old is not s.pair"},
+        {"first": "s.log = EMPTY", "second": "s.log.append(1); s.saved = list(EMPTY)"},
+        {"first": "s.log = EMPTY", "second": "s.log.append(1); s.log = []", "holds": "not EMPTY"},
+        {"first": "s.log = TABLE[1]", "second": "s.log.pop()", "holds": "TABLE[1] == [0]"},
+        {"first": "s.log = self.start", "second": "s.log.pop()", "holds": "self.start == [0]"},
+        {"first": "s.current = JOB", "second": "s.current.done = True", "holds": "not JOB.done"},
         {"grid": "[[]] * 2", "second": "s.grid[0].append(1)"},
     ],
     ids=str,
@@ -91,6 +102,65 @@ def test_the_compiler_finds_sharing_that_cpython_has_not_met(command, monkeypatc
     )
 
 
+@pytest.mark.slow
+def test_the_compiler_finds_a_stored_global(monkeypatch, tmp_path):
+    monkeypatch.setattr("checker.lang.freezing.Freezing.hold", lambda *_: None)
+    model = build_model(tmp_path, "s.log = EMPTY", "s.log.append(1)", "not EMPTY")
+    assert refusal(model, natively) == "state/shared-object"
+
+
+def test_a_stored_global_that_is_never_read_again_is_harmless(tmp_path):
+    model = build_model(tmp_path, "s.log = EMPTY", "s.log.append(1)")
+    assert [warning.code for warning in in_python(model).warnings] == [WarningCode.NO_SOMETIMES]
+    assert model.first.__globals__["EMPTY"] == []
+
+
+CLUSTER = """
+from quorate import Cluster, Durable, Send
+
+class Node(Sort): pass
+
+@dataclass
+class Disk:
+    log: Durable[list[int]] = field(default_factory=list)
+    saved: Durable[list[int]] = field(default_factory=list)
+
+@frozen
+class Spec(Cluster[Node, Disk, bool, None, None, None, None]):
+    nodes: Size[Node] = 1
+
+    def boot(self, me):
+        return Disk()
+
+    def start(self, me, s):
+        return s, (Send(me, False),)
+
+    def receive(self, me, s, sender, message):
+        if s.log:
+            return self.ignore(s)
+        if message:
+            s.log.append(1)
+            return s, ()
+        return self.save(me, s)
+
+    def ignore(self, s):
+        return s, ()
+
+    def save(self, me, s):
+        s.saved = {saved}
+        return s, (Send(me, True),)
+"""
+
+
+@pytest.mark.slow
+def test_the_compiler_finds_sharing_in_a_handler(monkeypatch, tmp_path):
+    monkeypatch.setattr("checker.lang.freezing.Freezing.hold", lambda *_: None)
+    assert refusal(load(CLUSTER.format(saved="s.log"), tmp_path).Spec(), natively) == "state/shared-object"
+    monkeypatch.setattr("checker.explore.twin.sharing.MAX_TRANSITIONS", 1)
+    result = natively(load(CLUSTER.format(saved="list(s.log)"), tmp_path).Spec())
+    assert WarningCode.MODEL_LIMIT not in [warning.code for warning in result.warnings]
+
+
 @pytest.mark.parametrize("second", ["s.log = [*s.log, 1]", "s.saved = []; s.log.append(1)"])
 @pytest.mark.parametrize("budget", [2, 100])
 def test_harmless_sharing_passes_with_a_warning_only_if_unconfirmed(second, budget, monkeypatch, tmp_path):
@@ -106,11 +176,14 @@ def test_harmless_sharing_passes_with_a_warning_only_if_unconfirmed(second, budg
         "all(x == y for x, y in zip(s.a, s.b))",
         "len({tuple(table) for table in (s.a, s.b)}) == 1",
         "next(iter(s.a)) == next(iter(s.b.copy()))",
-        "list(s.a) != [1, 3, 2]",
+        "list(s.a) != [2, 1, 3]",
     ],
 )
 def test_each_dict_has_its_own_order(holds, tmp_path):
-    assert refusal(build_model(tmp_path, holds=holds)) == "action/order-dependent"
+    assert (
+        refusal(build_model(tmp_path, "s.a[1] = s.a.pop(1)", "s.a[3] = s.a.pop(3)", holds=holds))
+        == "action/order-dependent"
+    )
 
 
 @pytest.mark.parametrize(

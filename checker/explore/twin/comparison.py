@@ -20,18 +20,24 @@ from checker.explore.reference.faults import describe_exception
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.twin.execution import Address, Blocked, Call, Execution, Instance, RealMove
 from checker.explore.twin.records import Named, ReplayedStep
+from checker.explore.twin.sharing import list_state_properties
 from checker.explore.twin.tasks import Thread
 from checker.explore.twin.values import fingerprint, walk
 from checker.frontend.declared import Declaration
-from checker.frontend.lowering.bindings import ITEM
+from checker.frontend.lowering.bindings import ITEM, Path
 from checker.frontend.lowering.lowered import Await, Join, Lowering, Outcome, ProcessStep
 from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.freezing import thaw
-from checker.lang.processes import snapshot
+from checker.lang.plain import is_mutable_value
+from checker.lang.processes import Service, snapshot
+from checker.lang.wrappers import as_written
 
 _UNSET: Any = object()
+
+EarlyReads = set[tuple[Location, str]]
+"""Each `gather` whose task the model starts at once although it gets an object of the state, with the object's field."""
 
 
 class Twin:
@@ -40,10 +46,11 @@ class Twin:
     `expected` is that state of the model, thawed. `offered` holds the options of each choice in the last step.
     """
 
-    def __init__(self, declaration: Declaration, lowering: Lowering, initial: Any) -> None:
+    def __init__(self, declaration: Declaration, lowering: Lowering, initial: Any, real: Any = None) -> None:
         self.declaration, self.lowering = declaration, lowering
         self.expected = thaw(declaration.state, initial)
         self.offered: list[list[Any]] = []
+        self.early_reads: EarlyReads = set()
         self._shared = [name for name, _ in declaration.state.fields if name not in lowering.fields]
         self._globals = {name: fingerprint(value) for name, value in lowering.constants.items()}
         self._history: list[Move] = []
@@ -56,7 +63,9 @@ class Twin:
                 [(me,) for me in getattr(self.expected, process.field)] if process.identity else [()]
             )
         ]
-        self.real = Execution(declaration.model, thaw(declaration.state, initial), instances)
+        self.real = Execution(
+            declaration.model, thaw(declaration.state, initial) if real is None else real, instances
+        )
 
     def begin(self) -> None:
         """Run each process to where it is in the initial state."""
@@ -184,6 +193,8 @@ class Twin:
             point = self.lowering.awaits.get(type(frames.get(address)))
             kind = thread.pause and thread.pause.kind
             if kind in ("start", "reply") and (point is None or point.kind != kind):
+                if kind == "start" and thread.parent:
+                    self._record_early_reads(thread, thread.parent)
                 self.real.resume(thread)
             if thread.children and point is not None and point.join is not None:
                 tasks = self._address_tasks(thread, point.join, frames[address], frames)
@@ -193,18 +204,33 @@ class Twin:
                 raise self.mismatch("the real coroutine has started tasks that the model lacks")
         self.real.collect(instance)
 
+    def _record_early_reads(self, task: Thread, parent: Thread) -> None:
+        """Find the objects that another step could change between a task's creation and its first lines."""
+        threads = (thread for one in self.real.instances for thread in one.threads.values())
+        has_rival = any(thread is not parent and thread.parent is not parent for thread in threads)
+        if not has_rival and len(self.declaration.actions) <= len(self.lowering.steps):
+            return
+        state = self.real.state
+        paths = {id(part): path for path, part in walk(state) if is_mutable_value(part)}
+        arguments = [value for frame in task.frames() for value in frame.f_locals.values()]
+        # The lowering follows the references that it has pinned, and those to services.
+        followed: list[tuple[Any, ...]] = []
+        for way, part in walk(arguments):
+            if (path := paths.get(id(part))) is None or any(way[: len(outer)] == outer for outer in followed):
+                continue
+            followed.append(way)
+            is_pinned = any(_is_at(path, pattern) for pattern in ((), *self.lowering.pinned))
+            if not is_pinned and not any(isinstance(inner, Service) for _, inner in walk(part)):
+                frame = _user_frames(parent)[-1]
+                self.early_reads.add((Location(frame.f_code.co_filename, frame.f_lineno), path[0]))
+
     def _address_tasks(
         self, thread: Thread, join: Join, frame: Any, frames: dict[Address, Any]
     ) -> dict[Address, Thread]:
         """Match the tasks that a thread has just started, in their order, with the keys that the model gave them."""
         group, over = (join.field, getattr(frame, join.group)), join.over or ()
         addresses = {at.task: at for at in frames if (at.field, at.group) == group}
-        orders = (
-            part
-            for path, part in (walk(self.real.state) if over else ())
-            if len(path) == len(over)
-            and all(step in (key, ITEM) for key, step in zip(path, over, strict=True))
-        )
+        orders = (part for path, part in (walk(self.real.state) if over else ()) if _is_at(path, over))
         order = next((order for order in orders if all(key in order for key in addresses)), addresses)
         children, thread.children = thread.children, []
         if len(children) != len(addresses):
@@ -231,6 +257,19 @@ class Twin:
         return frames
 
     # -- comparisons --
+
+    def compare_properties(self, state: Any) -> None:
+        """Require each property to have the same value in the model's current `state` and in the real one."""
+        for name in self.lowering.fields:
+            setattr(self.real.state, name, getattr(self.expected, name))
+        for prop in list_state_properties(self.declaration):
+            model = self.declaration.model
+            try:
+                agrees = as_written(prop.function)(model, self.real.state) == prop.function(model, state)
+            except Exception:  # either way, nothing is confirmed
+                agrees = False
+            if not agrees:
+                raise self.mismatch(f"`{prop.name}` has another value in CPython")
 
     def _compare(self, instances: Sequence[Instance]) -> None:
         for name, value in self.lowering.constants.items():
@@ -330,6 +369,12 @@ class Twin:
         for number, move in enumerate(self._history, start=1):
             lines.append(f"{number}. {system.describe(move.action or 0, move.arguments)}")
         return "\n".join(lines) if self._history else "This is an initial state."
+
+
+def _is_at(path: tuple[Any, ...], pattern: Path) -> bool:
+    return len(path) == len(pattern) and all(
+        step in (key, ITEM) for key, step in zip(path, pattern, strict=True)
+    )
 
 
 def _races_in_wait_for(thread: Thread) -> bool:

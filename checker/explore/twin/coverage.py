@@ -20,6 +20,7 @@ from checker.explore.system import State
 from checker.explore.twin.frontier import Frontier
 from checker.explore.twin.paths import compare_path
 from checker.frontend.declared import Declaration
+from checker.frontend.lowering.support import identity_is_replayed
 from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
@@ -42,12 +43,14 @@ Line = tuple[str, int]
 class Coverage:
     """The names of the actions that were replayed. `is_complete` if every reachable transition was.
 
-    `missed_lines` belong to these actions, were not replayed, and are not known to be unreachable.
+    `missed_lines` belong to these actions, were not replayed, and are not known to be unreachable. At the
+    `early_reads`, the model runs the first lines of a task at once, although another step might change what they read.
     """
 
     actions: frozenset[str]
     is_complete: bool
     missed_lines: tuple[Location, ...] = ()
+    early_reads: tuple[Location, ...] = ()
 
 
 def replay_by_coverage(
@@ -69,12 +72,16 @@ def replay_by_coverage(
         graph.expand(graph.frontier.pop())
     is_complete = not graph.frontier and graph.size <= SMALL_MODEL
     pending = {state: list(moves) for state, moves in (graph.moves if is_complete else graph.novel).items()}
+    reads = set()
     for state in graph.moves:
         while state in pending:
             poll()
-            compare_path(declaration, *graph.take_path(state, pending))
+            reads |= compare_path(declaration, *graph.take_path(state, pending))
     missed = sorted(graph.lines - graph.lines_run) if graph.frontier else []
-    return Coverage(frozenset(graph.actions), is_complete, tuple(starmap(Location, missed)))
+    early = {at for at, field in reads if graph.frontier or len({getattr(s, field) for s in graph.moves}) > 1}
+    return Coverage(
+        frozenset(graph.actions), is_complete, tuple(starmap(Location, missed)), tuple(sorted(early, key=str))
+    )
 
 
 class _Graph:
@@ -161,9 +168,11 @@ def _trace_branches(declaration: Declaration, state: State, move: Move) -> set[t
         return trace
 
     previous = sys.gettrace()
+    token = identity_is_replayed.set(True)  # the adapter has accepted this transition
     sys.settrace(trace)
     try:
         function(declaration.model, *values)
     finally:
         sys.settrace(previous)
+        identity_is_replayed.reset(token)
     return {(move.action or 0, *pair) for pair in pairwise(lines)}

@@ -11,7 +11,7 @@ from io import StringIO
 from typing import Any, Literal, TypeVar
 
 from checker.explore.exploration import Move
-from checker.explore.twin.comparison import Twin
+from checker.explore.twin.comparison import EarlyReads, Twin
 from checker.explore.twin.execution import Blocked, RealMove
 from checker.explore.twin.records import ReplayedStep
 from checker.explore.twin.values import fingerprint
@@ -33,17 +33,23 @@ def follow_path(declaration: Declaration, behaviour: Sequence[Move]) -> tuple[Re
 
 
 def compare_path(
-    declaration: Declaration, path: Sequence[Move], options: Mapping[int, Sequence[Move]]
-) -> None:
+    declaration: Declaration,
+    path: Sequence[Move],
+    options: Mapping[int, Sequence[Move]],
+    build: Callable[[], Any] | None = None,
+) -> EarlyReads:
     """Replay a behaviour. `options` has all transitions from some of its states, by their position in it.
 
-    In those states, every move that the real coroutines can make must be one of the transitions.
+    In those states, every move that the real coroutines can make must be one of the transitions. If `build`
+    supplies the real initial state, the properties are compared too.
     """
 
-    def compare() -> None:
+    def compare() -> EarlyReads:
         suspects: list[tuple[int, RealMove, list[Any]]] = []
-        with _twin(declaration, path[:1]) as twin:
+        with _twin(declaration, path[:1], build) as twin:
             for position, following in enumerate([*path[1:], None]):
+                if build:
+                    twin.compare_properties(path[position].state)
                 known = [
                     twin.translate(step, one)
                     for one in options.get(position, ())
@@ -61,12 +67,14 @@ def compare_path(
                     move, choices = taken
                     made = [other for one, other in known if one == move]
                     suspects += [(position, move, one) for one in _other_choices(choices, twin.offered, made)]
+        early_reads = twin.early_reads
         while suspects:
             position, move, choices = suspects.pop()
-            with _twin(declaration, path[: position + 1]) as twin:
+            with _twin(declaration, path[: position + 1], build) as twin:
                 suspects += [(position, move, one) for one in _require_blocked(twin, move, choices)]
+        return early_reads
 
-    _run_silently(compare)
+    return _run_silently(compare)
 
 
 def _other_choices(
@@ -104,11 +112,13 @@ def _require_blocked(twin: Twin, move: RealMove, choices: list[Any]) -> list[lis
 
 
 @contextmanager
-def _twin(declaration: Declaration, path: Sequence[Move]) -> Iterator[Twin]:
+def _twin(
+    declaration: Declaration, path: Sequence[Move], build: Callable[[], Any] | None = None
+) -> Iterator[Twin]:
     """Start the real processes, and take them along a behaviour."""
     lowering = lowering_of(declaration.model)
     assert lowering is not None
-    twin = Twin(declaration, lowering, path[0].state)
+    twin = Twin(declaration, lowering, path[0].state, build() if build else None)
     with closing(twin.real):
         twin.begin()
         for move in path[1:]:

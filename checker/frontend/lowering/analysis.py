@@ -76,11 +76,13 @@ class Analysis:
     """The analyses of one process's graph.
 
     `points` maps the awaits that end a step to their index. `folded` holds the starts of threads that run at
-    once up to their first await. `layouts` has an entry for both.
+    once up to their first await. `layouts` has an entry for both. A process `is_alone` if no other process,
+    action, fault or property can see the state before it has ended.
     """
 
-    def __init__(self, builder: Builder, graph: Graph, *, end_is_visible: bool) -> None:
+    def __init__(self, builder: Builder, graph: Graph, *, end_is_visible: bool, is_alone: bool) -> None:
         self._builder, self.graph, self._end_is_visible = builder, graph, end_is_visible
+        self._is_alone = is_alone and len(builder.gathers) == 1 and not builder.gathers[0].can_be_abandoned
         self.operations = graph.operations
         self._reads = [names_in(op.code) & builder.variables.keys() for op in self.operations]
         waits = {op.point: i for i in graph.reachable if isinstance(op := self.operations[i], Wait)}
@@ -303,7 +305,8 @@ class Analysis:
             ]
 
         own = select(self._until_wait(start))
-        return "s" in self._dataflow.changes(own) or self._dataflow.conflict(select(earlier), own)
+        is_seen = not self._is_alone and "s" in self._dataflow.changes(own)
+        return is_seen or self._dataflow.conflict(select(earlier), own)
 
     @cached_property
     def _dataflow(self) -> Dataflow:

@@ -137,7 +137,11 @@ class _Assembly:
         self.globals.locals.add(me or "")
         setting = Setting(self.cls, self.state_hint, field, me, self.faults, self.globals, self.reachable)
         builder, graph = build_process(setting, function, at)
-        analyse = partial(Analysis, builder, end_is_visible=role.restart and "crashes" in self.faults)
+        observers = [other for _, other in self.marked.values() if other.kind not in ("initial", "at_end")]
+        is_alone = len(observers) == 1 and not identity and not self.faults
+        analyse = partial(
+            Analysis, builder, is_alone=is_alone, end_is_visible=role.restart and "crashes" in self.faults
+        )
         analysis = analyse(graph)
         live = [graph.operations[index] for index in graph.reachable if not analysis.is_dead(index)]
         impure = [

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from contextvars import ContextVar
 from copy import copy
 from enum import Enum
 from typing import Any, TypeVar
@@ -12,6 +13,9 @@ from checker.lang.values import Sort
 
 T = TypeVar("T")
 E = TypeVar("E", bound=BaseException)
+
+identity_is_replayed: ContextVar[bool] = ContextVar("identity_is_replayed", default=False)
+"""True in a step whose every result is compared with that of the real coroutine."""
 
 
 class Inexact(Exception):
@@ -67,6 +71,7 @@ def is_same(left: Any, right: Any) -> bool:
         and type(left) is type(right)
         and not is_mutable_value(left)
         and (left == right or isinstance(left, BaseException) or left != copy(left))
+        and not identity_is_replayed.get()
     ):
         raise Inexact(
             "`is` compares two equal values here",
