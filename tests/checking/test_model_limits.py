@@ -24,7 +24,7 @@ from quorate import (
 
 from checker.checking import one_check
 from checker.checking.time_limits import OUT_OF_PHASE
-from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
+from checker.diagnostics import LIMIT_CODES, WarningCode
 from checker.explore.storage import DiskOptions
 from checker.explore.twin import coverage
 from checker.proofs import beyond_induction
@@ -500,10 +500,10 @@ class DeepBranch(Model[Counter]):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("depth", "is_missed"), [(10, False), (50, True)])
-def test_a_line_that_the_replay_misses_is_a_note(depth, is_missed, monkeypatch):
+@pytest.mark.parametrize(("depth", "is_missed"), [(10, False), (50, True), (70, False)])
+@pytest.mark.parametrize("engine", ["python", "native"])
+def test_a_reachable_line_that_the_replay_misses_is_a_warning(depth, is_missed, engine, monkeypatch):
     for name, value in (("SMALL_MODEL", 5), ("PATIENCE", 5), ("LINE_PATIENCE", 20)):
         monkeypatch.setattr(coverage, name, value)
-    result = check(DeepBranch(depth))
-    assert (NoteCode.LINES_NOT_REPLAYED in [note.code for note in result.notes]) == is_missed
-    assert [warning.code for warning in result.warnings] == [WarningCode.NO_SOMETIMES]
+    result = check(DeepBranch(depth), engine=engine)
+    assert (WarningCode.NOT_REPLAYED in [warning.code for warning in result.warnings]) == is_missed

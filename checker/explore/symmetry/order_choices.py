@@ -25,6 +25,7 @@ from checker.frontend.inference.fields import FieldTypes, Types
 from checker.lang import source
 from checker.lang.type_parts import all_parts
 from checker.lang.types import (
+    BagType,
     FiniteType,
     MapType,
     RecordType,
@@ -357,6 +358,8 @@ def _is_ordered_by_name(collection: FiniteType) -> bool:
     """True if the members of a collection, or the keys of a map, may contain members of a sort."""
     if isinstance(collection, UnionType):
         return any(map(_is_ordered_by_name, collection.options))
+    if isinstance(collection, BagType):
+        return True  # whatever its members, its order is that of insertion, which equal states do not share
     keys = collection.key if isinstance(collection, MapType) else collection
     return any(isinstance(part, SortType) for part in all_parts(keys))
 
