@@ -1,0 +1,211 @@
+"""Builds the C searches, runs them, and answers their queries."""
+
+from __future__ import annotations
+
+import ctypes
+import mmap
+from array import array
+from collections.abc import Callable, Sequence
+from ctypes import CFUNCTYPE, POINTER, c_uint32, c_uint64
+from enum import IntEnum, IntFlag
+from functools import cache
+from itertools import chain
+from pathlib import Path
+from typing import Any
+
+from attrs import frozen
+
+from checker.native import cache as build_cache
+from checker.native.compiler import require_compiler
+from checker.native.loading import load
+from checker.tables.system import MAX_NODES, Outcome, Properties, State, Transitions
+
+SOURCES = ("containers", "rows", "properties", "futures", "views", "sets", "boxes", "box_traces", "unbounded")
+"""The C files. They form one translation unit, in which each uses only earlier ones."""
+
+_BUFFER_WORDS = 1 << 20
+_NONE = (1 << 32) - 1
+_Callback = CFUNCTYPE(None, c_uint32, c_uint32)
+_Words = list[int]
+
+
+class _Status(IntEnum):
+    FINISHED = 1
+    STOPPED = 2
+    STATE_LIMIT = 3
+    OUT_OF_MEMORY = 4
+
+
+class Reductions(IntFlag):
+    """The reductions of a search on an unbounded network. None of them changes the reachable states."""
+
+    EAGER = 1
+    CLASSES = 2
+    SUBSUMPTION = 4
+    BOXES = 8
+    ALL = 15
+
+
+class Counters(ctypes.Structure):
+    """`states`, `expanded`, `generated` and `depth` are those of the current pass, and the others are totals.
+
+    `images` counts the permuted states on which the properties were checked too.
+    """
+
+    _fields_ = tuple(
+        (name, c_uint64)
+        for name in ("states", "stored", "expanded", "generated", "depth", "passes", "rows", "evaluations", "views", "images")
+    )  # fmt: skip
+
+
+class _Host(ctypes.Structure):
+    _fields_ = (
+        ("callback", _Callback),
+        *((name, POINTER(c_uint32)) for name in ("buffer", "node_images", "inverses", "properties")),
+        *((name, c_uint32) for name in ("nodes", "permutations", "property_count")),
+        ("counters", Counters),
+    )
+
+
+@frozen
+class Candidate:
+    """A trace that ends where a property fails. It starts in the image of an initial state under `permutations`.
+
+    On an unbounded network it omits the steps that only send, and may deliver a message any number of times.
+    """
+
+    property: int
+    initial: int
+    permutations: Sequence[int]
+    steps: Sequence[tuple[int, Outcome]]
+
+
+@cache
+def load_library() -> ctypes.CDLL:
+    """Return the compiled engine. Raises CallError if there is no C compiler."""
+    text = "".join(f'#include "{name}.c"\n' for name in SOURCES)
+    return load(build_cache.library(text, "tables", require_compiler(), Path(__file__).parent))
+
+
+class Engine:
+    """One search of a system. An exception in any callback ends the search, and reaches its caller.
+
+    `poll` is called at short intervals, which depend on the work done and not on the time.
+    """
+
+    def __init__(
+        self,
+        transitions: Transitions,
+        properties: Properties,
+        on_candidate: Callable[[Candidate], None],
+        poll: Callable[[], None],
+    ) -> None:
+        self._transitions, self._properties = transitions, properties
+        self._on_candidate, self._poll = on_candidate, poll
+        self._nodes = len(transitions.node_images[0])
+        assert self._nodes <= MAX_NODES
+        self._host = _Host(
+            node_images=_pack([*chain.from_iterable(transitions.node_images)]),
+            inverses=_pack(transitions.inverses),
+            properties=_pack(properties.scopes),
+            nodes=self._nodes,
+            permutations=len(transitions.inverses),
+            property_count=len(properties.scopes),
+        )
+        self.counters: Counters = self._host.counters
+
+    def retire(self, index: int) -> None:
+        """Stop checking a property."""
+        self._host.properties[index] = 0
+
+    def search_unbounded(
+        self, reductions: Reductions = Reductions.ALL, max_states: int | None = None
+    ) -> bool:
+        """Search on an unbounded network. Return False if a pass needs more than `max_states` states."""
+        limit = c_uint64(int(min(max_states or _NONE, _NONE)))
+        return self._run(load_library().quorate_search_unbounded, c_uint32(reductions), limit)
+
+    def _run(self, search: Any, *arguments: Any) -> bool:
+        memory = mmap.mmap(-1, 4 * _BUFFER_WORDS)
+        buffer = memoryview(memory).cast("I")
+        suppliers = self._list_suppliers()
+        errors: list[BaseException] = []
+
+        def answer(query: int, length: int) -> None:
+            try:
+                words = suppliers[query](buffer[1 : length + 1].tolist()) or ()
+                if words:
+                    buffer[1 : len(words) + 1] = array("I", words)
+                buffer[0] = len(words)
+            except BaseException as error:  # it cannot unwind through C
+                errors.append(error)
+                buffer[0] = _NONE
+
+        self._host.buffer = (c_uint32 * _BUFFER_WORDS).from_buffer(memory)
+        self._host.callback = _Callback(answer)
+        status = _Status(search(ctypes.byref(self._host), *arguments))
+        if status is _Status.STOPPED:
+            raise errors.pop() if errors else KeyboardInterrupt  # only a signal can strike outside the `try`
+        if status is _Status.OUT_OF_MEMORY:
+            raise MemoryError
+        return status is _Status.FINISHED
+
+    def _list_suppliers(self) -> Sequence[Callable[[_Words], Sequence[int] | None]]:
+        """In the order of `enum Query`."""
+        transitions, properties = self._transitions, self._properties
+        return (
+            self._supply_initial,
+            lambda words: transitions.list_events(words[0]),
+            self._supply_step,
+            self._supply_application,
+            lambda words: transitions.list_images(*words),
+            lambda words: [properties.read_local(words[1], words[0])],
+            lambda words: [properties.read_shared(tuple(words[1:]), words[0])],
+            self._supply_evaluation,
+            lambda words: self._on_candidate(_read_candidate(words)),
+            lambda _: self._poll(),
+        )
+
+    def _supply_initial(self, words: _Words) -> _Words:
+        if words[0] == len(self._transitions.initial):
+            return []
+        state, messages = self._transitions.initial[words[0]]
+        return [*state.locals, len(state.shared), *state.shared, *messages]
+
+    def _supply_step(self, words: _Words) -> _Words:
+        row: _Words = []
+        for outcome in self._transitions.step(*words):
+            row += len(outcome), *outcome
+        return row
+
+    def _supply_application(self, words: _Words) -> _Words:
+        place, shared = self._transitions.apply(tuple(words[1:]), words[0])
+        return [place, *shared]
+
+    def _supply_evaluation(self, words: _Words) -> _Words:
+        before, at = self._read_state(words, 1)
+        after, at = self._read_state(words, at)
+        forks = dict(zip(words[at::2], words[at + 1 :: 2], strict=True))
+        holds, reads = self._properties.evaluate(words[0], before, after, forks)
+        return [holds, *reads]
+
+    def _read_state(self, words: _Words, at: int) -> tuple[State, int]:
+        shared, end = _read_counted(words, at + self._nodes)
+        return State(tuple(words[at : at + self._nodes]), shared), end
+
+
+def _read_counted(words: _Words, at: int) -> tuple[tuple[int, ...], int]:
+    end = at + 1 + words[at]
+    return tuple(words[at + 1 : end]), end
+
+
+def _read_candidate(words: _Words) -> Candidate:
+    steps, at = [], 1
+    while (event := words[at]) != _NONE:
+        outcome, at = _read_counted(words, at + 1)
+        steps.append((event, outcome))
+    return Candidate(words[0], words[at + 1], words[at + 2 :], steps[::-1])
+
+
+def _pack(words: Sequence[int]) -> Any:
+    return (c_uint32 * len(words))(*words)
