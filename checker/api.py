@@ -75,6 +75,8 @@ def check(
     larger_bounds: bool | Collection[str] = False,
     disk: DiskOptions | str | Path | None = None,
     ray: RayOptions | str | None = None,
+    unbounded_network: bool = False,
+    any_crashes: bool = False,
 ) -> Result:
     """Explore every reachable state of a model (or of its declaration) and check its properties.
 
@@ -101,6 +103,10 @@ def check(
     a search, resume it with `disk=DiskOptions(folder, resume=True)`. `ray` is the address of a Ray cluster to
     distribute the search over. Both options disable `larger_bounds`.
 
+    `unbounded_network` checks the safety properties of a `Cluster` under any loss, duplication, reordering and
+    delay of messages, and `any_crashes` also under any number of crashes. `Result.cluster` says what was covered.
+    It needs a C compiler, and disables `larger_bounds`.
+
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     options = CheckOptions(
@@ -121,7 +127,13 @@ def check(
         stopped=stopped,
         disk=disk if disk is None or isinstance(disk, DiskOptions) else DiskOptions(Path(disk)),
         ray=RayOptions(ray) if isinstance(ray, str) else ray,
+        unbounded_network=unbounded_network,
+        any_crashes=any_crashes,
     )
+    if unbounded_network:
+        from checker.checking.unbounded import check_with_unbounded_network
+
+        return _remember(flag_unexpected_pass(check_with_unbounded_network(model, options), model))
     result = run_check(model, options)
     if larger_bounds and isinstance(model, Model) and disk is None and ray is None:
         result = with_larger_bounds(model, result, options, larger_bounds)

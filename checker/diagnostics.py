@@ -56,6 +56,7 @@ class WarningCode(Enum):
     FAULT_NOT_INJECTED = "fault-not-injected"
     NOT_REPLAYED = "not-replayed"
     MODEL_LIMIT = "model-limit"
+    BOUNDED_NETWORK = "network-not-unbounded"
     OTHER = "other-warning"
 
 
@@ -67,6 +68,7 @@ LIMIT_CODES = frozenset(
         WarningCode.FAULT_NOT_INJECTED,
         WarningCode.NOT_REPLAYED,
         WarningCode.MODEL_LIMIT,
+        WarningCode.BOUNDED_NETWORK,
     }
 )
 """Warnings that a limit of the checker may hide a bug. The verdict line repeats their first sentence."""
@@ -87,6 +89,9 @@ class NoteCode(Enum):
     CALL_INTERRUPTED = "call-interrupted"
     SEED = "seed"
     SHORTENED_WALK = "shortened-walk"
+    SHORTENED_TRACE = "shortened-trace"
+    BOUNDED_NETWORK = "bounded-network"
+    NETWORK_ASSUMPTION = "network-assumption"
     LEMMA_SEARCH_INCOMPLETE = "lemma-search-incomplete"
     K_INDUCTION_FAILED = "k-induction-failed"
     CONDITIONS_INCOMPLETE = "conditions-incomplete"

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
+from checker.explore.behaviour import format_steps
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks, Search
@@ -19,9 +20,6 @@ from checker.lang.errors import SpecError
 
 SEARCH_S = 3.0
 """Time limit of the search for the trace, in seconds."""
-
-MAX_STEPS = 40
-"""Maximum number of steps shown. A longer trace loses its first steps."""
 
 
 @contextmanager
@@ -49,12 +47,4 @@ def format_trace_to(declaration: Declaration, state: object, seconds: float = SE
         return ""
     if not exploration.violations:
         return ""
-    steps = [
-        f"{number}. {system.describe(move.action, move.arguments)}"
-        for number, move in enumerate(exploration.violations[0].behaviour)
-        if move.action is not None
-    ]
-    if not steps:
-        return "This is an initial state."
-    before = [f"(the first {len(steps) - MAX_STEPS:,} steps are omitted)"] * (len(steps) > MAX_STEPS)
-    return "\n".join(["Steps to this state:", *before, *steps[-MAX_STEPS:]])
+    return format_steps(system, exploration.violations[0].behaviour)

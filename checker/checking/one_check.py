@@ -90,8 +90,8 @@ def _check(
     compare: bool,
     *notes: Diagnostic,
 ) -> Result:
-    warnings = (*lint_warnings(declaration), *map(_order_warning, order_dependent_choices(declaration)))
-    chosen = _select_checkable(declaration, options)
+    warnings = (*lint_warnings(declaration), *list_order_warnings(declaration))
+    chosen = select_checkable(declaration, options)
     meter = start_meter()
     refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
     declaration = refined.declaration
@@ -149,13 +149,16 @@ def _resumes_without_guards(options: CheckOptions, chosen: Selection) -> bool:
     )
 
 
-def _order_warning(choice: str) -> Diagnostic:
-    """Return the warning for an action whose choice depends on iteration order."""
-    text = f"{choice}: the other choices are not explored. Make the choice a parameter of the action."
-    return Diagnostic(WarningCode.ORDER_DEPENDENT_CHOICE, text)
+def list_order_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
+    """Return a warning for each action whose choice depends on iteration order."""
+    texts = (
+        f"{choice}: the other choices are not explored. Make the choice a parameter of the action."
+        for choice in order_dependent_choices(declaration)
+    )
+    return all_with_code(WarningCode.ORDER_DEPENDENT_CHOICE, texts)
 
 
-def _select_checkable(declaration: Declaration, options: CheckOptions) -> Selection:
+def select_checkable(declaration: Declaration, options: CheckOptions) -> Selection:
     """Select the properties to check, dropping those that are turned off or that this search cannot decide."""
     chosen = select(declaration, options.properties, options.deadlock, lemmas=options.lemmas)
     if not options.temporal:

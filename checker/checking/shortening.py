@@ -6,12 +6,13 @@ counterexample. It need not be a shortest one.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
 import attrs
 
+from checker.explore.behaviour import list_runs
 from checker.explore.bounds import holds_out_of_bounds
 from checker.explore.deadlocks import is_deadlock
 from checker.explore.exploration import Move
@@ -43,7 +44,7 @@ class Shortener:
             length = len(trace) + 1
             while len(trace) < length:
                 length = len(trace)
-                for start, stop in _runs(length):
+                for start, stop in list_runs(length):
                     if self._replayed >= MAX_STEPS:
                         return trace
                     # The walk did not meet this error, so it must not hide the violation.
@@ -92,14 +93,6 @@ class Shortener:
         if self._deadlock:
             return self._system.inside(state) and is_deadlock(self._system, state)
         return not all(predicate.holds(*states) for predicate, states in calls)
-
-
-def _runs(length: int) -> Iterator[tuple[int, int]]:
-    """Yield slices of a trace's steps: halves, then quarters, and so on. Those at the end are cheapest to remove."""
-    for power in reversed(range(length.bit_length() - 1)):
-        size = 2**power
-        for start in reversed(range(1, length - 1, max(1, size // 2))):
-            yield start, start + size
 
 
 def _without_numbers(value: Any) -> object:

@@ -26,6 +26,7 @@ from checker.explore.exploration import BoundReached, Exploration, TemporalOutco
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, Property, Temporal
 from checker.lang.errors import counted
+from checker.result.cluster import measure_cluster
 from checker.result.places import locate, places_of
 from checker.result.result import (
     Counts,
@@ -87,7 +88,7 @@ def build_result(
     ]
     warnings = locate(warnings, places)
     notes = [*notes, *search_notes(exploration, results, declaration)]
-    if sorts and exploration.represented is None:
+    if sorts and exploration.represented is None and not exploration.counts_boxes:
         text = (
             "the orbits represent at least 2^128 states, so `represented` is not known; no verdict "
             "depends on it."
@@ -98,7 +99,7 @@ def build_result(
         constants=tuple((constant.name, constant.value) for constant in declaration.constants),
         engine=engine,
         mode=mode,
-        verdict=_weakest(results, decider.evidence()),
+        verdict=find_weakest(results, decider.evidence()),
         states=_counts(exploration),
         seconds=exploration.seconds,
         properties=tuple(results),
@@ -114,6 +115,7 @@ def build_result(
         unfinished=decider.unfinished(results, symmetry=bool(sorts)),
         places=places,
         abandoned=exploration.abandoned,
+        cluster=measure_cluster(declaration),
     )
 
 
@@ -127,7 +129,7 @@ def _counts(exploration: Exploration) -> Counts:
     return Counts(exploration.distinct, exploration.generated, exploration.depth, exploration.represented)
 
 
-def _weakest(results: Sequence[PropertyResult], default: Verdict) -> Verdict:
+def find_weakest(results: Sequence[PropertyResult], default: Verdict) -> Verdict:
     """Return the weakest of the properties' verdicts. A property checked only up to some depth counts as unknown."""
     if not results:
         return default
@@ -172,6 +174,8 @@ class _VerdictBuilder:
         number = exploration.distinct if exploration.represented is None else exploration.represented
         orbits = "" if exploration.represented is None else f" in {counted(exploration.distinct, 'orbit')}"
         seen = f"{counted(number, 'state')}{orbits}, depth {exploration.depth}"
+        if exploration.counts_boxes:
+            seen = f"{counted(number, 'set')} of states, on an unbounded network"
         if exploration.compaction is not None:
             seen += f"; the probability of a missed state is at most {exploration.compaction.missed:.1g}"
         if self.mode == "simulate":

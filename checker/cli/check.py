@@ -130,6 +130,14 @@ class _CheckCommand(options.GroupedCommand):
     "[default: yes]",
 )
 @click.option(
+    "--unbounded-network",
+    is_flag=True,
+    help="Check the safety of a cluster with any number of lost, duplicated, reordered and delayed messages.",
+)
+@click.option(
+    "--any-crashes", is_flag=True, help="With --unbounded-network: allow any number of crashes too."
+)
+@click.option(
     "--no-cache",
     is_flag=True,
     envvar="QUORATE_NO_CACHE",

@@ -174,8 +174,10 @@ def _load_and_check(
             else False,
             disk=options["disk"],
             ray=RayOptions(options["ray"], options["ray_workers"]) if options["ray"] else None,
+            unbounded_network=options["unbounded_network"],
+            any_crashes=options["any_crashes"],
         )
-        if result.violated and not watch.pressed:
+        if result.violated and not watch.pressed and result.engine != "tables":
             result = _search_past_violation(model, result, options, watch, time.monotonic() - began)
     if cache is not None and not watch.pressed and _had_time(options["timeout"], time.monotonic() - began):
         cache.keep(result)

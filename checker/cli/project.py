@@ -35,6 +35,8 @@ OPTIONS = (
     "engine",
     "workers",
     "larger-bounds",
+    "unbounded-network",
+    "any-crashes",
     "temporal",
     "deadlock",
     "strict",

@@ -128,3 +128,28 @@ def satisfies(predicate: Predicate) -> TraceGoal:
 def refutes_step(predicate: Predicate) -> TraceGoal:
     """Return a test that the last step changes the state and violates a step predicate."""
     return lambda before, after: before != after and not predicate.holds(before, after)
+
+
+MAX_STEPS = 40
+"""Maximum number of steps shown. A longer trace loses its first steps."""
+
+
+def format_steps(system: System, moves: Sequence[Move]) -> str:
+    """Format the steps to the state of an error."""
+    steps = [
+        f"{number}. {system.describe(move.action, move.arguments)}"
+        for number, move in enumerate(moves)
+        if move.action is not None
+    ]
+    if not steps:
+        return "This is an initial state."
+    before = [f"(the first {len(steps) - MAX_STEPS:,} steps are omitted)"] * (len(steps) > MAX_STEPS)
+    return "\n".join(["Steps to this state:", *before, *steps[-MAX_STEPS:]])
+
+
+def list_runs(length: int) -> Iterator[tuple[int, int]]:
+    """Yield slices of a trace's steps: halves, then quarters, and so on. Those at the end are cheapest to remove."""
+    for power in reversed(range(length.bit_length() - 1)):
+        size = 2**power
+        for start in reversed(range(1, length - 1, max(1, size // 2))):
+            yield start, start + size

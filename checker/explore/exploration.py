@@ -138,6 +138,7 @@ class Exploration:
       depth-first search reports neither this nor `levels`.
     - `stuttering`: hidden deadlocks, which are detected along with deadlocks.
     - `saved_in`: the folder from which a suspended search can be resumed.
+    - `counts_boxes`: true if the counts are of sets of states, as on an unbounded network.
     """
 
     distinct: int
@@ -163,3 +164,4 @@ class Exploration:
     complete_depth: int = 0
     stuttering: Stuttering | None = None
     saved_in: str = ""
+    counts_boxes: bool = False

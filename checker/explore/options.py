@@ -71,10 +71,13 @@ class CheckOptions:
     walks: Walks | None = None
     cut_loops: bool = True
     hangs: bool = True
+    unbounded_network: bool = False
+    any_crashes: bool = False
 
     def __attrs_post_init__(self) -> None:
         self._validate_values()
         self._validate_combination()
+        self._validate_network()
 
     @property
     def threads(self) -> int:
@@ -111,6 +114,29 @@ class CheckOptions:
             require_integer("disk.parts", self.disk.parts, 1)
         if self.ray is not None:
             require_integer("ray.workers", self.ray.workers, 1)
+
+    def _validate_network(self) -> None:
+        if self.any_crashes and not self.unbounded_network:
+            raise CallError(
+                "call/contradiction",
+                "--any-crashes requires --unbounded-network",
+                instead="Add --unbounded-network, or set a number with -c crashes=N.",
+            )
+        bounded_only = {
+            "--search dfs": self.search == "dfs",
+            "--max-depth": self.budget.max_depth,
+            "--compact": self.compact_bits,
+            "--disk": self.disk,
+            "--ray": self.ray,
+        }
+        for option, value in bounded_only.items():
+            if self.unbounded_network and value:
+                raise CallError(
+                    "call/contradiction",
+                    f"--unbounded-network cannot be combined with {option}",
+                    why="That search keeps sets of states in memory, and has no levels.",
+                    instead="Omit one of the two.",
+                )
 
     def _validate_combination(self) -> None:
         if self.search == "dfs" and (self.disk or self.ray):

@@ -21,7 +21,7 @@ from checker.lang.bounds import (
     Size,
     Volatile,
 )
-from checker.lang.cluster import Cluster
+from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.collections import majorities, maps, subsets
 from checker.lang.model import (
     LaneEvent,
@@ -102,6 +102,7 @@ __all__ = [
     "Packet",
     "Provided",
     "Receive",
+    "RecordingCluster",
     "Relaxed",
     "Reply",
     "Request",

@@ -438,6 +438,42 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         return super().lane_event(action, arguments, after)
 
 
+@frozen(slots=False)
+class RecordingCluster(Cluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
+    """A cluster whose history also records the requests of clients, and decides which they may still make."""
+
+    def is_new(self, w: World[N, S, M, T, R, H], command: C) -> bool:
+        """True if a client may request this command."""
+        return True
+
+    def record(self, w: World[N, S, M, T, R, H], node: N, command: C) -> World[N, S, M, T, R, H]:
+        """Return the world with a request added to its history."""
+        return w
+
+    def client_requests(
+        self, w: World[N, S, M, T, R, H], node: N, command: C
+    ) -> World[N, S, M, T, R, H] | None:
+        """A new request reaches a node that accepts it."""
+        if not self.is_new(w, command):
+            return None
+        return super().client_requests(self.record(w, node, command), node, command)
+
+    def possible(self, w: World[N, S, M, T, R, H]) -> frozenset[Occurrence[N, M, T, C]]:
+        """Return every event that can make a node take a step, among the requests only the new ones."""
+        return frozenset(
+            event
+            for event in super().possible(w)
+            if not isinstance(event, Asking) or self.is_new(w, event.command)
+        )
+
+    def begun_step(
+        self, w: World[N, S, M, T, R, H], begun: Occurrence[N, M, T, C]
+    ) -> tuple[World[N, S, M, T, R, H], N, Step[S, N, M, T, R]]:
+        """Record a request before its node handles it."""
+        recorded = self.record(w, begun.node, begun.command) if isinstance(begun, Asking) else w
+        return super().begun_step(recorded, begun)
+
+
 def _event_label(event: Firing[Any, Any] | Asking[Any, Any] | Starting[Any]) -> tuple[Any, ...]:
     """Return the label for the event that triggers a step, whether or not the step's output is lost.
 

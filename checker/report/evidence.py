@@ -84,6 +84,8 @@ def _describe_undecided(result: Result) -> str:
 
 def _count_states(result: Result) -> str:
     assert result.states is not None
+    if result.cluster is not None and result.cluster.in_flight is None:
+        return f"{counted(result.states.distinct, 'set')} of states"
     if result.states.represented is not None:
         return counted(result.states.represented, "state")
     return counted(result.states.distinct, "state" if result.symmetry is None else "orbit")

@@ -6,6 +6,7 @@ The same layout serves terminals, with colours, and files, without. It fits the 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from math import factorial, prod
 from typing import Any
 
 from attrs import frozen
@@ -219,6 +220,8 @@ def _property_lines(prop: PropertyResult, width: int) -> list[Line]:
 
 
 def _counts(result: Result, states: Counts, width: int) -> list[Line]:
+    if result.cluster is not None and result.cluster.in_flight is None:
+        return _count_sets(result, states, width)
     kind = "state" if result.symmetry is None else "orbit"
     distinct = f"{states.distinct:,} distinct {kind}{'s' * (states.distinct != 1)}, "
     text = (
@@ -226,6 +229,21 @@ def _counts(result: Result, states: Counts, width: int) -> list[Line]:
         f"depth {states.depth}; {result.seconds:.2f} s ({result.mode}, engine {_engine(result)})"
     )
     return [*wrapped(text, width), *_symmetry(result, states, width), *_compaction(result, width)]
+
+
+def _count_sets(result: Result, states: Counts, width: int) -> list[Line]:
+    """Return the counts of a search on an unbounded network, and how its symmetry was verified."""
+    sets = f"{counted(states.distinct, 'set')} of states"
+    lines = wrapped(f"{sets}; {result.seconds:.2f} s ({result.mode}, engine {result.engine})", width)
+    if (used := result.symmetry) is not None and used.samples:
+        sorts = " and ".join(f"{name} ({size})" for name, size in used.sorts)
+        images = states.distinct * (prod(factorial(size) for _, size in used.sorts) - 1)
+        share = "all" if used.samples == images else f"{used.samples:,} of the {images:,}"
+        text = (
+            f"symmetry over {sorts}: verified for every step, and for the properties on {share} permuted sets"
+        )
+        lines += wrapped(text, width)
+    return lines
 
 
 def _engine(result: Result) -> str:

@@ -23,6 +23,7 @@ from checker.diagnostics import (
 )
 from checker.display.notebook import InNotebook
 from checker.explore.exploration import BoundReached, Compaction
+from checker.result.cluster import ClusterSize
 from checker.result.larger import WithLarger
 from checker.result.places import Places
 from checker.result.proof import Proof
@@ -182,6 +183,7 @@ class Result(InNotebook):
     - `abandoned`: the number of random walks that native code could not finish. If nonzero, the result is
       never a pass.
     - `of_real_nodes`: true if the result is about an implementation, and not about a spec.
+    - `cluster`: the nodes, crashes and messages that the verdict covers, if the model is a `Cluster`.
     """
 
     spec: str
@@ -208,6 +210,7 @@ class Result(InNotebook):
     from_cache: str = ""
     abandoned: int = 0
     of_real_nodes: bool = False
+    cluster: ClusterSize | None = None
 
     @property
     def holds(self) -> bool:

@@ -14,8 +14,7 @@ from __future__ import annotations
 
 from typing import Annotated, Generic, Protocol, TypeVar
 
-from checker.lang import Between, Capacity, Cluster, Map, Packet, Step, World, evolve, final, frozen
-from checker.lang.world import Asking, Occurrence
+from checker.lang import Between, Capacity, Map, Packet, RecordingCluster, World, evolve, final, frozen
 from specs.consistency.histories import Key
 from specs.consistency.requests import Answer, Data, Get, Id, Put
 
@@ -53,7 +52,7 @@ class Calls(Generic[N, C, R]):
 
 
 @frozen(slots=False)
-class Clients(Cluster[N, S, M, T, C, R, Calls[N, C, R]], Generic[N, S, M, T, C, R]):
+class Clients(RecordingCluster[N, S, M, T, C, R, Calls[N, C, R]], Generic[N, S, M, T, C, R]):
     """A cluster with message loss and a crash, which records the requests of its clients."""
 
     lossy: bool = True
@@ -73,27 +72,6 @@ class Clients(Cluster[N, S, M, T, C, R, Calls[N, C, R]], Generic[N, S, M, T, C, 
     ) -> World[N, S, M, T, R, Calls[N, C, R]]:
         """Add a request to the history."""
         return evolve(w, history=Calls(w.history.calls | {Call(node, command, w.replies)}))
-
-    def client_requests(
-        self, w: World[N, S, M, T, R, Calls[N, C, R]], node: N, command: C
-    ) -> World[N, S, M, T, R, Calls[N, C, R]] | None:
-        """A request with a new id reaches a node that accepts it."""
-        if not self.is_new(w, command):
-            return None
-        return super().client_requests(self.record(w, node, command), node, command)
-
-    def possible(self, w: World[N, S, M, T, R, Calls[N, C, R]]) -> frozenset[Occurrence[N, M, T, C]]:
-        return frozenset(
-            event
-            for event in super().possible(w)
-            if not isinstance(event, Asking) or self.is_new(w, event.command)
-        )
-
-    def begun_step(
-        self, w: World[N, S, M, T, R, Calls[N, C, R]], begun: Occurrence[N, M, T, C]
-    ) -> tuple[World[N, S, M, T, R, Calls[N, C, R]], N, Step[S, N, M, T, R]]:
-        recorded = self.record(w, begun.node, begun.command) if isinstance(begun, Asking) else w
-        return super().begun_step(recorded, begun)
 
     def with_message(
         self, w: World[N, S, M, T, R, Calls[N, C, R]], packet: Packet[N, M]

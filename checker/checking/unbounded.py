@@ -1,0 +1,284 @@
+"""Checks a cluster on an unbounded network, and leaves to the bounded search what that cannot decide."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import suppress
+from functools import cache
+from typing import Any, cast
+
+from attrs import evolve, frozen
+
+from checker.checking.caveats import lint_warnings, warn_of_unreached
+from checker.checking.exactness import check_exactness
+from checker.checking.one_check import list_order_warnings, run_check, select_checkable
+from checker.checking.selection import Selection, list_guards
+from checker.checking.shortening import Shortener
+from checker.checking.task import Explored, Task, symmetry_of, unexplored
+from checker.checking.verdicts import build_result, find_weakest
+from checker.checking.wide_walks import Subject, raise_bounds
+from checker.checking.widening import search_with_widening
+from checker.diagnostics import LIMIT_CODES, Diagnostic, NoteCode, StopReason, WarningCode
+from checker.explore.budget import Meter, label_progress
+from checker.explore.exploration import Violation
+from checker.explore.options import CheckOptions
+from checker.explore.reference.system import ReferenceSystem
+from checker.explore.search import DEADLOCK
+from checker.explore.system import OutOfBudget
+from checker.frontend.declarations import Declaration, declare, redeclare
+from checker.lang.cluster import Cluster
+from checker.lang.errors import CallError, SpecError
+from checker.lang.guesses import Outgrown, restart_if_outgrown
+from checker.lang.model import identify
+from checker.lang.wrappers import as_written
+from checker.network.conditions import Unsupported, require_conditions
+from checker.network.properties import Goal
+from checker.network.search import Findings, Settings, search_cluster
+from checker.result.result import Result
+from checker.temporal.refinement.check import RefinementCheck, refining
+from checker.temporal.refinement.fairness import without_fairness
+
+ENGINE = "tables"
+
+BOUNDED_STATES = 300_000
+"""The default state budget of the bounded search that follows. Past it, its properties are reported as not checked."""
+
+
+@frozen
+class Unbounded:
+    """`result` has only the properties that the search covers, and its `cluster.bounded` names the other ones."""
+
+    result: Result
+    effort: int
+
+
+def check_with_unbounded_network(subject: Subject, options: CheckOptions) -> Result:
+    """Check every selected property, each on an unbounded network if it can be. Raises SpecError and CallError."""
+    subject = _with_a_crash(subject) if options.any_crashes else subject
+    meter = options.start_meter()
+    try:
+        first = check_unbounded(subject, options).result
+    except Unsupported as reason:
+        text = f"the network stays bounded: {reason}. Raise `max_in_flight` to cover more."
+        return _add_warning(run_check(subject, _with_time_left(options, meter)), text)
+    assert first.cluster is not None
+    if not first.cluster.bounded or first.stopped or (first.violated and not options.keep_going):
+        return first
+    is_optional = bool(first.properties) and options.properties is None and options.budget.max_states is None
+    options = evolve(
+        _with_time_left(options, meter), progress=label_progress(options.progress, "bounded network")
+    )
+    if is_optional:
+        options = evolve(options, budget=evolve(options.budget, max_states=BOUNDED_STATES))
+    return evolve(_merge(first, run_check(subject, options), is_optional), seconds=meter.seconds)
+
+
+def check_unbounded(subject: Subject, options: CheckOptions, effort: int | None = None) -> Unbounded:
+    """Check the safety properties on an unbounded network only, within the `effort` of `Settings`.
+
+    A violation comes with the constants that its trace needs. Raises Unsupported, SpecError and CallError.
+    """
+    settings, efforts = Settings(options.any_crashes, options.keep_going, effort), []
+
+    @restart_if_outgrown
+    def attempt(start_meter: Callable[[], Meter]) -> Result:
+        declaration = redeclare(subject) if isinstance(subject, Declaration) else declare(subject)
+        require_conditions(declaration)
+        instance = _Instance.of(declaration, options, start_meter())
+        findings = instance.search(settings)
+        efforts.append(findings.effort)
+        if findings.exploration.violations and not isinstance(subject, Declaration):
+            instance, findings = _fit_constants(instance, findings)
+        return instance.report(findings)
+
+    result = search_with_widening(attempt, cache(options.start_meter), options)
+    return Unbounded(result, sum(efforts))
+
+
+@frozen
+class _Instance:
+    """A model with its selected properties. `refined` has only the safety part of each refinement."""
+
+    task: Task
+    chosen: Selection
+    refined: RefinementCheck
+    warnings: tuple[Diagnostic, ...]
+
+    @staticmethod
+    def of(declaration: Declaration, options: CheckOptions, meter: Meter) -> _Instance:
+        chosen, orders = select_checkable(declaration, options), list_order_warnings(declaration)
+        warnings = (*lint_warnings(declaration), *orders)
+        refined = refining(declaration, without_fairness(declaration, chosen.refinements, "")[0], meter.poll)
+        options = evolve(options, symmetry=options.symmetry and not orders)
+        guards = list_guards(declaration, chosen)
+        task = Task(
+            refined.declaration, chosen.properties, options, meter, False, refined.steps, guards=guards
+        )
+        return _Instance(task, chosen, refined, warnings)
+
+    def search(self, settings: Settings) -> Findings:
+        task, steps = self.task, {step.name: step for step in self.refined.steps}
+        system = ReferenceSystem(task.declaration, poll=task.meter.poll)
+        properties = (*task.properties, *(task.guards if settings.effort is None else ()))
+        goals = [Goal(p.kind, system.predicates([p.name])[0], as_written(p.function)) for p in properties]
+        mappings = (mapping for mapping in self.refined.mappings if mapping.name in steps)
+        goals += [Goal("refinement", steps[m.name], m.refinement.function) for m in mappings]
+        reduction, notes = symmetry_of(task, system, task.checks(system))
+        try:
+            findings = search_cluster(
+                system, goals, reduction.group.sorts if reduction else (), task.meter, settings
+            )
+        except OutOfBudget as error:
+            return Findings(evolve(unexplored(task).exploration, stopped=error.reason), {}, (), notes, 0)
+        guards = [
+            guard for guard in properties[len(task.properties) :] if guard.name not in findings.undecided
+        ]
+        notes += (*findings.notes, *warn_of_unreached(guards, findings.exploration))
+        return evolve(findings, notes=notes)
+
+    def report(self, findings: Findings) -> Result:
+        task, chosen, exploration = self.task, self.chosen, self.refined.added_to(findings.exploration)
+        safety: list[Any] = [*chosen.properties, *self.refined.mappings]
+        undecided = {p.name: findings.undecided[p.name] for p in safety if p.name in findings.undecided}
+        limits = check_exactness(task.declaration, Explored(exploration, ENGINE), task.meter.poll)
+        notes = (*findings.notes, *(() if exploration.violations else _explain(undecided)))
+        result = build_result(
+            task.declaration,
+            [prop for prop in safety if prop.name not in undecided],
+            exploration,
+            spec=task.options.name or identify(type(task.declaration.model)),
+            engine=ENGINE,
+            mode="check",
+            deadlock=False,
+            notes=(*chosen.notes, *(note for note in notes if isinstance(note.code, NoteCode))),
+            warnings=(
+                *self.warnings,
+                *limits,
+                *(note for note in notes if isinstance(note.code, WarningCode)),
+            ),
+            sorts=tuple((str(sort), sort.size) for sort in findings.sorts),
+        )
+        selected: list[Any] = [*chosen.properties, *chosen.temporal, *chosen.refinements]
+        covered = {prop.name for prop in result.properties}
+        bounded = (
+            *(prop.name for prop in selected if prop.name not in covered),
+            *[DEADLOCK] * chosen.deadlock,
+        )
+        assert result.cluster is not None
+        crashes = None if task.options.any_crashes else result.cluster.crashes
+        return evolve(
+            result, cluster=evolve(result.cluster, crashes=crashes, in_flight=None, bounded=bounded)
+        )
+
+    def replay(self, violation: Violation) -> Violation | None:
+        system = ReferenceSystem(self.task.declaration)
+        trace = Shortener(system, self.task.checks(system), violation.name).replay(violation.behaviour)
+        return Violation(violation.name, trace) if trace else None
+
+
+def _fit_constants(instance: _Instance, findings: Findings) -> tuple[_Instance, Findings]:
+    """Move the violations to the smallest instance that has their traces, so that other commands can follow them."""
+    task, exploration = instance.task, findings.exploration
+    model = cast("Any", task.declaration.model)
+    worlds = [move.state for violation in exploration.violations for move in violation.behaviour]
+    needed = {
+        "max_in_flight": max(model.max_in_flight, *(world.in_flight.total() for world in worlds)),
+        "crashes": max(model.crashes, *(world.crashes for world in worlds)),
+    }
+    larger = raise_bounds(model, tuple(needed.items()))
+    text = "the trace was found on an unbounded network. It was shortened, but may not be a shortest one."
+    with suppress(SpecError, CallError, Outgrown), task.meter.grace_period():
+        fitted = None if larger is None else _Instance.of(declare(larger), task.options, task.meter)
+        violations = tuple(filter(None, map(fitted.replay, exploration.violations))) if fitted else ()
+        if fitted and len(violations) == len(exploration.violations):
+            instance, exploration = fitted, evolve(exploration, violations=violations)
+    if instance.task is task:
+        text += f" It needs {' and '.join(f'{name}={value}' for name, value in needed.items())}."
+    notes = (*findings.notes, Diagnostic(NoteCode.SHORTENED_TRACE, text))
+    return instance, evolve(findings, exploration=exploration, notes=notes)
+
+
+def _explain(undecided: Mapping[str, Diagnostic]) -> list[Diagnostic]:
+    names = defaultdict(list)
+    for name, reason in undecided.items():
+        names[reason].append(name)
+    return [
+        Diagnostic(
+            reason.code,
+            f"the network stays bounded for {_format_names(group)}: "
+            f"{reason if len(group) == 1 else reason.replace('it ', 'each ', 1)}.",
+        )
+        for reason, group in names.items()
+    ]
+
+
+def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
+    """Add to the result of the unbounded search the verdicts of the bounded one for the remaining properties."""
+    assert first.cluster is not None
+    names = first.cluster.bounded
+    reasons = [
+        note for note in first.notes if note.code in (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION)
+    ]
+    is_refuted = any(prop.kind != "sometimes" for prop in bounded.violated)
+    if not first.properties or (is_refuted and not first.violated):
+        result = evolve(bounded, notes=(*reasons, *bounded.notes))
+        return (
+            result if is_refuted else _add_warning(result, "no property was checked on an unbounded network.")
+        )
+    added = [prop for prop in bounded.properties if prop.name in names]
+    is_cut = is_optional and bounded.stop_reason is StopReason.STATE_LIMIT
+    unchecked = [prop.name for prop in added if is_cut and not prop.holds and prop not in bounded.violated]
+    added = [prop for prop in added if prop.name not in unchecked]
+    properties = (*first.properties, *added)
+    warnings = [
+        w for w in bounded.warnings if w not in first.warnings and (not is_cut or w.code in LIMIT_CODES)
+    ]
+    bounds = {
+        bound.bound: bound for bound in (*first.bounds_reached, *(bounded.bounds_reached if added else ()))
+    }
+    result = evolve(
+        first,
+        verdict=find_weakest(properties, first.verdict),
+        properties=properties,
+        actions=() if is_cut else bounded.actions,
+        bounds_reached=tuple(bounds.values()),
+        stopped=None if is_cut else bounded.stopped,
+        notes=(*first.notes, *warnings),
+        warnings=(*first.warnings, *warnings),
+        places=tuple(dict.fromkeys((*first.places, *bounded.places))),
+        cluster=evolve(first.cluster, bounded=tuple(prop.name for prop in added)),
+    )
+    text = (
+        f"not checked: {_format_names(unchecked)}. That needs the search with a bounded network, which found no "
+        f"violation in its first {BOUNDED_STATES:,} states. To finish it, omit --unbounded-network or raise --max-states."
+    )
+    return _add_warning(result, text) if unchecked else result
+
+
+def _with_a_crash(subject: Subject) -> Subject:
+    """Return a model in which nodes can crash at all."""
+    model = subject.model if isinstance(subject, Declaration) else subject
+    if not isinstance(model, Cluster) or model.crashes:
+        return subject
+    crashing = raise_bounds(model, (("crashes", 1),)) if model is subject else None
+    if crashing is None:
+        raise CallError(
+            "call/contradiction",
+            f"`{type(model).__name__}` has crashes=0, which cannot be raised",
+            instead="Omit --any-crashes.",
+        )
+    return crashing
+
+
+def _with_time_left(options: CheckOptions, meter: Meter) -> CheckOptions:
+    return evolve(options, budget=evolve(options.budget, timeout_s=meter.seconds_left()))
+
+
+def _add_warning(result: Result, text: str) -> Result:
+    warning = Diagnostic(WarningCode.BOUNDED_NETWORK, text)
+    return evolve(result, notes=(*result.notes, warning), warnings=(*result.warnings, warning))
+
+
+def _format_names(names: Iterable[str]) -> str:
+    return ", ".join(f"`{name}`" for name in names)

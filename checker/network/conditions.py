@@ -1,0 +1,143 @@
+"""The conditions on a spec's code under which its network may be treated as the growing set of sent messages.
+
+The environment must be `Cluster`'s own, so that a step depends on one node and one event. An override that can only
+drop a message or disable a step is ignored: a pass then covers more than the model, and every trace is replayed.
+"""
+
+from __future__ import annotations
+
+import ast
+import builtins
+from collections.abc import Callable
+from functools import lru_cache
+from types import CodeType, FunctionType
+from typing import Any
+
+from checker.frontend.bytecode import names_in, nested_code
+from checker.frontend.declarations import Declaration
+from checker.frontend.owners import is_user_function
+from checker.frontend.walker import Origin, Walker
+from checker.lang import source
+from checker.lang.cluster import Cluster, RecordingCluster
+from checker.lang.plain import python_class
+from checker.lang.type_parts import all_parts
+from checker.lang.types import RecordType
+from checker.lang.wrappers import as_written
+
+_HOOKS = {"begin_history", "remember", "boots", "first_sends", "may_fire", "taken_off", "lanes", "lane_event"}
+"""The methods of `Cluster` that a spec may override freely."""
+
+_ENVIRONMENT = [
+    name
+    for name, value in vars(Cluster).items()
+    if isinstance(value, FunctionType) and not name.startswith("__") and name not in _HOOKS
+]
+
+_ACTIONS = {
+    "network_delivers", "network_delivers_a_copy", "network_loses", "timer_fires", "client_requests",
+    "node_crashes", "node_crashes_while_sending", "node_restarts",
+}  # fmt: skip
+
+_INTROSPECTION = {"eval", "exec", "__dict__", "__getattribute__"}
+
+
+class Unsupported(BaseException):
+    """A spec or a property is outside the conditions. The argument says why. A spec's `except` must not catch it."""
+
+
+def require_conditions(declaration: Declaration) -> None:
+    """Raise Unsupported unless the model is a cluster with an unordered network and the standard environment."""
+    model = declaration.model
+    if not isinstance(model, Cluster):
+        raise Unsupported("it is not a `Cluster`")
+    if model.fifo:
+        raise Unsupported("its links are FIFO")
+    for prop in declaration.boundary:
+        raise Unsupported(f"the boundary `{prop.name}` constrains the whole state (bound the types instead)")
+    for action in declaration.actions:
+        if action.name not in _ACTIONS:
+            raise Unsupported(f"`{action.name}` is an action of its own, which may read any node")
+        for parameter in action.parameters if action.name != "client_requests" else ():
+            if not parameter.over_type and not _is_environment(parameter.function, type(model)):
+                raise Unsupported(f"`{action.name}` has its own domain for `{parameter.name}`")
+    for owner in type(model).__mro__:
+        if owner is Cluster:
+            break
+        for name in _ENVIRONMENT if owner is not RecordingCluster else ():
+            if name in vars(owner) and not _only_restricts(vars(owner)[name], name, declaration.plain):
+                raise Unsupported(f"`{owner.__name__}.{name}` changes the environment")
+
+
+def _is_environment(function: Any, cls: type) -> bool:
+    name = getattr(function, "__name__", "")
+    return name in _ENVIRONMENT and as_written(function) in (getattr(Cluster, name), getattr(cls, name))
+
+
+def _only_restricts(method: Any, name: str, is_plain: bool) -> bool:
+    """True if each path through an override does nothing, or passes its arguments on to the base class."""
+    node = parse_exactly(method)
+    if node is None or name not in {*_ACTIONS, "with_message"} or len(node.args.args) < 2:
+        return False
+    parameters = [argument.arg for argument in node.args.args]
+    nothing = parameters[1] if name == "with_message" else "None"
+    results = {nothing, f"super().{name}({', '.join(parameters[1:])})"}
+
+    def is_result(value: ast.expr | None) -> bool:
+        if isinstance(value, ast.IfExp):
+            return is_result(value.body) and is_result(value.orelse)
+        return ast.unparse(value or ast.Constant(None)) in results
+
+    def is_harmless(part: ast.AST) -> bool:
+        match part:
+            case ast.Return(value):
+                return is_result(value)
+            case ast.Name(id=target, ctx=ast.Store()):
+                return target not in parameters
+            case ast.Attribute(ctx=ast.Store()) | ast.Subscript(ctx=ast.Store()):
+                return False
+            case ast.Call(func) if is_plain:  # any other call could change the state in place
+                return is_result(part) or (isinstance(func, ast.Name) and hasattr(builtins, func.id))
+        return not isinstance(part, ast.stmt) or isinstance(part, ast.If | ast.Assign | ast.Expr)
+
+    return all(is_harmless(part) for statement in node.body for part in ast.walk(statement))
+
+
+def parse_exactly(function: Any) -> ast.FunctionDef | None:
+    """Return a function's definition, provided that its file still compiles to the code that runs."""
+    if not isinstance(function, FunctionType):
+        return None
+    code = function.__code__
+    node = source.code_node(code)
+    if not isinstance(node, ast.FunctionDef):
+        return None
+    return node if code in _compile_all(code.co_filename, source.module_text(code.co_filename)) else None
+
+
+@lru_cache(maxsize=64)
+def _compile_all(file: str, text: str) -> frozenset[CodeType]:
+    return frozenset(nested_code(compile(text, file, "exec", dont_inherit=True)))
+
+
+def introspects(declaration: Declaration, function: Callable[..., Any]) -> bool:
+    """True if a function may reach code that can tell a proxy from the value that it stands for."""
+    finder = _IntrospectionFinder()
+    finder.add_class(type(declaration.model))
+    for part in all_parts(declaration.state):
+        if isinstance(part, RecordType):
+            finder.add_class(python_class(part.cls))
+    finder.read_attribute(function.__name__, Origin())  # the definitions that it overrides
+    finder.walk(function, Origin())
+    return finder.is_found
+
+
+class _IntrospectionFinder(Walker):
+    is_found = False
+
+    def visit(self, value: Any, origin: Origin) -> None:
+        self.is_found |= value is type or value is id or value is vars
+        super().visit(value, origin)
+
+    def visit_function(self, function: FunctionType, origin: Origin) -> None:
+        if is_user_function(function):
+            self.is_found |= not _INTROSPECTION.isdisjoint(names_in(function.__code__))
+        super().visit_function(function, origin)
