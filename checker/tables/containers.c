@@ -4,6 +4,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 
 typedef uint32_t Word;
 #define NONE UINT32_MAX
@@ -16,12 +17,15 @@ typedef struct {
     jmp_buf *exit;
     Block *blocks;
     Word *spare; /* the unused part of the latest chunk */
-    size_t spare_length;
+    size_t spare_length, chunk_length;
 } Pool;
 
 static void *resize(Pool *pool, void *old, size_t bytes) {
     Block *block = realloc(old ? (Block *)old - 1 : NULL, sizeof(Block) + bytes);
     if (!block) longjmp(*pool->exit, OUT_OF_MEMORY);
+#ifdef MADV_HUGEPAGE /* accesses are random, so small pages cost a TLB miss each */
+    if (bytes >= 1 << 22) madvise((void *)((uintptr_t)block & ~(uintptr_t)4095), ((uintptr_t)block & 4095) + sizeof(Block) + bytes, MADV_HUGEPAGE);
+#endif
     if (!old) *block = (Block){pool->blocks, &pool->blocks};
     *block->link = block;
     if (block->next) block->next->link = &block->next;
@@ -125,10 +129,10 @@ static inline Word length_of(List list) { return list[-1]; }
 #define EACH(item, list) EACH_FROM(item, list, 0)
 
 static List copy_list(Pool *pool, const Word *items, Word length) {
-    enum { CHUNK = 1 << 16 };
     if (pool->spare_length <= length) {
-        pool->spare = resize(pool, NULL, ((size_t)length + CHUNK) * sizeof(Word));
-        pool->spare_length = (size_t)length + CHUNK;
+        if (pool->chunk_length < 1 << 22) pool->chunk_length = 2 * pool->chunk_length + 4096;
+        pool->spare_length = pool->chunk_length + length;
+        pool->spare = resize(pool, NULL, pool->spare_length * sizeof(Word));
     }
     Word *list = pool->spare + 1;
     list[-1] = length;

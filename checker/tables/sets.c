@@ -124,8 +124,8 @@ static List eager_of(Sets *s, Word set) {
     Word base = t->stack.length;
     clear_marks(s);
     EACH(view, members_of(s, set)) {
-        List messages = eager_messages(&s->views, view);
-        if (mark(s, view_at(&s->views, view)->eager)) EACH(message, messages) push(t, message);
+        Word messages = eager_messages(&s->views, view);
+        if (mark(s, messages)) EACH(message, list_at(t, messages)) push(t, message);
     }
     return s->summaries.at[set].eager = list_at(t, pop_sorted(t, base));
 }
@@ -174,7 +174,7 @@ static Word set_after(Sets *s, Word set, Word labels) {
 static Word select_senders(Sets *s, Word set, Word message, bool can) {
     Tables *t = s->views.t;
     Word base = t->stack.length;
-    EACH(view, members_of(s, set)) if (contains(eager_messages(&s->views, view), message) == can) push(t, view);
+    EACH(view, members_of(s, set)) if (contains(list_at(t, eager_messages(&s->views, view)), message) == can) push(t, view);
     if (t->stack.length - base < length_of(members_of(s, set))) return pop_set(s, base);
     t->stack.length = base;
     return set;

@@ -4,7 +4,7 @@
  */
 
 enum { FAILURES = 0 };       /* the property that no step fails */
-enum { MAX_IMAGES = 50000 }; /* boxes and evaluations to spend on checking that the properties are symmetric */
+enum { MAX_IMAGES = 10000 }; /* boxes and evaluations to spend on checking that the properties are symmetric */
 
 typedef struct { uint64_t count, next; } Candidates;
 
@@ -157,7 +157,7 @@ static void run_passes(Unbounded *u, Word reductions, uint64_t max_states) {
             later = used;
         }
         if (is_stable && !is_learning) break;
-        is_learning = !is_stable && is_learning;
+        is_learning &= !is_stable && u->edges.count > edges + edges / 8; /* the rest needs a full pass anyway */
     }
     check_images(u);
 }

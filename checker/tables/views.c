@@ -22,7 +22,7 @@ typedef struct {
     Pool pool;
     Lists keys; /* the local state, then the messages in the order of their classes */
     VECTOR(View) all;
-    Memo added, images;
+    Memo added, images, labels;
 } Views;
 
 static inline View *view_at(const Views *v, Word view) { return &v->all.at[view]; }
@@ -119,9 +119,9 @@ static void push_sends(Views *v, Word view, List outcome, bool to_itself) {
     EACH_FROM(message, outcome, SENDS) if ((receiver(message) == view_at(v, view)->node) == to_itself) push(v->t, message);
 }
 
-static List eager_messages(Views *v, Word view) {
+static Word eager_messages(Views *v, Word view) {
     Tables *t = v->t;
-    if (view_at(v, view)->eager != NONE) return list_at(t, view_at(v, view)->eager);
+    RETURN_IF_KNOWN(view_at(v, view)->eager);
     Word base = t->stack.length;
     if (v->reductions & EAGER) push_outcomes(v, view);
     Word end = t->stack.length;
@@ -131,7 +131,7 @@ static List eager_messages(Views *v, Word view) {
     }
     Word number = pop_sorted(t, end);
     t->stack.length = base;
-    return list_at(t, view_at(v, view)->eager = number);
+    return view_at(v, view)->eager = number;
 }
 
 static Word view_after(Views *v, Word view, List outcome) {
@@ -152,11 +152,13 @@ static Step build_step(Views *v, Word view, Word number) {
     Word effect = outcome[OUTCOME_EFFECT], base = t->stack.length;
     Word target = effect & GUARDED ? number : view_after(v, view, outcome);
     if (!effect && target == view && v->reductions & EAGER) return (Step){NONE, NONE};
+    Word eager = effect & GUARDED ? NONE : eager_messages(v, target), label = memo_get(&v->labels, number, eager);
+    if (label != NONE) return (Step){label, target};
     push(t, effect);
     push_sends(v, view, outcome, false);
-    if (!(effect & GUARDED)) EACH(message, eager_messages(v, target)) push(t, message);
+    if (eager != NONE) EACH(message, list_at(t, eager)) push(t, message);
     sort_unique(t, base + 1, 1);
-    return (Step){pop_list(t, base), target};
+    return (Step){memo_put(&v->pool, &v->labels, number, eager, pop_list(t, base)), target};
 }
 
 static List steps_of(Views *v, Word view) {
