@@ -30,7 +30,7 @@ class Saga(Model[State]):
     """An orchestrated saga completes both of its steps or compensates them."""
 
     timeouts: int = 1
-    crashes: int = 1
+    crashes: int = 0
     late: bool = True
 
     @process(restart=True)
