@@ -22,12 +22,12 @@ from checker.implementations.plan import build_plan
 from checker.implementations.properties import Monitor, list_invariants
 from checker.implementations.results import build_plan_result, build_replay_result, build_violation_result
 from checker.implementations.runner import Runner, StageResult
-from checker.implementations.search import MAX_NODES
 from checker.implementations.table import Table
 from checker.implementations.traces import Action, Player, SavedTrace, format_saved_trace, read_saved_trace
 from checker.lang.errors import CallError
 from checker.library.discovery import load_file
 from checker.result.result import Result
+from checker.tables.system import MAX_NODES
 
 File = str | os.PathLike[str]
 

@@ -1,6 +1,6 @@
 """The definition of what `quorate test` explores: a `Cluster` whose nodes are rows of a `Table`.
 
-Replays, traces and the explorer run this model. search.c is a faster search of the same system, and a test
+Replays, traces and the explorer run this model. `search` gives the same system to the table engine, and a test
 compares their counts. As in any `Cluster`, a message is lost when it is sent. The differences are:
 
 - `in_flight` bounds the messages on all links together.
@@ -18,7 +18,7 @@ from checker.implementations.bounds import READ, Bounds, Offer, Stimulus, Usage
 from checker.implementations.interface import Event, Network, Receive, Restart, Timeout
 from checker.implementations.labels import format_event, format_fields
 from checker.implementations.properties import Monitor, Property
-from checker.implementations.table import Numbering, Row, Start, Table
+from checker.implementations.table import Row, Start, Table
 from checker.lang import (
     Between,
     Cluster,
@@ -36,6 +36,7 @@ from checker.lang import (
 from checker.lang.model import ROLE, LaneEvent, Role
 from checker.lang.values import number_of
 from checker.lang.world import Outgoing
+from checker.tables.system import Numbering
 from specs.consensus.raft import Node
 
 Id = Annotated[int, Between(0, 2**31 - 1)]

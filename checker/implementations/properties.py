@@ -18,9 +18,10 @@ from checker.frontend.marks import role_of
 from checker.implementations import clients
 from checker.implementations.families import select_views
 from checker.implementations.interface import Applied, Event, Manifest, Raised, Reply, Request, thaw
-from checker.implementations.table import Numbering, Row, Start
+from checker.implementations.table import Row, Start
 from checker.lang.errors import CallError, suggestion
 from checker.lang.introspection import signature
+from checker.tables.system import Numbering
 
 NO_EXCEPTION, APPLIED_AGREE, LINEARIZABLE = "no_exception", "applied_commands_agree", "linearizable"
 

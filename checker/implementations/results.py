@@ -13,8 +13,7 @@ from checker.implementations.interface import Network, Request, Restart, Timeout
 from checker.implementations.model import System
 from checker.implementations.plan import Origin, Stage
 from checker.implementations.properties import LINEARIZABLE, NO_EXCEPTION, Property
-from checker.implementations.runner import Runner, StageResult
-from checker.implementations.search import Status
+from checker.implementations.runner import Runner, StageResult, Status
 from checker.implementations.traces import Player
 from checker.lang.errors import counted
 from checker.result.result import Counts, Evidence, PropertyResult, Result, Verdict

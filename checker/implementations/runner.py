@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import random
 from collections.abc import Callable, Sequence
-from contextlib import closing
+from enum import Enum, auto
 
 from attrs import evolve, frozen
 
@@ -15,19 +15,32 @@ from checker.implementations.bounds import Bounds, Stimulus
 from checker.implementations.interface import Event
 from checker.implementations.model import System
 from checker.implementations.plan import Origin, Stage, prepare_start
-from checker.implementations.search import MAX_IN_FLIGHT, Report, Search, Status
+from checker.implementations.search import NodeTables
 from checker.implementations.table import Start, Table
 from checker.implementations.traces import Player, Step, shorten
 from checker.lang.errors import CallError
+from checker.native.compiler import require_compiler
+from checker.native.remedies import format_install_hint
+from checker.tables.engine import Candidate, Counters, Engine, Walks
+from checker.tables.system import MAX_IN_FLIGHT
 
 SLICE_STATES, SLICE_ROWS = 20_000, 200
-"""How much a search does between two looks at its budgets, its progress display and Ctrl-C."""
+"""How much a search does between two checks of its stage's budget. These decide where a stage stops."""
 
 MIN_AUDIT_STEPS, ROWS_PER_AUDIT_STEP = 40, 10
 """How many steps the audit compares after a stage: a minimum, and a share of the stage's new rows."""
 
 FINAL_AUDIT_STEPS, ROWS_PER_FINAL_AUDIT_STEP, SLICE_AUDIT_STEPS = 200, 5, 100
 """How many more it compares before a pass: a minimum, and a share of the whole table; and how many at a time."""
+
+
+class Status(Enum):
+    """How a stage has ended."""
+
+    PAUSED = auto()
+    FINISHED = auto()
+    VIOLATED = auto()
+    OUT_OF_MEMORY = auto()
 
 
 @frozen
@@ -46,6 +59,65 @@ class StageResult:
     def is_exhaustive(self) -> bool:
         """True if the stage has visited every state within its bounds."""
         return self.status is Status.FINISHED and not self.stage.walk_length
+
+
+class _Stop(BaseException):
+    """Ends a search from one of its callbacks."""
+
+
+class _Search:
+    """The search of one stage, which ends at its first violation or at its budget."""
+
+    def __init__(self, stage: Stage, start: Player, should_stop: Callable[[Counters], bool]) -> None:
+        self._stage, self._start, self._should_stop = stage, start, should_stop
+        self._table = start.system.table
+        self._rows_before = self._table.size
+        self._tables = NodeTables(start, stage.bounds, self._count_row)
+        self._engine = Engine(self._tables, self._tables, self._keep_candidate, self._poll)
+        self._candidate: Candidate | None = None
+        self._rows_left = self._slice_end = 0
+
+    def run(self, seed: int) -> tuple[StageResult, list[Step] | None]:
+        stage, tables, counters = self._stage, self._tables, self._engine.counters
+        walks = Walks(stage.walk_length, seed, checks_initial=bool(self._start.violations))
+        try:
+            self._begin_slice()
+            self._engine.search_bounded(
+                tables.network, walks=walks if walks.length else None, admit=tables.admit
+            )
+            status = Status.FINISHED
+        except _Stop:
+            status = Status.PAUSED if self._candidate is None else Status.VIOLATED
+        except MemoryError:
+            status = Status.OUT_OF_MEMORY
+        steps = None if self._candidate is None else tables.follow(self._candidate)
+        counts = counters.states, counters.generated, counters.depth, counters.walks
+        return StageResult(stage, status, *counts, self._table.size - self._rows_before), steps
+
+    def _count_states(self) -> int:
+        counters = self._engine.counters
+        count: int = counters.generated if self._stage.walk_length else counters.states
+        return count
+
+    def _count_row(self) -> None:
+        self._rows_left -= 1
+        if not self._rows_left or self._count_states() >= self._slice_end:
+            self._begin_slice()
+
+    def _begin_slice(self) -> None:
+        stage, states = self._stage, self._count_states()
+        if states >= stage.states or self._table.size - self._rows_before >= stage.real_steps:
+            raise _Stop
+        self._rows_left, self._slice_end = SLICE_ROWS, min(stage.states, states + SLICE_STATES)
+        self._engine.set_alarm(self._slice_end, self._begin_slice)
+
+    def _poll(self) -> None:
+        if self._should_stop(self._engine.counters):
+            raise _Stop
+
+    def _keep_candidate(self, candidate: Candidate) -> None:
+        self._candidate = candidate
+        raise _Stop
 
 
 class Runner:
@@ -83,40 +155,29 @@ class Runner:
 
     def search(self, stage: Stage, start: Player) -> tuple[StageResult, list[Step] | None]:
         """Run one stage from a player's state. Return its counts, and the trace to a violation if it finds one."""
-        table = self.system.table
-        rows_before, status = table.size, Status.PAUSED
+        _require_compiler()
         seed = random.Random(f"{self._seed} {len(self.results)}").getrandbits(64)
-        with closing(Search(start, stage.bounds, stage.walk_length, seed)) as search:
-            report = search.report
-            while status is Status.PAUSED and self.stop is None:
-                done = report.generated if stage.walk_length else report.states
-                if done >= stage.states or table.size - rows_before >= stage.real_steps:
-                    break
-                try:
-                    status = search.advance(min(stage.states, done + SLICE_STATES), SLICE_ROWS)
-                except MemoryError:
-                    status = Status.OUT_OF_MEMORY
-                self.stop = self._poll(report, status)
-            steps = search.read_trace() if status is Status.VIOLATED else None
-            counts = report.states, report.generated, report.depth, report.walks
-        return StageResult(stage, status, *counts, table.size - rows_before), steps
+        result, steps = _Search(stage, start, self._poll).run(seed)
+        if result.status is Status.OUT_OF_MEMORY:
+            self.stop = Diagnostic(StopReason.OUT_OF_MEMORY, "memory ran out")
+        return result, steps
 
     def _audit(self, steps: int) -> None:
         """Compare about this many steps with the table, unless the run is stopped first."""
         while steps > 0 and self.stop is None:
             self.auditor.sample(min(steps, SLICE_AUDIT_STEPS))
             steps -= SLICE_AUDIT_STEPS
-            self.stop = self._poll(Report(), Status.PAUSED)
+            self._poll(Counters())
 
-    def _poll(self, report: Report, status: Status) -> Diagnostic | None:
-        """Show the progress of the whole plan, and return the reason to stop, if any."""
-        if status is Status.OUT_OF_MEMORY:
-            return Diagnostic(StopReason.OUT_OF_MEMORY, "memory ran out")
-        if status is Status.VIOLATED or not self._meter.due():
-            return None
-        states = report.states + sum(result.states for result in self.results)
-        generated = report.generated + sum(result.generated for result in self.results)
-        return self._meter.look(states, generated, report.depth, report.states - report.expanded)
+    def _poll(self, counters: Counters) -> bool:
+        """Show the progress of the whole plan. True if it must stop."""
+        if self.stop is None and self._meter.due():
+            states = counters.states + sum(result.states for result in self.results)
+            generated = counters.generated + sum(result.generated for result in self.results)
+            self.stop = self._meter.look(
+                states, generated, counters.depth, counters.states - counters.expanded
+            )
+        return self.stop is not None
 
     def _shorten(self, steps: list[Step]) -> list[Step]:
         """Drop the needless steps of a trace, and then search breadth first along the schedule of what remains."""
@@ -148,6 +209,15 @@ class Runner:
             why="The nodes behaved differently in two runs of the same trace.",
             instead="Fake the clock and random numbers, iterate in a fixed order, and share no state between nodes.",
         )
+
+
+def _require_compiler() -> None:
+    """The usual advice, `--engine python`, does not apply to this command."""
+    try:
+        require_compiler()
+    except CallError as error:
+        instead = f"`quorate test` needs a C compiler and a POSIX system: {format_install_hint()}."
+        raise CallError(error.problem.code, error.problem.what, instead=instead) from error
 
 
 def _measure_bounds(player: Player, steps: Sequence[Step]) -> Bounds:

@@ -1,171 +1,144 @@
-"""Runs search.c, and supplies the rows that it asks for."""
+"""Real nodes as tables for the engine. `model` defines the same system, and a test compares their counts."""
 
 from __future__ import annotations
 
-import ctypes
-from collections.abc import Callable, Sequence
-from ctypes import POINTER, c_int, c_uint32, c_uint64, c_void_p
-from enum import IntEnum
-from functools import cache
-from pathlib import Path
-from typing import Any
+from collections.abc import Callable, Mapping, Sequence
 
 from checker.implementations.bounds import Bounds, Offer, Usage
-from checker.implementations.interface import Event, Network, Receive
-from checker.implementations.model import System
-from checker.implementations.table import MAX_SENDS, Numbering, Start
+from checker.implementations.interface import Receive
+from checker.implementations.table import Start
 from checker.implementations.traces import Action, Player, Step
-from checker.lang.errors import CallError, InternalError
-from checker.native import cache as build_cache
-from checker.native.compiler import require_compiler
-from checker.native.loading import load
-from checker.native.remedies import format_install_hint
+from checker.lang.errors import InternalError
+from checker.tables.engine import Candidate
+from checker.tables.system import (
+    EMPTIES_INBOX,
+    GUARDED,
+    RESET,
+    Network,
+    Numbering,
+    Outcome,
+    Place,
+    Scope,
+    Shared,
+    State,
+    Transport,
+    decode_event,
+    encode_event,
+    encode_read,
+)
 
-MAX_NODES, MAX_IN_FLIGHT = 9, 16
-"""The limits of search.c."""
-
-_NETWORKS = (Network.TCP, Network.FIFO, Network.UNORDERED)
-
-
-class Status(IntEnum):
-    """Why search.c has returned."""
-
-    PAUSED = 0
-    FINISHED = 1
-    NEEDS_ROW = 2
-    VIOLATED = 3
-    OUT_OF_MEMORY = 4
-
-
-class Report(ctypes.Structure):
-    """The counters of a search, and the key of the row that it needs."""
-
-    _fields_ = (
-        *((name, c_uint64) for name in ("states", "expanded", "generated", "depth", "walks")),
-        ("table", c_uint32),
-        ("key", c_uint32 * (MAX_NODES + 1)),
-    )
+_BLOCKED = GUARDED
+"""The effect of an event that a node cannot take. Any other effect has the number of an observation."""
 
 
-_SIGNATURES: dict[str, tuple[Any, ...]] = {
-    "new": (c_void_p, c_uint32, c_uint32, c_uint32, c_void_p, c_uint32, c_uint64),
-    "free": (None, c_void_p),
-    "report": (POINTER(Report), c_void_p),
-    "run": (c_int, c_void_p, c_uint64, c_void_p, c_uint32),
-    "trace_length": (c_uint64, c_void_p),
-    "trace_step": (POINTER(c_uint32), c_void_p, c_uint64),
-}
+class NodeTables:
+    """Implements `Transitions` and `Properties`, from a player's state, which must have no messages in flight.
 
-
-@cache
-def _load_library() -> ctypes.CDLL:
-    try:
-        compiler = require_compiler()
-    except CallError as error:
-        instead = f"`quorate test` needs a C compiler and a POSIX system: {format_install_hint()}."
-        raise CallError(error.problem.code, error.problem.what, instead=instead) from error
-    text = Path(__file__).with_name("search.c").read_text(encoding="utf-8")
-    library = load(build_cache.library(text, "implementation-search", compiler))
-    for name, (result, *arguments) in _SIGNATURES.items():
-        function = getattr(library, f"quorate_{name}")
-        function.restype, function.argtypes = result, arguments
-    return library
-
-
-class Search:
-    """One search from the current state of a player, which must have no messages in flight. Call `close`.
-
-    With a `walk_length` it takes random walks, and otherwise it goes breadth first.
+    The only atom is the number of the monitor's history, and the only property is that the monitor finds nothing.
+    `on_row` is called after each answer that may have run a node or a property.
     """
 
-    def __init__(self, start: Player, bounds: Bounds, walk_length: int = 0, seed: int = 0) -> None:
-        assert bounds.in_flight <= MAX_IN_FLIGHT
-        self._system: System = start.system
-        self._start, self._bounds = start, bounds
-        self._offers: Numbering[Offer] = Numbering()
-        self._row: Sequence[int] = ()
-        self._library = _load_library()
+    inverses = (0,)
+    scopes = (Scope.STATES, Scope.STATES)
+
+    def __init__(self, start: Player, bounds: Bounds, on_row: Callable[[], None]) -> None:
         system, ledger = start.system, start.state.history
-        usage = system.usages.number(Usage(issued=system.usages.values[ledger.usage].issued))
-        root = _pack([*map(start.local, range(system.nodes)), ledger.history, usage])
-        network = _NETWORKS.index(system.manifest.network)
-        self._handle = self._library.quorate_new(
-            system.nodes, bounds.in_flight, network, root, walk_length, seed
-        )
-        if not self._handle:
-            raise MemoryError("there is not enough memory to begin a search")
-        self.report: Report = self._library.quorate_report(self._handle).contents
+        self._system, self._monitor = system, system.monitor
+        self._start, self._bounds, self._on_row = start, bounds, on_row
+        self._offers: Numbering[Offer] = Numbering()
+        self._usages = Numbering(Usage(issued=system.usages.values[ledger.usage].issued))
+        self._locals: dict[int, tuple[int, Sequence[Offer]]] = {}
+        self._summaries: dict[int, int] = {}
+        self._reads = [encode_read(slot, 1, 0) for slot in range(system.nodes + 1)]
+        self.node_images = [range(system.nodes)]
+        self.initial = [(State(tuple(map(start.local, range(system.nodes))), (ledger.history,)), ())]
+        self.network = Network(Transport[system.manifest.network.name], bounds.in_flight)
 
-    def close(self) -> None:
-        """Free the search. `report` stays readable."""
-        self.report = Report.from_buffer_copy(self.report)
-        self._library.quorate_free(self._handle)
+    def _inspect(self, local: int) -> tuple[int, Sequence[Offer]]:
+        """Return the number of a local state's view, and its offers."""
+        if local not in self._locals:
+            view = self._monitor.number_view(self._system.table.view(local))
+            self._locals[local] = view, self._system.list_offers(local)
+            self._on_row()
+        return self._locals[local]
 
-    def advance(self, limit: int, rows: int) -> Status:
-        """Search until there are `limit` states, or steps of walks, or until `rows` rows have been supplied."""
-        run, handle, report = self._library.quorate_run, self._handle, self.report
-        suppliers: tuple[Callable[[Any], Sequence[int]], ...] = (  # in the order of `enum Table`
-            self._supply_local,
-            self._supply_admission,
-            self._supply_transition,
-            lambda key: [self._system.monitor.record(key[0], key[1])],
-            lambda key: [self._system.monitor.summarise(key[0])],
-            lambda key: [bool(self._system.monitor.find_violations(tuple(key[: self._system.nodes + 1])))],
-        )
-        for _ in range(rows):
-            status = run(handle, limit, _pack(self._row), len(self._row))
-            if status != Status.NEEDS_ROW:
-                return Status(status)
-            self._row = suppliers[report.table](report.key)
-        return Status.PAUSED
+    def list_events(self, local: int) -> Sequence[int]:
+        """Return offers, which `admit` turns into events."""
+        return [*map(self._offers.number, self._inspect(local)[1])]
 
-    def read_trace(self) -> list[Step]:
-        """Return the steps from the initial state to the violation, after following them through the model."""
+    def admit(self, usage: int, number: int) -> Sequence[tuple[int, int]]:
+        """See `Admission`."""
+        system, offer = self._system, self._offers.values[number]
+        admitted = [
+            (encode_event(system.events.number(event), offer.node, offer.node), self._usages.number(after))
+            for event, after in self._bounds.admit(self._usages.values[usage], offer, system.manifest)
+        ]
+        self._on_row()
+        return admitted
+
+    def step(self, local: int, event: int) -> Sequence[Outcome]:
+        """See `Transitions`."""
+        outcome = self._compute_outcome(local, decode_event(event)[0])
+        self._on_row()
+        return [outcome]
+
+    def _compute_outcome(self, local: int, number: int) -> Outcome:
+        system = self._system
+        state, event = system.table.states[local], system.events.values[number]
+        if not state.started and not isinstance(event, Start):
+            return local, _BLOCKED
+        row, observation = system.step(local, event)
+        if not system.is_followed(row):
+            return local, _BLOCKED
+        node = state.node
+        sends = [encode_event(system.events.number(Receive(node, data)), node, to) for to, data in row.sends]
+        return row.target, observation << 2 | EMPTIES_INBOX * system.empties_inbox(event), *sends
+
+    def apply(self, shared: Shared, effect: int) -> tuple[Place, Shared]:
+        """See `Transitions`."""
+        if effect == _BLOCKED:
+            return Place.DISABLED, shared
+        history = self._monitor.record(shared[0], effect >> 2)
+        self._on_row()
+        return Place.INSIDE, (history,)
+
+    def list_images(self, domain: int, number: int) -> Sequence[int]:
+        """Real nodes have no symmetry."""
+        return [number]
+
+    def evaluate(
+        self, index: int, before: State, after: State, forks: Mapping[int, int]
+    ) -> tuple[bool, Sequence[int]]:
+        """See `Properties`."""
+        views = [self._inspect(local)[0] for local in after.locals]
+        violations = self._monitor.find_violations((*views, self.read_shared(after.shared, 0)))
+        self._on_row()
+        return not violations, self._reads
+
+    def read_local(self, local: int, field: int) -> int:
+        """Return the number of the view, which is the only field."""
+        return self._inspect(local)[0]
+
+    def read_shared(self, shared: Shared, field: int) -> int:
+        """Return the number of the history's summary, which is the only field."""
+        (history,) = shared
+        if history not in self._summaries:
+            self._summaries[history] = self._monitor.summarise(history)
+            self._on_row()
+        return self._summaries[history]
+
+    def follow(self, candidate: Candidate) -> list[Step]:
+        """Return the steps from booting to a violation, after following them through the model."""
         player = Player(self._system)
         player.play(self._start.steps)
-        for number in range(self._library.quorate_trace_length(self._handle)):
-            code, lost = self._library.quorate_trace_step(self._handle, number)[:2]
-            if code >> 8:
-                indices = [index for index in range(MAX_SENDS) if lost >> index & 1]
-                step = player.describe(code & 15, self._system.events.values[(code >> 8) - 1], indices)
+        for (event, _), lost in zip(candidate.steps, candidate.losses[1:], strict=True):
+            number, sender, node = decode_event(event)
+            if number == RESET:
+                step = Step(Action.RESET, node, sender)
             else:
-                step = Step(Action.RESET, code & 15, code >> 4)
+                step = player.describe(node, self._system.events.values[number], lost)
             if not player.take(step):
                 raise InternalError(f"the native search took a step that the model cannot take: {step}")
         if not player.violations:
             raise InternalError("the native search found a violation that the model does not have")
         return player.steps
-
-    def _supply_local(self, key: Sequence[int]) -> list[int]:
-        system = self._system
-        view = system.monitor.number_view(system.table.view(key[0]))
-        return [view, *map(self._offers.number, system.list_offers(key[0]))]
-
-    def _supply_admission(self, key: Sequence[int]) -> list[int]:
-        offer = self._offers.values[key[1]]
-        admitted = self._system.admit(self._bounds, key[0], offer)
-        return [word for event, usage in admitted for word in (_encode(event, offer.node, offer.node), usage)]
-
-    def _supply_transition(self, key: Sequence[int]) -> list[int]:
-        system = self._system
-        state = system.table.states[key[0]]
-        event: Event | Start = system.events.values[(key[1] >> 8) - 1]
-        if not state.started and not isinstance(event, Start):
-            return []
-        row, observation = system.step(key[0], event)
-        if not system.is_followed(row):
-            return []
-        packets = (
-            _encode(system.events.number(Receive(state.node, data)), state.node, to) for to, data in row.sends
-        )
-        return [row.target, observation, system.empties_inbox(event), *packets]
-
-
-def _encode(number: int, sender: int, receiver: int) -> int:
-    if number + 1 >= 1 << 24:
-        raise MemoryError("there are too many distinct messages")
-    return (number + 1) << 8 | sender << 4 | receiver
-
-
-def _pack(words: Sequence[int]) -> Any:
-    return (c_uint32 * len(words))(*words)

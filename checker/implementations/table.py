@@ -7,7 +7,7 @@ that end with the same fingerprint. `audit` tests that assumption.
 from __future__ import annotations
 
 from collections.abc import Hashable
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from attrs import define, evolve, field, frozen
 
@@ -15,26 +15,7 @@ from checker.implementations.faults import diagnose_merge
 from checker.implementations.interface import Event, Implementation, Output, Raised, Transition
 from checker.implementations.labels import format_node
 from checker.lang.errors import CallError
-
-V = TypeVar("V", bound=Hashable)
-
-MAX_SENDS = 32
-"""Maximum number of messages that one step may send. The losses of a step are a bit set in search.c."""
-
-
-class Numbering(Generic[V]):
-    """Gives consecutive numbers to distinct values."""
-
-    def __init__(self, *first: V) -> None:
-        self.values = list(first)
-        self._numbers = {value: number for number, value in enumerate(first)}
-
-    def number(self, value: V) -> int:
-        """Return the number of a value, assigning the next one if the value is new."""
-        number = self._numbers.setdefault(value, len(self.values))
-        if number == len(self.values):
-            self.values.append(value)
-        return number
+from checker.tables.system import MAX_SENDS
 
 
 @frozen

@@ -5,7 +5,8 @@ from __future__ import annotations
 import ctypes
 import mmap
 from array import array
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Generator, Sequence
+from contextlib import closing
 from ctypes import CFUNCTYPE, POINTER, c_uint32, c_uint64
 from enum import IntEnum, IntFlag
 from functools import cache
@@ -18,14 +19,29 @@ from attrs import frozen
 from checker.native import cache as build_cache
 from checker.native.compiler import require_compiler
 from checker.native.loading import load
-from checker.tables.system import MAX_NODES, Outcome, Properties, State, Transitions
+from checker.tables.system import (
+    MAX_IN_FLIGHT,
+    MAX_NODES,
+    MAX_SENDS,
+    Admission,
+    Network,
+    Outcome,
+    Properties,
+    State,
+    Transitions,
+)
 
-SOURCES = ("containers", "rows", "properties", "futures", "views", "sets", "boxes", "box_traces", "unbounded")
+SOURCES = (
+    *("containers", "rows", "properties"),
+    *("futures", "views", "sets", "boxes", "box_traces", "unbounded"),
+    *("links", "bounded"),
+)
 """The C files. They form one translation unit, in which each uses only earlier ones."""
 
 _BUFFER_WORDS = 1 << 20
 _NONE = (1 << 32) - 1
-_Callback = CFUNCTYPE(None, c_uint32, c_uint32)
+_NEVER = (1 << 64) - 1
+_Callback = CFUNCTYPE(None, c_uint32)
 _Words = list[int]
 
 
@@ -49,12 +65,13 @@ class Reductions(IntFlag):
 class Counters(ctypes.Structure):
     """`states`, `expanded`, `generated` and `depth` are those of the current pass, and the others are totals.
 
-    `images` counts the permuted states on which the properties were checked too.
+    `images` counts the permuted states on which the properties were checked too. On a bounded network,
+    `generated` counts only steps, and walks have no `states`.
     """
 
     _fields_ = tuple(
         (name, c_uint64)
-        for name in ("states", "stored", "expanded", "generated", "depth", "passes", "rows", "evaluations", "views", "images")
+        for name in ("states", "stored", "expanded", "generated", "depth", "passes", "rows", "evaluations", "views", "images", "walks")
     )  # fmt: skip
 
 
@@ -63,8 +80,22 @@ class _Host(ctypes.Structure):
         ("callback", _Callback),
         *((name, POINTER(c_uint32)) for name in ("buffer", "node_images", "inverses", "properties")),
         *((name, c_uint32) for name in ("nodes", "permutations", "property_count")),
+        ("alarm", c_uint64),
         ("counters", Counters),
     )
+
+
+class _Walks(ctypes.Structure):
+    _fields_ = (("seed", c_uint64), ("length", c_uint32), ("checks_initial", c_uint32))
+
+
+@frozen
+class Walks:
+    """Random walks of at most `length` steps. Clear `checks_initial` if the initial states are known to be correct."""
+
+    length: int
+    seed: int = 0
+    checks_initial: bool = True
 
 
 @frozen
@@ -72,12 +103,16 @@ class Candidate:
     """A trace that ends where a property fails. It starts in the image of an initial state under `permutations`.
 
     On an unbounded network it omits the steps that only send, and may deliver a message any number of times.
+
+    On a bounded network it is complete, and a step that changes only the network may have an empty outcome. `losses`
+    has the indices of the lost messages, for the initial state and then for each step.
     """
 
     property: int
     initial: int
     permutations: Sequence[int]
     steps: Sequence[tuple[int, Outcome]]
+    losses: Sequence[Sequence[int]] = ()
 
 
 @cache
@@ -102,6 +137,9 @@ class Engine:
     ) -> None:
         self._transitions, self._properties = transitions, properties
         self._on_candidate, self._poll = on_candidate, poll
+        self._on_alarm = poll
+        self._admit: Admission | None = None
+        self._max_sends = _NONE
         self._nodes = len(transitions.node_images[0])
         assert self._nodes <= MAX_NODES
         self._host = _Host(
@@ -111,6 +149,7 @@ class Engine:
             nodes=self._nodes,
             permutations=len(transitions.inverses),
             property_count=len(properties.scopes),
+            alarm=_NEVER,
         )
         self.counters: Counters = self._host.counters
 
@@ -125,30 +164,65 @@ class Engine:
         limit = c_uint64(int(min(max_states or _NONE, _NONE)))
         return self._run(load_library().quorate_search_unbounded, c_uint32(reductions), limit)
 
+    def search_bounded(
+        self,
+        network: Network,
+        limit: int | None = None,
+        *,
+        walks: Walks | None = None,
+        admit: Admission | None = None,
+    ) -> bool:
+        """Search on a bounded network, without symmetry: breadth first, or by walks until they find no step to take.
+
+        Return False on reaching `limit` states, or steps of walks. Raises ValueError for too many messages.
+        """
+        if not 0 <= network.in_flight <= MAX_IN_FLIGHT:
+            raise ValueError(f"a network holds 0 to {MAX_IN_FLIGHT} messages, not {network.in_flight}")
+        self._admit, self._max_sends = admit, MAX_SENDS
+        return self._run(
+            load_library().quorate_search_bounded,
+            _pack([*network, admit is not None]),
+            walks and ctypes.byref(_Walks(walks.seed, walks.length, walks.checks_initial)),
+            c_uint64(min(limit or _NEVER, _NEVER)),
+        )
+
+    def set_alarm(self, count: int, on_alarm: Callable[[], None]) -> None:
+        """Call `on_alarm` once, where a bounded search with the limit `count` would stop. Replaces any earlier alarm."""
+        self._host.alarm, self._on_alarm = count, on_alarm
+
     def _run(self, search: Any, *arguments: Any) -> bool:
         memory = mmap.mmap(-1, 4 * _BUFFER_WORDS)
-        buffer = memoryview(memory).cast("I")
-        suppliers = self._list_suppliers()
         errors: list[BaseException] = []
-
-        def answer(query: int, length: int) -> None:
-            try:
-                words = suppliers[query](buffer[1 : length + 1].tolist()) or ()
-                if words:
-                    buffer[1 : len(words) + 1] = array("I", words)
-                buffer[0] = len(words)
-            except BaseException as error:  # it cannot unwind through C
-                errors.append(error)
-                buffer[0] = _NONE
-
-        self._host.buffer = (c_uint32 * _BUFFER_WORDS).from_buffer(memory)
-        self._host.callback = _Callback(answer)
-        status = _Status(search(ctypes.byref(self._host), *arguments))
+        with closing(self._answer_queries(memoryview(memory).cast("I"), errors)) as answers:
+            next(answers)
+            self._host.buffer = (c_uint32 * _BUFFER_WORDS).from_buffer(memory)
+            self._host.callback = _Callback(answers.send)
+            status = _Status(search(ctypes.byref(self._host), *arguments))
         if status is _Status.STOPPED:
-            raise errors.pop() if errors else KeyboardInterrupt  # only a signal can strike outside the `try`
+            raise (
+                errors.pop() if errors else KeyboardInterrupt
+            )  # a second signal can strike outside the `try`
         if status is _Status.OUT_OF_MEMORY:
             raise MemoryError
         return status is _Status.FINISHED
+
+    def _answer_queries(self, buffer: memoryview, errors: list[BaseException]) -> Generator[None, int, None]:
+        """A pending signal raises as soon as Python is entered. Unlike a function, a generator resumes inside its `try`."""
+        suppliers = self._list_suppliers()
+        try:
+            query = yield
+            while True:
+                words = suppliers[query & 255](buffer[1 : (query >> 8) + 1].tolist()) or ()
+                if words:
+                    buffer[1 : len(words) + 1] = array("I", words)
+                buffer[0] = len(words)
+                query = yield
+        except GeneratorExit:
+            raise
+        except BaseException as error:  # it cannot unwind through C
+            errors.append(error)
+            buffer[0] = _NONE
+        yield
 
     def _list_suppliers(self) -> Sequence[Callable[[_Words], Sequence[int] | None]]:
         """In the order of `enum Query`."""
@@ -164,17 +238,30 @@ class Engine:
             self._supply_evaluation,
             lambda words: self._on_candidate(_read_candidate(words)),
             lambda _: self._poll(),
+            self._supply_admission,
+            lambda words: self._on_candidate(_read_bounded_candidate(words)),
+            lambda _: self._on_alarm(),
         )
+
+    def _require_few_sends(self, count: int) -> None:
+        if count > self._max_sends:
+            raise ValueError(f"a bounded network takes at most {MAX_SENDS} messages at once, not {count}")
+
+    def _supply_admission(self, words: _Words) -> _Words:
+        assert self._admit is not None
+        return [*chain.from_iterable(self._admit(*words))]
 
     def _supply_initial(self, words: _Words) -> _Words:
         if words[0] == len(self._transitions.initial):
             return []
         state, messages = self._transitions.initial[words[0]]
+        self._require_few_sends(len(messages))
         return [*state.locals, len(state.shared), *state.shared, *messages]
 
     def _supply_step(self, words: _Words) -> _Words:
         row: _Words = []
         for outcome in self._transitions.step(*words):
+            self._require_few_sends(len(outcome) - 2)
             row += len(outcome), *outcome
         return row
 
@@ -199,12 +286,24 @@ def _read_counted(words: _Words, at: int) -> tuple[tuple[int, ...], int]:
     return tuple(words[at + 1 : end]), end
 
 
-def _read_candidate(words: _Words) -> Candidate:
+def _read_steps(words: _Words) -> tuple[list[tuple[int, Outcome]], _Words]:
+    """Return the steps of a candidate, and the words after them."""
     steps, at = [], 1
     while (event := words[at]) != _NONE:
         outcome, at = _read_counted(words, at + 1)
         steps.append((event, outcome))
-    return Candidate(words[0], words[at + 1], words[at + 2 :], steps[::-1])
+    return steps[::-1], words[at + 1 :]
+
+
+def _read_candidate(words: _Words) -> Candidate:
+    steps, (initial, *permutations) = _read_steps(words)
+    return Candidate(words[0], initial, permutations, steps)
+
+
+def _read_bounded_candidate(words: _Words) -> Candidate:
+    steps, (initial, *bit_sets) = _read_steps(words)
+    losses = [[i for i in range(lost.bit_length()) if lost >> i & 1] for lost in reversed(bit_sets)]
+    return Candidate(words[0], initial, (), steps, losses)
 
 
 def _pack(words: Sequence[int]) -> Any:

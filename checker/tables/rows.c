@@ -1,22 +1,23 @@
 /* The tables of a system. They start empty, and Python computes each missing row; `system.py` defines them. */
 
 enum { MAX_NODES = 9, BUFFER_WORDS = 1 << 20, TICKS_PER_POLL = 1 << 14, TICKS_PER_QUERY = 1 << 8 };
-enum Query { INITIAL, EVENTS, STEP, APPLY, IMAGES, LOCAL_FIELD, SHARED_FIELD, EVALUATE, CANDIDATE, POLL };
+enum Query { INITIAL, EVENTS, STEP, APPLY, IMAGES, LOCAL_FIELD, SHARED_FIELD, EVALUATE, CANDIDATE, POLL, ADMIT, TRACE, ALARM };
 enum Domain { LOCAL, EVENT, EFFECT, ATOM, DOMAINS };
 enum Place { INSIDE, BEYOND, FAILED, DISABLED };
-enum { TARGET, OUTCOME_EFFECT, SENDS }; /* the words of an outcome */
-enum { GUARDED = 1 };                   /* a flag of an effect */
+enum { TARGET, OUTCOME_EFFECT, SENDS };  /* the words of an outcome */
+enum { GUARDED = 1, EMPTIES_INBOX = 2 }; /* the flags of an effect */
 
-typedef struct { uint64_t states, stored, expanded, generated, depth, passes, rows, evaluations, views, images; } Counters;
+typedef struct { uint64_t states, stored, expanded, generated, depth, passes, rows, evaluations, views, images, walks; } Counters;
 
 /* Mirrored in `engine.py`. */
 typedef struct {
-    void (*callback)(Word query, Word length);
+    void (*callback)(Word); /* the length of the arguments << 8 | the query */
     Word *buffer;            /* the length of the answer, then the arguments or the answer */
     const Word *node_images; /* by permutation and node */
     const Word *inverses;    /* by permutation */
     Word *properties;        /* their flags, which Python may change in any callback */
     Word nodes, permutations, property_count;
+    uint64_t alarm;
     Counters counters;
 } Host;
 
@@ -27,7 +28,7 @@ typedef struct {
     Pool pool;
     Words stack; /* scratch space: a function pops whatever it has pushed */
     Lists lists, outcomes, shared;
-    Memo images[DOMAINS], rows, applied, shared_images, fields[2];
+    Memo images[DOMAINS], rows, admitted, applied, shared_images, fields[2];
     Words events, canonical;
 } Tables;
 
@@ -83,7 +84,7 @@ static List call_host(Tables *t, enum Query query, Word base) {
     memcpy(buffer + 1, t->stack.at + base, length * sizeof(Word));
     t->stack.length = base;
     buffer[0] = NONE; /* a callback that fails in any way leaves this */
-    t->host->callback(query, length);
+    t->host->callback(length << 8 | query);
     if (buffer[0] == NONE) longjmp(t->exit, STOPPED);
     return buffer + 1;
 }
@@ -178,6 +179,13 @@ static List own_events(Tables *t, Word local) {
     return list_at(t, t->events.at[local] = number);
 }
 
+/* Returns the events that an offer allows, each followed by the next usage. */
+static inline List admit(Tables *t, Word usage, Word offer) {
+    Word number = memo_get(&t->admitted, usage, offer);
+    if (number == NONE) number = memo_put(&t->pool, &t->admitted, usage, offer, keep(t, query_pair(t, ADMIT, usage, offer)));
+    return list_at(t, number);
+}
+
 /* Returns the number of the sorted list of an event's outcomes. */
 static Word row_of(Tables *t, Word local, Word event) {
     RETURN_IF_KNOWN(memo_get(&t->rows, local, event));
@@ -223,6 +231,14 @@ static Word field_of(Tables *t, bool is_shared, Word state, Word field) {
 
 /* An initial state: the local states, the number of atoms, the atoms, and the messages. Empty after the last one. */
 static List initial_state(Tables *t, Word index) { return list_at(t, keep(t, query_pair(t, INITIAL, index, 0))); }
+
+/* Makes the calling function return the status of any later jump to the exit. */
+#define RETURN_ON_EXIT(t) \
+    switch (setjmp((t)->exit)) { \
+        case STOPPED: return STOPPED; \
+        case STATE_LIMIT: return STATE_LIMIT; \
+        case OUT_OF_MEMORY: return OUT_OF_MEMORY; \
+    }
 
 static void open_tables(Tables *t, Host *host) {
     t->host = host;

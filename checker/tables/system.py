@@ -10,7 +10,7 @@ The engine memoises every answer, so each method must be a pure function.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from enum import IntEnum, IntFlag
 from typing import Generic, NamedTuple, Protocol, TypeVar
 
@@ -18,8 +18,17 @@ V = TypeVar("V", bound=Hashable)
 
 MAX_NODES = 9
 
+MAX_IN_FLIGHT, MAX_SENDS = 16, 32
+"""Maximum numbers of messages on a bounded network: in flight, and sent by one step or initial state."""
+
 GUARDED = 1
 """The flag of an effect that many shared states disable. The engine does not look past such a step until it is taken."""
+
+EMPTIES_INBOX = 2
+"""The flag of an effect that drops the messages in flight to its node, on a bounded network. `apply` must ignore it."""
+
+RESET = -1
+"""The number of the event in a trace that resets the TCP connection between its sender and its receiver."""
 
 FORK = 15
 """The slot of a read that picks a conjunct."""
@@ -30,7 +39,29 @@ FAILURES = 0
 Shared = tuple[int, ...]
 
 Outcome = tuple[int, ...]
-"""The next local state, the effect, and the messages. On an unordered network, the messages are sorted."""
+"""The next local state, the effect, and the messages. For the unbounded network, the messages are sorted."""
+
+Admission = Callable[[int, int], Sequence[tuple[int, int]]]
+"""Maps a usage and an offer to the events that are allowed, each with the next usage. The first usage is 0.
+
+With an admission, `list_events` returns offers, which are any numbers. Unlike a disabled effect, it rules out an event
+before its row is computed, and can make the event depend on earlier ones, as the id of a request does.
+"""
+
+
+class Transport(IntEnum):
+    """TCP is FIFO, but a loss resets the connection, which empties both directions. It may also reset between steps."""
+
+    TCP = 0
+    FIFO = 1
+    UNORDERED = 2
+
+
+class Network(NamedTuple):
+    """A network that may lose a message when it is sent, never duplicates one, and holds `in_flight` in all."""
+
+    transport: Transport
+    in_flight: int
 
 
 class State(NamedTuple):
@@ -122,7 +153,10 @@ class Transitions(Protocol):
         """Return the events that need no message."""
 
     def step(self, local: int, event: int) -> Sequence[Outcome]:
-        """Return the possible results of an event. The pair may be unreachable, so an error is an effect that fails."""
+        """Return the possible results of an event. The pair may be unreachable, so an error is an effect that fails.
+
+        Without an outcome the event does nothing, but consumes its message. A disabled effect makes the message wait.
+        """
 
     def apply(self, shared: Shared, effect: int) -> tuple[Place, Shared]:
         """Return the result of an effect. The pair is reachable."""

@@ -13,7 +13,8 @@ from typing import Any, ClassVar, Generic, NamedTuple, TypeVar
 from attrs import frozen
 
 from checker.implementations.interface import Event, Receive, Restart, Timeout
-from checker.implementations.table import Numbering, Row, Start, Table
+from checker.implementations.table import Row, Start, Table
+from checker.tables.system import Numbering
 
 H = TypeVar("H", bound=Hashable)
 
