@@ -15,6 +15,7 @@ from attrs import evolve
 
 from checker.checking.caveats import flag_unexpected_pass, lint_warnings
 from checker.checking.larger_bounds import with_larger_bounds
+from checker.checking.larger_instances import require_valid_claims
 from checker.checking.one_check import run_check
 from checker.checking.python_search import search_by_python
 from checker.checking.random_behaviours import RandomBehaviours
@@ -97,7 +98,8 @@ def check(
     model that passes is checked again with raised bounds: exhaustively if it is small, else by random walks.
     `True` raises the bounds that still have their default values; a collection of names raises those bounds.
     A violation found this way becomes the result, with the constants that expose it. `Result.larger_bounds`
-    lists the attempts.
+    lists the attempts. They include the instances that `@tolerates` declares and, for a `Cluster` whose
+    `max_in_flight` may be raised, searches on an unbounded network.
 
     `disk` is a folder in which to store states, so that the search can outgrow memory. If a budget stops such
     a search, resume it with `disk=DiskOptions(folder, resume=True)`. `ray` is the address of a Ray cluster to
@@ -130,6 +132,8 @@ def check(
         unbounded_network=unbounded_network,
         any_crashes=any_crashes,
     )
+    if isinstance(model, Model):
+        require_valid_claims(model)
     if unbounded_network:
         from checker.checking.unbounded import check_with_unbounded_network
 

@@ -7,12 +7,13 @@ from typing import Any, Literal
 
 import attrs
 
-from checker.checking.larger_bounds import bounds_among
+from checker.checking.larger_instances import bounds_among, covers
 from checker.frontend.constants import names_of_constants
 from checker.frontend.lowering.assembly import FAULTS
 from checker.frontend.marks import marked_methods
 from checker.frontend.relaxed import marks_of_constants, relaxed_constants
 from checker.lang.bounds import SizeOf
+from checker.lang.claims import find_claims, format_claim
 from checker.lang.model import Model, constants_of
 from checker.library.constants import name_in
 
@@ -71,6 +72,14 @@ def narrowed_constants(old: Model[Any], new: Model[Any]) -> list[str]:
         return bool(after[name] > before[name] if mark.falls else after[name] < before[name])
 
     return list(dict.fromkeys([*filter(is_narrower, after), *_fewer_faults(old, new)]))
+
+
+def list_dropped_claims(old: Model[Any], new: Model[Any]) -> list[str]:
+    """Return the old version's `@tolerates` that neither the new version's constants nor its own claims cover."""
+    before, after = (find_claims(type(model))[1] for model in (old, new))
+    return [
+        format_claim(claim) for claim in before if not any(covers(new, kept, claim) for kept in ((), *after))
+    ]
 
 
 def _fewer_faults(old: Model[Any], new: Model[Any]) -> list[str]:

@@ -21,6 +21,7 @@ from checker.changes import lost_work
 from checker.changes.changed import changed_methods, changed_records
 from checker.changes.compared_constants import (
     given_to_one,
+    list_dropped_claims,
     narrowed_constants,
     other_constants,
     select_assignments,
@@ -39,13 +40,13 @@ from checker.changes.one_sided_steps import OneSidedSteps
 from checker.changes.rolling import UNDERSTOOD, Rolling
 from checker.changes.same_program import same_steps
 from checker.changes.same_property import Match, PropertyMatcher, method_name, properties_of
+from checker.changes.searching import UNBOUNDED, Searching, list_default_properties
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
-from checker.changes.searching import Searching, list_default_properties
 from checker.changes.shared_steps import SharedSteps
 from checker.changes.untested import untested_conditions
 from checker.changes.versions import Version
 from checker.changes.written import as_written, python_classes, role_in
-from checker.checking.larger_bounds import larger_models
+from checker.checking.larger_instances import IN_FLIGHT, declared_models, larger_models, list_declared
 from checker.checking.selection import names_of
 from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
 from checker.explore.search import DEADLOCK
@@ -164,25 +165,27 @@ class _Comparison:
 
     def difference(self) -> Difference:
         """Run the comparison and return its result."""
-        same = same_steps(*self.declared) and (
-            self.larger is None or same_steps(self.larger.old, self.larger.new)
-        )
+        same = same_steps(*self.declared) and all(same_steps(pair.old, pair.new) for pair in self.larger)
         return self._difference(same)
 
     @cached_property
-    def larger(self) -> PropertyMatcher | None:
-        """A matcher that compares the properties at larger search bounds; None if the bounds cannot be raised.
+    def larger(self) -> list[PropertyMatcher]:
+        """Matchers that compare the versions at larger search bounds, and in each declared instance.
 
-        Raising the bounds distinguishes `Between(0, "most")` from `Between(0, 3)`.
+        Raising the bounds distinguishes `Between(0, "most")` from `Between(0, 3)`. A first crash runs new code.
         """
-        models = [] if self.old.cls is self.new.cls else [*larger_models(self.new_model, self.free)]
-        if not models:
-            return None
-        try:
-            old = declare(self._old_with(constants_of(models[-1])))
-        except (CallError, ValueError):
-            return None  # the old version refuses these bounds, so there is nothing to compare
-        return PropertyMatcher(old, declare(models[-1]))
+        if self.old.cls is self.new.cls:
+            return []
+        matchers = []
+        for model in [*larger_models(self.new_model, self.free)][-1:] + declared_models(
+            self.new_model, self.free
+        ):
+            try:
+                old = declare(self._old_with(constants_of(model)))
+            except (CallError, ValueError):
+                continue  # the old version refuses these constants, so there is nothing to compare
+            matchers.append(PropertyMatcher(old, declare(model)))
+        return matchers
 
     def _difference(self, same: bool) -> Difference:
         methods = changed_methods(self.old.cls, self.new.cls, self.same)
@@ -206,7 +209,10 @@ class _Comparison:
             behaviours=None,
             properties=properties,
             narrowed=() if same else self._narrowed(new),
-            weakened=() if same else self._list_weakened(properties),
+            weakened=(
+                *(() if same else self._list_weakened(properties)),
+                *list_dropped_claims(self.old_model, self.new_model),
+            ),
             warnings=tuple(warning for warning in new.warnings if warning.code in LIMIT_CODES),
             rolling=self.request.rolling,
             given_to_one=given_to_one(self.request.constants, self.old.cls, self.new.cls),
@@ -345,7 +351,7 @@ class _Comparison:
         """Compare the definition of each old property with the new one of the same name."""
         with_own_bounds = PropertyMatcher(self.original, self.declared[1])
         has_own_bounds = self.original.model != self.old_model
-        matchers = [self.matcher] if self.larger is None else [self.matcher, self.larger]
+        matchers = [self.matcher, *self.larger]
         same_boundary = all(matcher.same_boundary() for matcher in matchers)
         same_fairness = all(matcher.same_fairness() for matcher in matchers)
         known = properties_of(self.declared[0])
@@ -354,7 +360,7 @@ class _Comparison:
             prop = known.get(name)
             doubts = (
                 not same_boundary,
-                self.larger is not None and self.larger.match(name) is not Match.SAME,
+                any(matcher.match(name) is not Match.SAME for matcher in self.larger),
                 not same_fairness and prop is not None and not isinstance(prop, Property),
                 has_own_bounds and prop is not None and with_own_bounds.match(name) is not Match.SAME,
             )
@@ -362,9 +368,12 @@ class _Comparison:
         return matches
 
     def _is_unchanged(self, same_program: bool) -> bool:
-        """True if both versions have the same steps and properties. Trying larger bounds is then pointless."""
-        return same_program and all(
-            self.matches.get(name) is Match.SAME for name in names_of(self.declared[1])
+        """True if both versions have the same steps, properties and claims. Trying larger bounds is then pointless."""
+        has_new_claims = list_dropped_claims(self.new_model, self.old_model)
+        return (
+            same_program
+            and not has_new_claims
+            and all(self.matches.get(name) is Match.SAME for name in names_of(self.declared[1]))
         )
 
     def _properties(self, new: Result) -> tuple[tuple[ComparedProperty, ...], Result]:
@@ -442,9 +451,7 @@ class _Comparison:
                 yield one
                 continue
             is_weaker = self.matches[one.name] is Match.REWORDED and not all(
-                matcher.implies_old(one.name)
-                for matcher in (self.matcher, self.larger)
-                if matcher is not None
+                matcher.implies_old(one.name) for matcher in (self.matcher, *self.larger)
             )
             yield with_old_definition(one, verdicts[one.name], restated=is_weaker)
 
@@ -465,9 +472,9 @@ class _Comparison:
         constants = given | dict(larger.constants)
         # A property may read a bound, so the old version's own value grows by the same amount.
         shifted = {
-            name: own[name] + value - given[name]
+            name: own[name] + value - given[name] if type(value) is int else value
             for name, value in larger.constants
-            if type(own.get(name)) is int
+            if type(own.get(name)) is type(value)
         }
         try:
             original = declare(attrs.evolve(self.original.model, **shifted))  # type: ignore[misc]
@@ -475,14 +482,20 @@ class _Comparison:
         except (CallError, ValueError):
             return diff  # the old version refuses these bounds, so it claims nothing there
         matcher = PropertyMatcher(old, declare(attrs.evolve(self.new_model, **constants)))  # type: ignore[misc]
-        finished, states = larger.outcome == "holds", larger.states or MAX_STATES
+        finished, states = larger.outcome == "holds" and not larger.unbounded, larger.states or MAX_STATES
         budget = max(MAX_STATES, UNREDUCED_FACTOR * states) if finished else states
-        verdicts = check_old_properties(
-            names, original, matcher, self.searching, new if larger.sample else budget
-        )
+        scope = UNBOUNDED if larger.unbounded else new if larger.sample else budget
+        verdicts = check_old_properties(names, original, matcher, self.searching, scope)
         failing = {name: one for name, one in verdicts.items() if one.verdict.evidence is Evidence.VIOLATED}
-        before = self._check_old_to_same_depth(failing, constants, MAX_STATES if larger.sample else None)
-        if larger.sample:  # too deep to search for, so the old version keeps the verdict of its own check
+        is_deep = larger.unbounded or larger.sample is not None
+        before = {}
+        if larger.unbounded:
+            before = self._check_old_unbounded(failing, constants)
+            worlds = [step.state for prop in failing.values() if prop.trace for step in prop.trace.steps]
+            constants[IN_FLIGHT] = max([constants[IN_FLIGHT], *(world.in_flight.total() for world in worlds)])
+        unsettled = {name: prop for name, prop in failing.items() if name not in before}
+        before |= self._check_old_to_same_depth(unsettled, constants, MAX_STATES if is_deep else None)
+        if is_deep:  # too deep to search for, so the old version keeps the verdict of its own check
             before = {name: prop for name, prop in before.items() if prop.holds or prop.trace}
         properties = tuple(
             with_old_definition(
@@ -505,7 +518,8 @@ class _Comparison:
         names = [prop.name for prop in diff.properties if prop.new and prop.name in known]
         if any(prop.name == self.matcher.failure_invariant for prop in diff.still_failing):
             names = [name for name in names if name != DEADLOCK]  # it would bring that invariant along
-        if not names or not (diff.gained or any(True for _ in larger_models(self.new_model, self.free))):
+        can_grow = list_declared(self.new_model, self.free) or [*larger_models(self.new_model, self.free)]
+        if not names or not (diff.gained or can_grow):
             return diff, first
         new = self.searching.check_each(self.new_model, names, larger_bounds=self.free, keep_going=False)
         failing = {prop.name: prop for prop in new.violated}
@@ -530,7 +544,7 @@ class _Comparison:
         states = (
             declare(model).state for model in (self.old_model, self.new_model)
         )  # guesses may have grown
-        fields = narrowed_fields(*states) if new.bounds_reached or _is_from_walk(new) else []
+        fields = narrowed_fields(*states) if new.bounds_reached or _is_from_deep_search(new) else []
         faults = find_weaker_faults(*self.faults, self.matcher.renaming, self.matcher.same)
         return tuple(
             dict.fromkeys((*narrowed_constants(self.original.model, self.new_model), *fields, *faults))
@@ -541,12 +555,16 @@ class _Comparison:
     ) -> dict[str, PropertyResult]:
         """Check whether the old version also has the violations in `results`, which have the constants of `new`.
 
-        A random walk goes deeper than any exhaustive search can follow. If a limited search does not decide,
+        Walks and the unbounded network go deeper than a bounded search can follow. If a limited search does not decide,
         the old version gets the same check as the new one did, with its own walks.
         """
-        if not _is_from_walk(new):
+        if not _is_from_deep_search(new):
             return self._check_old_to_same_depth(results, dict(new.constants))
-        old = self._check_old_to_same_depth(results, dict(new.constants), MAX_STATES)
+        old = (
+            self._check_old_unbounded(results, dict(new.constants)) if new.larger_bounds[-1].unbounded else {}
+        )
+        unsettled = {name: prop for name, prop in results.items() if name not in old}
+        old |= self._check_old_to_same_depth(unsettled, dict(new.constants), MAX_STATES)
         failing = {name for name, prop in results.items() if prop.verdict.evidence is Evidence.VIOLATED}
         for name, prop in old.items():
             if name in failing and classify_outcome(prop, results[name]) == "violated":
@@ -555,6 +573,17 @@ class _Comparison:
                 )
                 old[name] = result[name]
         return old
+
+    def _check_old_unbounded(
+        self, new: Mapping[str, PropertyResult], constants: dict[str, Any]
+    ) -> dict[str, PropertyResult]:
+        """Return the old version's verdicts on the properties violated in `new`, if an unbounded network decides them."""
+        names = [
+            n for n, prop in new.items() if prop.trace and not prop.holds and n in names_of(self.declared[0])
+        ]
+        old = self.searching.check_unbounded(self._old_with(constants), names) if names else None
+        properties = () if old is None else old.properties
+        return {prop.name: prop for prop in properties if prop.name in names and (prop.holds or prop.trace)}
 
     def _check_old_to_same_depth(
         self, new: Mapping[str, PropertyResult], constants: dict[str, Any], max_states: int | None = None
@@ -725,9 +754,9 @@ def _title(version: Version, other: Version) -> str:
     return version.given if own_id == other_id else own_id
 
 
-def _is_from_walk(result: Result) -> bool:
-    """True if a random walk with larger bounds found the result's violation."""
-    return any(note.code is NoteCode.SHORTENED_WALK for note in result.notes)
+def _is_from_deep_search(result: Result) -> bool:
+    """True if a random walk with larger bounds, or a search on an unbounded network, found the result's violation."""
+    return any(note.code in (NoteCode.SHORTENED_WALK, NoteCode.SHORTENED_TRACE) for note in result.notes)
 
 
 def _is_vacuous(result: Result, name: str) -> bool:

@@ -13,7 +13,7 @@ import attrs
 
 from checker.changes.footprint import footprint
 from checker.changes.same_property import PropertyMatcher, properties_of
-from checker.changes.searching import Searching
+from checker.changes.searching import Scope, Searching
 from checker.changes.written import as_written, python_classes, role_in
 from checker.frontend.declarations import Declaration, Property
 from checker.frontend.marks import marked_methods
@@ -24,11 +24,11 @@ from checker.lang.model import ROLE, Model, constants_of
 from checker.lang.plain import build, field_names
 from checker.lang.thawed import class_of
 from checker.lang.values import Bag, Map, Sort, number_of
-from checker.result.result import Evidence, PropertyResult, Result, Verdict
+from checker.result.result import Evidence, PropertyResult, Verdict
 
 
 def check_old_plain_property(
-    name: str, old: Declaration, shared: PropertyMatcher, searching: Searching, budget: int | Result
+    name: str, old: Declaration, shared: PropertyMatcher, searching: Searching, budget: Scope
 ) -> PropertyResult:
     """Return the result of one old property on the new steps. It is unknown unless the property is a predicate."""
 
@@ -49,15 +49,10 @@ def check_old_plain_property(
     cls = type(type(model).__name__, (type(model),), methods)
     try:
         hybrid = cls(**constants_of(model))
-        if isinstance(budget, Result):
-            checked = searching.walk(hybrid, [alias], budget, "python")
-        else:
-            checked = searching.check(
-                hybrid, properties=[alias], max_states=budget, symmetry=False, engine="python"
-            )
+        checked = searching.probe(hybrid, [alias], budget, "python", symmetry=False)
     except QuorateError as error:
         return unknown(error.problem.what)
-    result = unknown("time ran out") if checked is None else checked[alias]
+    result = unknown("it was not checked") if checked is None or not checked.properties else checked[alias]
     why = (f"{name} is false as the old version defines it",) if result.why else ()
     return attrs.evolve(result, name=name, why=why)
 

@@ -22,7 +22,7 @@ from checker.changes.old_plain_properties import check_old_plain_property
 from checker.changes.renamed_actions import fairness_of
 from checker.changes.rewriting import Draft, derived, renamed, with_environment
 from checker.changes.same_property import Match, PropertyMatcher, method_name, properties_of
-from checker.changes.searching import Searching
+from checker.changes.searching import Scope, Searching
 from checker.display.show import show
 from checker.explore.exploration import Move
 from checker.explore.options import Engine
@@ -46,7 +46,7 @@ from checker.lang.hints import sort_sizes
 from checker.lang.model import constants_of
 from checker.lang.source import Definition
 from checker.lang.temporal import Fair, Formula, Now, Pattern, Taken, all_of, conjuncts
-from checker.result.result import Evidence, PropertyResult, Result, Verdict
+from checker.result.result import Evidence, PropertyResult, Verdict
 from checker.result.why.explain import explain_false, explain_step
 from checker.temporal.claims import action_fairness
 from checker.temporal.refinement.abstract import abstract_of
@@ -57,13 +57,13 @@ def check_old_properties(
     old: Declaration,
     shared: PropertyMatcher,
     searching: Searching,
-    budget: int | Result,
+    budget: Scope,
 ) -> dict[str, PropertyResult]:
     """Check the old version's properties against the new version's steps, and return their results by name.
 
     A property that cannot be evaluated on those steps is `unknown`. `old` is the old version with its own
     constants. `shared` holds the old version with the new search bounds, which its `@final` and `@boundary`
-    predicates use. `budget` is a state limit, or else a search whose size determines that of random walks.
+    predicates use.
     """
     if old.adapter or shared.new.adapter:
         return {name: check_old_plain_property(name, old, shared, searching, budget) for name in names}
@@ -71,17 +71,7 @@ def check_old_properties(
         hybrid = _Hybrid(old, shared)
         declaration = hybrid.declaration(names)
         engine: Engine = "auto" if hybrid.is_compilable else "python"
-        if isinstance(budget, Result):
-            result = searching.walk(declaration, names, budget, engine)
-        else:
-            result = searching.check(
-                declaration,
-                properties=names,
-                keep_going=len(names) > 1,
-                max_states=budget,
-                symmetry=hybrid.is_symmetric,
-                engine=engine,
-            )
+        result = searching.probe(declaration, names, budget, engine, symmetry=hybrid.is_symmetric)
     except QuorateError as error:
         if len(names) > 1:  # one property that cannot be evaluated must not hide the others
             each = (check_old_properties([name], old, shared, searching, budget) for name in names)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import Any
+from typing import Any, Final, Literal
 
 from attrs import define, evolve, field, frozen
 
@@ -17,9 +17,14 @@ from checker.explore.options import CheckOptions, Engine
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, declare
-from checker.lang.errors import SpecError
+from checker.lang.errors import CallError, SpecError
 from checker.lang.model import Model
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
+
+UNBOUNDED: Final = "unbounded network"
+
+Scope = int | Result | Literal["unbounded network"]
+"""How far to check: up to a state limit, on as many random walks as suit the size of a search, or on an unbounded network."""
 
 
 @frozen
@@ -138,6 +143,48 @@ class Searching:
             for name in names or list_default_properties(declare(model))
         }
         return evolve(self.failures[type(model)], properties=tuple((unknown | violated).values()))
+
+    def probe(
+        self,
+        model: Model[Any] | Declaration,
+        names: Sequence[str],
+        scope: Scope,
+        engine: Engine,
+        *,
+        symmetry: bool,
+    ) -> Result | None:
+        """Check some properties as far as `scope` says. The result omits those that cannot be checked in that way."""
+        if isinstance(scope, Result):
+            return self.walk(model, names, scope, engine)
+        if isinstance(scope, int):
+            return self.check(
+                model,
+                properties=names,
+                keep_going=len(names) > 1,
+                max_states=scope,
+                symmetry=symmetry,
+                engine=engine,
+            )
+        return self.check_unbounded(model, names, symmetry=symmetry)
+
+    @with_watchdog
+    def check_unbounded(
+        self, model: Model[Any] | Declaration, names: Sequence[str], *, symmetry: bool = True
+    ) -> Result | None:
+        """Check the safety properties among `names` on an unbounded network; None if that is not possible."""
+        from checker.checking.network_recheck import MAX_EFFORT, UnboundedSearches
+        from checker.network.conditions import Unsupported
+
+        options = CheckOptions(
+            properties=names,
+            budget=Budget(timeout_s=self.left()),
+            symmetry=symmetry,
+            progress=self._progress,
+            stopped=self.request.stopped,
+        )
+        with suppress(Unsupported, CallError, SpecError):
+            return None if self.is_over() else UnboundedSearches().check(model, options, MAX_EFFORT // 2)
+        return None
 
     @with_watchdog
     def walk(

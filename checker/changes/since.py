@@ -22,7 +22,7 @@ from checker.changes.git_files import Snapshot, working_files
 from checker.changes.revision_inputs import has_changed
 from checker.changes.searching import ComparisonRequest
 from checker.changes.version_modules import VersionModules
-from checker.checking.larger_bounds import larger_models
+from checker.checking.larger_instances import declared_models, larger_models
 from checker.compiler.compile_model import compile_model
 from checker.frontend.constants import names_of_constants
 from checker.frontend.declarations import declare
@@ -318,7 +318,7 @@ def _run(cls: type[Model[Any]], constants: Sequence[str], request: ComparisonReq
         model = instantiate(cls, constants)
         free = unassigned_constants(model, constants)
         compiles = _compiles(model)
-        for larger in larger_models(model, free):
+        for larger in (*larger_models(model, free), *declared_models(model, free)):
             declare(larger)
         result = check(
             model,

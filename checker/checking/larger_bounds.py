@@ -1,45 +1,45 @@
 """Rechecks a passing model with larger bounds.
 
-A bound that is too small hides bugs, and a search cannot detect that. So two kinds of check follow a pass:
+A bound that is too small hides bugs, and a search cannot detect that. So three kinds of check follow a pass:
 
-1. Exhaustive searches: each bound is raised by one, then all of them together, then all by more.
+1. For a cluster, searches on an unbounded network: see `network_recheck`.
+2. Exhaustive searches, for the properties that those leave open. The instances that `@tolerates` declares come
+   first. Then each bound is raised by one, then all of them together, then all by more.
    An instance is skipped if it is unlikely to finish within the budget, because a breadth-first search of a
    large instance stays shallow.
-2. Unless all of those finish, random walks with every bound two above the largest instance that did.
+3. Unless all of those finish, random walks with every bound two above the largest instance that did.
 
 Budgets count states and steps, not seconds, so the outcome is the same on every machine.
-
-A bound is an integer constant that appears in the model's types and that no function writes into a state. The
-size of a sort is not a bound, and neither is an assumption: one more node or a first crash would be a
-different model.
 """
 
 from __future__ import annotations
 
-import time
-from collections.abc import Collection, Iterator
-from contextlib import suppress
+from collections.abc import Collection
 from math import inf, log, pow, prod
-from typing import Any, cast
+from typing import Any
 
 import attrs
 from attrs import define, evolve
 
-from checker.checking.engines import TRIAL_STATES, skipping_trial
+from checker.checking.engines import MAX_TRIAL_STATES, TRIAL_STATES, is_native_obstacle, skipping_trial
+from checker.checking.larger_instances import (
+    IN_FLIGHT,
+    all_raised,
+    bounds_among,
+    covers,
+    first_round,
+    list_declared,
+    list_free,
+    valid_instance,
+)
 from checker.checking.one_check import run_check
-from checker.checking.wide_walks import raise_bounds, walk_widely
-from checker.diagnostics import NoteCode
-from checker.explore.budget import Budget, label_progress
+from checker.checking.recheck import Recheck, explain_error, is_refuted, list_reached
+from checker.checking.wide_walks import walk_widely
 from checker.explore.options import CheckOptions
-from checker.frontend.bounding import written_constants
-from checker.frontend.declarations import declare, written_types
-from checker.frontend.relaxed import relaxed_constants
-from checker.lang.bounds import SizeOf
 from checker.lang.errors import CallError, SpecError
-from checker.lang.hints import field_hints
 from checker.lang.model import Model
 from checker.result.larger import Larger, Outcome, WithLarger
-from checker.result.result import Counts, Evidence, PropertyResult, Result
+from checker.result.result import Evidence, PropertyResult, Result
 
 MULTIPLE = 4
 """The state budget of all exhaustive searches, as a multiple of the original search's state count."""
@@ -52,6 +52,9 @@ COMPILATION_STATES = 40_000
 
 MAX_GROWTH = 10
 """The largest factor by which raising one bound is assumed to grow the state space, until it has been measured."""
+
+FIFO_GROWTH = 2
+"""The same for the capacity of FIFO links, whose messages cannot be reordered."""
 
 ROUNDS = 4
 """Maximum amount by which an exhaustive search raises a bound."""
@@ -68,13 +71,20 @@ def with_larger_bounds(
     Returns the first result with a violation. If there is none, returns the original result, `first`, with a
     list of the attempts. `free` names the constants that may be raised; True means all that have their
     default values. Constants that the model rejects are reported in the result and do not raise.
+    Raises SpecError if the spec fails with its own or declared constants.
     """
     if first.states is None or first.stopped or not all(map(_passes, first.properties)):
         return first
-    bounds = bounds_among(model, _free(model, free))
-    if not bounds:
+    recheck = Recheck(model, first, options)
+    bounds, declared = bounds_among(model, list_free(model, free)), list_declared(model, free)
+    if not (bounds or declared) or not recheck.properties:
         return first
-    return _LargerBoundsSearch(model, first, options, bounds).result()
+    if first.cluster is not None and IN_FLIGHT in bounds:
+        from checker.checking.network_recheck import recheck_network
+
+        if (violation := recheck_network(recheck, declared, bounds)) is not None:
+            return violation
+    return _LargerBoundsSearch(recheck, bounds, declared).result()
 
 
 def _passes(prop: PropertyResult) -> bool:
@@ -82,115 +92,77 @@ def _passes(prop: PropertyResult) -> bool:
     return prop.holds or (prop.kind == "sometimes" and prop.verdict.evidence is Evidence.UNKNOWN)
 
 
-# -- which constants are bounds -------------------------------------------------------------------
-
-
-def _free(model: Model[Any], free: bool | Collection[str]) -> list[str]:
-    """Return the names of the constants that may be raised, in order of definition."""
-    fields = attrs.fields(cast(Any, type(model)))
-    if free is True:
-        return [field.name for field in fields if getattr(model, field.name) == field.default]
-    return [field.name for field in fields if free and field.name in free]
-
-
-def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
-    """Return the name and value of each constant in `free` that is a bound.
-
-    A bound only limits the search and does not affect the protocol.
-    """
-    cls = type(model)
-    marks = relaxed_constants(cls)
-    types, written = written_types(model), written_constants(cls)
-    bounds = {}
-    for name in free:
-        value = getattr(model, name)
-        if type(value) is not int or _is_size(cls, name) or name in (*marks, *written):
-            continue
-        larger = raise_bounds(model, ((name, value + 1),))
-        with suppress(CallError):  # the constant is outside its type
-            if larger is not None and written_types(larger) != types:
-                bounds[name] = value
-    return bounds
-
-
-def _is_size(cls: type[Model[Any]], name: str) -> bool:
-    """True if a constant is the size of a sort."""
-    return any(isinstance(mark, SizeOf) for mark in getattr(field_hints(cls)[name], "__metadata__", ()))
-
-
-def larger_models(model: Model[Any], free: bool | Collection[str]) -> Iterator[Model[Any]]:
-    """Yield a copy of the model for each set of larger constants that is tried first."""
-    for larger in _first_round(bounds_among(model, _free(model, free))):
-        if (raised := _valid_instance(model, larger)) is not None:
-            yield raised
-
-
-def _first_round(bounds: dict[str, int]) -> list[Larger]:
-    """Return the constants to try first: each bound raised by one, and all raised together."""
-    each: list[Larger] = [((name, value + 1),) for name, value in bounds.items()]
-    return [*each, _all_raised(bounds, 1)] if len(each) > 1 else each
-
-
-def _all_raised(bounds: dict[str, int], amount: int) -> Larger:
-    return tuple((name, value + amount) for name, value in bounds.items())
-
-
-def _valid_instance(model: Model[Any], larger: Larger) -> Model[Any] | None:
-    """Return the model with larger constants, or None if it cannot be built or declared with them."""
-    raised = raise_bounds(model, larger)
-    if raised is not None:
-        with suppress(SpecError, CallError):
-            declare(raised)
-            return raised
-    return None
-
-
-# -- the further checks ---------------------------------------------------------------------------
-
-
 @define
 class _LargerBoundsSearch:
-    """Runs the checks with larger bounds after a pass."""
+    """Runs the searches and walks in which the network, if there is one, is bounded."""
 
-    model: Model[Any]
-    first: Result
-    options: CheckOptions
+    recheck: Recheck
     bounds: dict[str, int]
-    tried: list[WithLarger] = attrs.Factory(list)
+    declared: list[Larger]
     sizes: dict[Larger, int] = attrs.Factory(dict)
     """The number of states of each instance that finished."""
     left: int = 0
-    until: float = inf
 
     def result(self) -> Result:
         """Return the first result with a violation, or else the original result with the attempts added."""
-        self.left = max(MULTIPLE * self._counts.distinct, MIN_STATES)
-        timeout = self.options.budget.timeout_s
-        if timeout is not None:
-            self.until = time.monotonic() + max(0.0, timeout - self.first.seconds)
-        for stage in (self._search_first_round, self._search_further, self._walk) if self._properties else ():
+        self.left = max(MULTIPLE * self.recheck.counts.distinct, MIN_STATES)
+        for stage in (self._search_declared, self._search_first_round, self._search_further, self._walk_all):
             if (violation := stage()) is not None:
                 return violation
-        return evolve(self.first, larger_bounds=tuple(self.tried))
+        return self.recheck.report_pass()
 
-    @property
-    def _counts(self) -> Counts:
-        assert self.first.states is not None
-        return self.first.states
+    def _list_open(self, larger: Larger) -> list[PropertyResult]:
+        """Return the properties that no search on an unbounded network has decided for an instance."""
+        constants = {(name, value) for name, value in larger if name != IN_FLIGHT}
+        for attempt in self.recheck.tried:
+            if attempt.unbounded and attempt.cluster is not None and set(attempt.constants) == constants:
+                return [prop for prop in self.recheck.properties if prop.name in attempt.cluster.bounded]
+        return self.recheck.properties
 
-    @property
-    def _properties(self) -> list[PropertyResult]:
-        return [prop for prop in self.first.properties if prop.kind != "sometimes" or not prop.holds]
+    def _is_nearly_decided(self, larger: Larger) -> bool:
+        """True if an unbounded network has left only deadlock open. That is worth walks, but no compiled search."""
+        remaining = self._list_open(larger)
+        return remaining != self.recheck.properties and all(prop.kind == "deadlock" for prop in remaining)
+
+    def _search_declared(self) -> Result | None:
+        """Search the declared instances, which are listed cheapest first."""
+        for larger in self.declared:
+            limit = MAX_TRIAL_STATES if self._is_nearly_decided(larger) else self.left
+            if valid_instance(self.recheck.model, larger) is None:
+                self.recheck.tried.append(
+                    WithLarger(larger, "refused", said="the model rejects these constants")
+                )
+            elif self._estimate_states(larger) > limit:
+                self._skip(larger)
+            elif (violation := self._check(larger)) is not None:
+                return violation
+        return None
+
+    def _estimate_states(self, larger: Larger) -> float:
+        """Assume that an instance grows as it did on an unbounded network. Without that measure, it gets a try."""
+        sets = {
+            attempt.constants: (attempt.states or 1) if attempt.outcome == "holds" else inf
+            for attempt in self.recheck.tried
+            if attempt.unbounded
+        }
+        if sets.get((), inf) == inf:
+            return inf if () in sets else 1
+        return self.recheck.counts.distinct * sets.get(larger, 1) / sets[()]
+
+    def _skip(self, larger: Larger) -> None:
+        self.recheck.tried.append(
+            WithLarger(larger, "skipped", said="it is unlikely to finish within the budget")
+        )
 
     def _search_first_round(self) -> Result | None:
         """Raise each bound by one, then all of them. Measured sizes replace the guesses as they come in."""
-        base = max(1, self._counts.distinct)
+        base = max(1, self.recheck.counts.distinct)
         growth = {name: _guess_growth(base, value) for name, value in self.bounds.items()}
-        for larger in _first_round(self.bounds):
+        if IN_FLIGHT in growth and (cluster := self.recheck.first.cluster) is not None and cluster.fifo:
+            growth[IN_FLIGHT] = min(growth[IN_FLIGHT], FIFO_GROWTH)
+        for larger in first_round(self.bounds):
             if base * prod(growth[name] for name, _ in larger) > self.left:
-                self.tried.append(
-                    WithLarger(larger, "skipped", said="it is unlikely to finish within the budget")
-                )
+                self._skip(larger)
             elif (violation := self._check(larger)) is not None:
                 return violation
             if len(larger) == 1 and larger in self.sizes:
@@ -199,19 +171,19 @@ class _LargerBoundsSearch:
 
     def _search_further(self) -> Result | None:
         """Raise all bounds as far as is likely to finish. Going one by one would cost a compilation for each."""
-        before, size_before = 0, max(1, self._counts.distinct)
+        before, size_before = 0, max(1, self.recheck.counts.distinct)
         while (covered := self._covered) > before:
-            size = self.sizes[_all_raised(self.bounds, covered)]
+            size = self.sizes[all_raised(self.bounds, covered)]
             growth = pow(size / size_before, 1 / (covered - before))
             amounts = [
                 amount
                 for amount in range(covered + 1, ROUNDS + 1)
                 if size * growth ** (amount - covered) <= self.left
-                and _valid_instance(self.model, _all_raised(self.bounds, amount)) is not None
+                and valid_instance(self.recheck.model, all_raised(self.bounds, amount)) is not None
             ]
             if not amounts:
                 break
-            *smaller, largest = (_all_raised(self.bounds, amount) for amount in amounts)
+            *smaller, largest = (all_raised(self.bounds, amount) for amount in amounts)
             violation = self._check(largest)
             if largest not in self.sizes:  # a violation or an error, which smaller bounds may show or avoid
                 return next((result for result in map(self._check, smaller) if result is not None), violation)
@@ -221,112 +193,98 @@ class _LargerBoundsSearch:
     @property
     def _covered(self) -> int:
         """The largest amount by which all bounds were raised in a search that finished."""
-        return max((n for n in range(1, ROUNDS + 1) if _all_raised(self.bounds, n) in self.sizes), default=0)
+        return max((n for n in range(1, ROUNDS + 1) if all_raised(self.bounds, n) in self.sizes), default=0)
 
     def _check(self, larger: Larger) -> Result | None:
         """Search an instance with what is left of the budget. Return the result only if it has a violation."""
-        model = _valid_instance(self.model, larger)
-        if model is None or self.left <= 0 or self._must_stop():
+        model = valid_instance(self.recheck.model, larger)
+        names = [prop.name for prop in self._list_open(larger)]
+        if model is None or not names or larger in self.sizes or self.left <= 0 or self.recheck.must_stop():
             return None
-        names = [prop.name for prop in self._properties]
-        budget = evolve(
-            self.options.budget, max_states=self.left, whole_levels=True, timeout_s=self._seconds()
-        )
         try:
-            with skipping_trial(self.first.engine == "native"):
-                result = run_check(model, self._options(names, budget, larger))
+            with skipping_trial(self.recheck.first.engine == "native"):
+                result = run_check(model, self.recheck.options_for(names, larger, self.left))
         except (SpecError, CallError) as error:
-            self.tried.append(WithLarger(larger, "refused", said=error.problem.what))
+            if larger in self.declared and isinstance(error, SpecError) and not is_native_obstacle(error):
+                error.add(explain_error(larger))
+                raise
+            self.recheck.tried.append(WithLarger(larger, "refused", said=error.problem.what))
             return None
         assert result.states is not None
         states = result.states.distinct
-        if _is_refuted(result):
-            return self._violated(result, WithLarger(larger, "violated", states))
+        if is_refuted(result):
+            return self.recheck.report_violation(result, WithLarger(larger, "violated", states))
         self.left -= max(states, COMPILATION_STATES) if states > TRIAL_STATES else states
         if not result.stopped:
             self.sizes[larger] = max(1, states)
         outcome: Outcome = "not finished" if result.stopped else "holds"
-        self.tried.append(WithLarger(larger, outcome, states, result.stopped or "", _reached(result)))
+        attempt = WithLarger(larger, outcome, states, result.stopped or "", list_reached(result))
+        self.recheck.tried.append(evolve(attempt, cluster=None if result.stopped else result.cluster))
         return None
 
-    def _walk(self) -> Result | None:
-        """Run random walks beyond the exhaustive searches. Return the result only if it has a violation."""
-        names = [prop.name for prop in self._properties if prop.kind != "temporal"]
-        if not names or self._covered == ROUNDS or self._must_stop():
-            return None
-        larger = self._widest(self._covered)
+    def _walk_all(self) -> Result | None:
+        """Run random walks beyond the exhaustive searches, and beyond the declared instances."""
+        starts: list[Larger] = [()] if self._covered < ROUNDS else []
+        starts += [
+            larger
+            for larger in self.declared
+            if larger == self.declared[-1] or not (larger in self.sizes or self._is_nearly_decided(larger))
+        ]
+        for index, start in enumerate(starts):
+            if any(self._includes(later, start) for later in starts[index + 1 :]):
+                continue  # each instance costs a compilation
+            if (violation := self._walk(start)) is not None:
+                return violation
+        return None
+
+    def _includes(self, wide: Larger, narrow: Larger) -> bool:
+        """True if one instance has the behaviours of another, given large enough bounds."""
+        wide, narrow = (tuple(pair for pair in each if pair[0] not in self.bounds) for each in (wide, narrow))
+        return (
+            covers(self.recheck.model, wide, narrow) and valid_instance(self.recheck.model, wide) is not None
+        )
+
+    def _walk(self, start: Larger) -> Result | None:
+        """Walk with wide bounds and the other constants of `start`. Return the result only if it has a violation."""
+        names = [prop.name for prop in self.recheck.properties if prop.kind != "temporal"]
+        larger = self._widest(start) if names and not self.recheck.must_stop() else None
         if larger is None:
             return None
-        budget = evolve(self.options.budget, max_states=None, timeout_s=self._seconds())
+        options = self.recheck.options_for(names, larger)
         try:
             result, attempt = walk_widely(
-                self.model, larger, self._options(names, budget, larger), self._counts
+                self.recheck.model, larger, options, self.recheck.counts, self.bounds
             )
         except (SpecError, CallError) as error:
-            self.tried.append(WithLarger(larger, "refused", said=error.problem.what))
+            self.recheck.tried.append(WithLarger(larger, "refused", said=error.problem.what))
             return None
         if attempt.outcome == "violated":
-            return self._violated(result, attempt)
-        self.tried.append(evolve(attempt, reached=_reached(result)))
+            return self.recheck.report_violation(result, attempt)
+        self.recheck.tried.append(evolve(attempt, reached=list_reached(result)))
         return None
 
-    def _widest(self, covered: int) -> Larger | None:
-        """Return the bounds for the walks: each as far above `covered` as the margin and the model allow."""
-        refused = {attempt.constants for attempt in self.tried if attempt.outcome == "refused"}
-        larger: Larger = ()
+    def _widest(self, start: Larger) -> Larger | None:
+        """Return the constants for walks: each bound as far above the searches as the margin and the model allow."""
+        if valid_instance(self.recheck.model, start) is None:
+            return None
+        done = {
+            a.constants: a.outcome
+            for a in self.recheck.tried
+            if a.sample or (a.outcome == "refused" and not a.unbounded)
+        }
+        constants = dict(start)
+        margin = self._covered + WALK_MARGIN if self._includes(start, ()) else 1
         for name, value in self.bounds.items():
-            amounts = () if ((name, value + 1),) in refused else range(covered + WALK_MARGIN, 0, -1)
-            wider = ((*larger, (name, value + amount)) for amount in amounts)
-            larger = next((one for one in wider if _valid_instance(self.model, one) is not None), larger)
-        return larger if larger and larger not in self.sizes and larger not in refused else None
-
-    def _options(self, names: list[str], budget: Budget, larger: Larger) -> CheckOptions:
-        constants = ", ".join(f"{name}={value}" for name, value in larger)
-        return evolve(
-            self.options,
-            properties=names,
-            budget=budget,
-            search="bfs",
-            progress=label_progress(self.options.progress, f"passed; now trying {constants}"),
-            cut_loops=False,  # only the warnings of the first check are reported
-        )
-
-    def _seconds(self) -> float | None:
-        """Return the time left for the whole check, or None if there is no timeout."""
-        return None if self.until == inf else max(0.001, self.until - time.monotonic())
-
-    def _must_stop(self) -> bool:
-        """True if the user interrupted the check, or its time is spent."""
-        pressed = self.options.stopped is not None and self.options.stopped()
-        return pressed or time.monotonic() >= self.until
-
-    def _violated(self, result: Result, attempt: WithLarger) -> Result:
-        """Turn a violation under larger constants into the result of the whole check.
-
-        The warnings come from the first check, which covered every property.
-        """
-        notes = [
-            note
-            for note in result.notes
-            if isinstance(note.code, NoteCode) and note.code is not NoteCode.SOMETIMES_SKIPPED
-        ]
-        return evolve(
-            result,
-            notes=(*notes, *self.first.warnings),
-            warnings=self.first.warnings,
-            larger_bounds=(*self.tried, attempt),
-        )
+            is_refused = done.get(((name, value + 1),)) == "refused"
+            for wider in () if is_refused else range(value + margin, constants.get(name, value), -1):
+                if valid_instance(self.recheck.model, (*constants.items(), (name, wider))) is not None:
+                    constants[name] = wider
+                    break
+        is_new = all(constants != dict(other) for other in ((), *self.sizes, *done))
+        return tuple(constants.items()) if is_new else None
 
 
 def _guess_growth(states: int, bound: int) -> float:
     """Guess the factor by which raising a bound by one grows the state space, as if that were a power of the bound."""
     exponent = log(states) / log(max(2, bound + 1))
     return min(MAX_GROWTH, pow(1 + 1 / max(1, bound + 1), exponent))
-
-
-def _is_refuted(result: Result) -> bool:
-    return any(prop.kind != "sometimes" for prop in result.violated)
-
-
-def _reached(result: Result) -> tuple[str, ...]:
-    return tuple(prop.name for prop in result.properties if prop.kind == "sometimes" and prop.holds)

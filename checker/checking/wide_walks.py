@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import sys
 from collections import Counter
+from collections.abc import Collection
 from contextlib import suppress
 from functools import cache
 from typing import Any, cast
@@ -47,22 +48,23 @@ Subject = Model[Any] | Declaration
 
 
 def walk_widely(
-    model: Subject, larger: Larger, options: CheckOptions, searched: Counts
+    model: Subject, larger: Larger, options: CheckOptions, searched: Counts, bounds: Collection[str] = ()
 ) -> tuple[Result, WithLarger]:
     """Walk at random in `model` with larger constants. `searched` has the size of the original search.
 
+    A violation is reported with the least values of `bounds` that its trace needs.
     The model's class must accept the constants; a declaration is walked as it is. Raises SpecError and CallError.
     """
     in_python = _with_walks(evolve(options, workers=None), "python", searched)
     if options.engine == "python" or sys.platform == "emscripten":  # a browser has no compiler
-        return _walk(model, larger, in_python)
+        return _walk(model, larger, bounds, in_python)
     try:
-        return _walk(model, larger, _with_walks(options, "native", searched))
+        return _walk(model, larger, bounds, _with_walks(options, "native", searched))
     except (SpecError, CallError) as error:
         if not is_native_obstacle(error):
             raise
         obstacle = error.problem.what
-    result, attempt = _walk(model, larger, in_python)
+    result, attempt = _walk(model, larger, bounds, in_python)
     return result, evolve(attempt, said=obstacle) if attempt.outcome == "sampled" else attempt
 
 
@@ -72,7 +74,9 @@ def _with_walks(options: CheckOptions, engine: Engine, searched: Counts) -> Chec
     return evolve(options, engine=engine, walks=walks, compact_bits=None, keep_going=False)
 
 
-def _walk(model: Subject, larger: Larger, options: CheckOptions) -> tuple[Result, WithLarger]:
+def _walk(
+    model: Subject, larger: Larger, bounds: Collection[str], options: CheckOptions
+) -> tuple[Result, WithLarger]:
     start_meter = cache(options.start_meter)  # all attempts share one budget
     base = model.model if isinstance(model, Declaration) else model
     wide = raise_bounds(base, larger) if larger else model
@@ -84,7 +88,11 @@ def _walk(model: Subject, larger: Larger, options: CheckOptions) -> tuple[Result
         explored = simulation.walk()
         exploration = simulation.refined.added_to(explored.exploration)
         if exploration.violations:
-            return _Finding(base, larger, simulation, exploration.violations[0]).minimise().report(explored)
+            return (
+                _Finding(base, larger, simulation, exploration.violations[0])
+                .minimise(bounds)
+                .report(explored)
+            )
         sample = Sample(
             options.seed or 0, exploration.behaviours, exploration.generated, exploration.abandoned
         )
@@ -131,7 +139,7 @@ class _Finding:
     instance: RandomBehaviours
     violation: Violation
 
-    def minimise(self) -> _Finding:
+    def minimise(self, bounds: Collection[str]) -> _Finding:
         """Shorten the trace, and lower each bound for as long as the trace still shows the violation."""
         if self.violation.left_out:
             return self
@@ -142,7 +150,7 @@ class _Finding:
                 if shorter is None:
                     break
                 finding = shorter._shortened()
-            for name, _ in self.larger:
+            for name in bounds:
                 while lowered := finding._lowered(name):
                     finding = lowered
         return finding._shortened()
@@ -186,7 +194,7 @@ class _Finding:
     def _lowered(self, name: str) -> _Finding | None:
         """Return this finding with one bound lowered by one, or None if the violation needs its current value."""
         constants = ((other, value - (other == name)) for other, value in self.larger)
-        larger = tuple((other, value) for other, value in constants if value > getattr(self.model, other))
+        larger = tuple((other, value) for other, value in constants if value != getattr(self.model, other))
         if not larger or larger == self.larger:
             return None
         task, model = self.instance.task, raise_bounds(self.model, larger)

@@ -111,6 +111,7 @@ def build_sections(declaration: Declaration) -> list[Section]:
     from checker.display.process_view import ProcessView
     from checker.display.show import show
     from checker.frontend.declarations import describe
+    from checker.lang.claims import find_claims, format_claim
     from checker.report.text import Section
 
     view = ProcessView(declaration)
@@ -118,6 +119,9 @@ def build_sections(declaration: Declaration) -> list[Section]:
     steps = [(view.names_of(a.name)[0], a.name) for a in declaration.actions if a.name in view.steps]
     rows = {
         "constants": [(f"{c.name} = {show(c.value)}", describe(c.type)) for c in declaration.constants],
+        "also claims to hold with": [
+            (format_claim(claim), "") for claim in find_claims(type(declaration.model))[1]
+        ],
         f"state: {declaration.state}": [(name, _format_type(kind)) for name, kind in view.state_type.fields],
         "initial states": [(_format_signature(a), a.doc) for a in declaration.initial],
         "actions": [(_format_signature(a), a.doc) for a in actions],

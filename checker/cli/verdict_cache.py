@@ -122,6 +122,7 @@ def is_reproducible(result: Result) -> bool:
         and result.stopped is None
         and result.not_native is None
         and not any(attempt.outcome == "sampled" and attempt.said for attempt in result.larger_bounds)
+        and not any(attempt.outcome == "skipped" and attempt.unbounded for attempt in result.larger_bounds)
         and all(
             stop_reason_of(attempt.said)
             is StopReason.STATE_LIMIT  # the only limit that is the same in every run

@@ -21,6 +21,7 @@ from checker.lang.bounds import (
     Size,
     Volatile,
 )
+from checker.lang.claims import tolerates
 from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.collections import majorities, maps, subsets
 from checker.lang.model import (
@@ -155,6 +156,7 @@ __all__ = [
     "subsets",
     "taken",
     "temporal",
+    "tolerates",
     "until",
     "variant_of",
     "views",

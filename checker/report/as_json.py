@@ -14,6 +14,7 @@ from attrs import asdict
 from checker.diagnostics import Diagnostic
 from checker.display.changes import ABSENT, Change, changes
 from checker.display.show import show
+from checker.report.cluster import cluster_data
 from checker.report.larger import larger_data
 from checker.report.limits import stop_code
 from checker.result.codec import encode, encode_plain
@@ -106,6 +107,7 @@ def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
         "not_native": result.not_native,
         "unfinished": None if result.unfinished is None else _unfinished(result.unfinished),
         "larger_bounds": larger_data(result.larger_bounds),
+        "cluster": cluster_data(None if result.of_real_nodes else result.cluster),
         "proof": None if result.proof is None else _proof(result.proof),
         "from_cache": result.from_cache or None,
     }

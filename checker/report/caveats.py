@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from checker.diagnostics import NoteCode
+from checker.report.cluster import describe_coverage
 from checker.report.larger import describe_larger_bounds
 from checker.report.unfinished import outlook
 from checker.result.result import Result
+
+NETWORK_NOTES = (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION)
 
 
 def list_caveats(result: Result) -> list[tuple[str, str]]:
@@ -17,10 +20,17 @@ def list_caveats(result: Result) -> list[tuple[str, str]]:
     if result.compaction is not None:  # --compact skips these properties without the user asking for that
         notes += [("note", note) for note in result.notes if note.code is NoteCode.PROPERTIES_SKIPPED]
     notes += describe_larger_bounds(result)
+    notes += [("note", note) for note in result.notes if note.code in NETWORK_NOTES]
     notes += outlook(result)
     if result.not_native is not None:
         notes.append(("note", result.not_native))
     return notes
+
+
+def list_caveats_with_coverage(result: Result) -> list[tuple[str, str]]:
+    """Return the caveats for a report that has no verdict line to give the size of a cluster."""
+    coverage = describe_coverage(result)
+    return list_caveats(result) + ([("cluster", coverage)] if coverage else [])
 
 
 def list_bounds(bounds: Sequence[str]) -> list[tuple[str, str]]:

@@ -12,7 +12,7 @@ from checker.display.show import show
 from checker.lang.errors import Location, Problem, QuorateError, counted
 from checker.report import junit, text
 from checker.report.behaviour import size_of
-from checker.report.caveats import cache_note, list_caveats
+from checker.report.caveats import cache_note, list_caveats_with_coverage
 from checker.report.evidence import summarise_evidence, summarise_limits
 from checker.report.findings import WIDTH, Finding, Level, Report, build_junit_suite, place
 from checker.report.verdict_line import format_verdict_line
@@ -255,7 +255,7 @@ def _caveats(checked: Checked) -> Iterator[Finding]:
     if checked.exit_code != result.exit_code:
         why = "--strict or --strict-bounds rejects this pass because of a warning or a reached bound"
         yield Finding(_subject(result), junit.STRICT, "error", "not accepted", why, file, line)
-    for label, message in list_caveats(result):
+    for label, message in list_caveats_with_coverage(result):
         level: Level = "warning" if label == "warning" else "note"
         about_run = (label, message) in cache_note(result)
         yield Finding(_subject(result), label, level, label, message, file, line, about_run=about_run)

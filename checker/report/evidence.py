@@ -9,6 +9,7 @@ from checker.display.show import show
 from checker.frontend.declarations import FAIRNESS
 from checker.lang.errors import counted
 from checker.report.behaviour import size_of
+from checker.report.cluster import describe_coverage
 from checker.result.result import Evidence, PropertyResult, Result
 
 MAX_NAMES = 3
@@ -20,6 +21,8 @@ def summarise_evidence(result: Result, exit_code: int) -> str:
     if result.violated:
         return _describe_violations(result)
     clauses = [_describe_pass(result) if result.holds else _describe_undecided(result)]
+    if coverage := describe_coverage(result):
+        clauses.append(coverage)
     if _skips_temporal(result):
         is_proof = result.proof is not None
         clauses.append("liveness was not attempted" if is_proof else "temporal properties were not checked")
@@ -42,7 +45,9 @@ def _describe_violations(result: Result) -> str:
     if not result.larger_bounds:
         return text
     constants = " ".join(f"{name}={show(value)}" for name, value in result.larger_bounds[-1].constants)
-    return f"{text}; found with the larger bounds {constants}"
+    return f"{text}; found " + (
+        f"with the larger bounds {constants}" if constants else "on an unbounded network"
+    )
 
 
 def _describe_violation(prop: PropertyResult) -> str:

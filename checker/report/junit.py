@@ -19,7 +19,7 @@ from xml.etree import ElementTree as ET
 from checker.display.show import show
 from checker.lang.errors import Location
 from checker.report.behaviour import size_of
-from checker.report.caveats import list_caveats
+from checker.report.caveats import list_caveats_with_coverage
 from checker.report.errors import shorten
 from checker.report.proof import failure_lines
 from checker.report.text import WIDTH, render_lines, render_trace
@@ -106,7 +106,7 @@ def _build_strict_case(result: Result) -> ET.Element:
 
 
 def _reservations(result: Result) -> list[str]:
-    return [f"{label}: {text}" for label, text in list_caveats(result)]
+    return [f"{label}: {text}" for label, text in list_caveats_with_coverage(result)]
 
 
 def _time(result: Result, prop: PropertyResult) -> str:

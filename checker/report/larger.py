@@ -9,6 +9,7 @@ from attrs import asdict
 
 from checker.display.show import show
 from checker.lang.errors import counted
+from checker.report.cluster import cluster_data
 from checker.report.limits import stop_code
 from checker.result.larger import WithLarger
 from checker.result.result import Result
@@ -21,17 +22,31 @@ _WORDS = {
     "sampled": "no violation in",
 }
 
+_UNBOUNDED_WORDS = _WORDS | {
+    "holds": "safe with",
+    "not finished": "not finished (use --unbounded-network for a full check) with",
+}
+
 
 def describe_larger_bounds(result: Result) -> list[tuple[str, str]]:
-    """Summarise the checks with larger bounds as one (label, text) pair, or none if there were no such checks."""
+    """Summarise the checks after a pass as (label, text) pairs: on an unbounded network, and with larger bounds."""
+    if result.violated:
+        groups = {"larger bounds": list(result.larger_bounds[-1:])}
+    else:
+        groups = {
+            label: [attempt for attempt in result.larger_bounds if attempt.unbounded is unbounded]
+            for label, unbounded in (("unbounded network", True), ("larger bounds", False))
+        }
+    return [(label, text) for label, attempts in groups.items() if (text := _summarise(attempts))]
+
+
+def _summarise(attempts: Sequence[WithLarger]) -> str:
     clauses = []
-    for outcome, words in _WORDS.items():
-        largest = {
-            _names(attempt): attempt for attempt in result.larger_bounds if _shown_as(attempt) == outcome
-        }  # the largest of each
+    for outcome, words in (_UNBOUNDED_WORDS if any(a.unbounded for a in attempts) else _WORDS).items():
+        largest = {_names(attempt): attempt for attempt in attempts if _shown_as(attempt) == outcome}
         if largest:
             clauses.append(f"{words} {', or '.join(map(_constants, largest.values()))}")
-    return [("larger bounds", "; ".join(clauses[:1] if result.violated else clauses))] if clauses else []
+    return "; ".join(clauses)
 
 
 def larger_data(tried: Sequence[WithLarger]) -> list[dict[str, Any]]:
@@ -45,6 +60,8 @@ def larger_data(tried: Sequence[WithLarger]) -> list[dict[str, Any]]:
             "stop_reason": stop_code(attempt.said) if attempt.outcome == "not finished" else None,
             "reached": list(attempt.reached),
             "sample": asdict(attempt.sample) if attempt.sample else None,
+            "unbounded_network": attempt.unbounded,
+            "cluster": cluster_data(attempt.cluster),
         }
         for attempt in tried
     ]
@@ -61,6 +78,9 @@ def _names(attempt: WithLarger) -> tuple[str, ...]:
 
 def _constants(attempt: WithLarger) -> str:
     constants = " ".join(f"{name}={show(value)}" for name, value in attempt.constants)
+    constants = constants or (
+        "more messages in flight" if attempt.outcome == "violated" else "these constants"
+    )
     if attempt.sample is not None:
         sample = attempt.sample
         abandoned = f", {sample.abandoned:,} abandoned" if sample.abandoned else ""

@@ -14,7 +14,7 @@ from checker.display.show import show
 from checker.history.judgement import Judgement
 from checker.report import difference, picture, sequence
 from checker.report.behaviour import size_of
-from checker.report.caveats import list_caveats
+from checker.report.caveats import list_caveats_with_coverage
 from checker.report.text import outline
 from checker.result.difference import Difference
 from checker.result.result import Evidence, PropertyResult, Result
@@ -48,7 +48,7 @@ def _result(result: Result) -> str:
     constants = ", ".join(f"{name}={show(value)}" for name, value in result.constants)
     parts = [_headline(result.spec, str(result.verdict), _state(result)), _small(constants)]
     parts.append(_table(("property", "verdict", "evidence"), [_row(prop) for prop in result.properties]))
-    parts += [_small(f"{label}: {text}") for label, text in list_caveats(result)]
+    parts += [_small(f"{label}: {text}") for label, text in list_caveats_with_coverage(result)]
     drawn = [prop for prop in result.violated if prop.trace is not None]
     parts += [_violation(prop, result.spec) for prop in drawn[:MOST_RUNS]]
     return "".join(parts)

@@ -6,6 +6,8 @@ from typing import Any, Literal
 
 from attrs import frozen
 
+from checker.result.cluster import ClusterSize
+
 Outcome = Literal["holds", "violated", "not finished", "refused", "skipped", "sampled"]
 
 Larger = tuple[tuple[str, int], ...]
@@ -32,6 +34,9 @@ class WithLarger:
     An instance is "skipped" if it is unlikely to finish, and "sampled" if random walks found no violation in it.
     `sample` describes those walks; they do not count `states`. If they had to run in CPython, with its smaller
     budget, `said` is the reason.
+
+    An `unbounded` check has no bound on the network; it is "skipped" if its engine cannot be built. `cluster` is
+    what a finished search of a cluster covered.
     """
 
     constants: tuple[tuple[str, Any], ...]
@@ -40,3 +45,5 @@ class WithLarger:
     said: str = ""
     reached: tuple[str, ...] = ()
     sample: Sample | None = None
+    unbounded: bool = False
+    cluster: ClusterSize | None = None

@@ -43,7 +43,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, Cluster, Packet, always, evolve, frozen, sometimes
+from checker.lang import Between, Cluster, Packet, always, evolve, frozen, sometimes, tolerates
 from specs.availability import pictures
 from specs.availability.failover_server import (
     Command,
@@ -68,6 +68,7 @@ __all__ = [
 ]
 
 
+@tolerates(values=2, crashes=2)
 @frozen
 class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer, Command, Copy, History]):
     """Failover nodes that crash and restart on a lossy network, and lose no acknowledged write."""

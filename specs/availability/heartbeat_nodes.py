@@ -43,6 +43,7 @@ from checker.lang import (
     sometimes,
     strongly_fair,
     temporal,
+    tolerates,
 )
 from specs.availability import pictures
 from specs.availability.failure_detector import Process
@@ -51,6 +52,7 @@ from specs.availability.heartbeat_node import Heartbeat, HeartbeatNode, Local, T
 State = World[Process, Local, Heartbeat, Timer, Never, None]
 
 
+@tolerates(processes=3, crashes=1, max_in_flight=2)
 @frozen
 class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
     """Nodes that monitor each other over a lossy network."""

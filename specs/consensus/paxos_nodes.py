@@ -52,6 +52,7 @@ from checker.lang import (
     sometimes,
     subset_of,
     temporal,
+    tolerates,
     weakly_fair,
 )
 from checker.lang.world import Given
@@ -82,6 +83,8 @@ class History:
 State = World[Acceptor, Local, Message, Timer, Never, History]
 
 
+@tolerates(acceptors=2, duplicating=True, max_ballot=2, requests=3)
+@tolerates(duplicating=True)
 @frozen
 class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Never, History]):
     """Paxos nodes that crash and restart on a lossy network: at most one value is chosen."""
@@ -285,6 +288,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
     message_label = pictures.label_paxos_message
 
 
+@tolerates()
 @frozen
 class PaxosNodesReliable(PaxosNodes):
     """Paxos without message loss or crashes: a value is eventually chosen.

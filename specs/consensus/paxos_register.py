@@ -20,7 +20,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, Reply, Size, World, always, frozen, sometimes
+from checker.lang import Between, Reply, Size, World, always, frozen, sometimes, tolerates
 from specs.consensus import pictures
 from specs.consensus.consensus import Acceptor, Value
 from specs.consensus.paxos_node import Timer
@@ -39,6 +39,8 @@ from specs.consistency.clients import Calls, Clients
 State = World[Acceptor, Register, Message, Timer, Answer, Calls[Acceptor, Command, Answer]]
 
 
+@tolerates(crashes=2)
+@tolerates(acceptors=3, values=2, crashes=1)
 @frozen
 class PaxosRegister(PaxosRegisterNode, Clients[Acceptor, Register, Message, Timer, Command, Answer]):
     """A write-once register on Paxos nodes, on a lossy network."""

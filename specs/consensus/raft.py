@@ -32,7 +32,7 @@ from __future__ import annotations
 
 from typing import Annotated, Never
 
-from checker.lang import Between, Cluster, Size, always, evolve, frozen, sometimes
+from checker.lang import Between, Cluster, Size, always, evolve, frozen, sometimes, tolerates
 from specs.consensus.raft_commit_lemmas import RaftCommitLemmas
 from specs.consensus.raft_server import (
     AppendEntries,
@@ -62,6 +62,7 @@ __all__ = [
 ]  # fmt: skip
 
 
+@tolerates(nodes=3, crashes=1, max_term=3, max_log=1)  # figure 8 of the paper needs three terms
 @frozen
 class Raft(RaftCommitLemmas, Cluster[Node, Server, Message, Timer, Command, Never, History]):
     """A cluster of Raft servers, and the guarantees of the paper's figure 3."""

@@ -35,6 +35,7 @@ from checker.lang import (
     sometimes,
     subset_of,
     subsets,
+    tolerates,
 )
 from checker.lang.world import Given
 from specs.consensus.raft_membership import Changes, Configuration
@@ -259,6 +260,8 @@ class DeployedServer(BatchingServer[StoreState, StoreMessage, StoreTimer], Store
 # -- the cluster model ----------------------------------------------------------------------------
 
 
+@tolerates(crashes=1)
+@tolerates(nodes=3, crashes=1)
 @frozen
 class RaftDeployed(
     DeployedServer,

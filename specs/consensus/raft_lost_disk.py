@@ -32,6 +32,7 @@ from checker.lang import (
     extend,
     frozen,
     sometimes,
+    tolerates,
 )
 from specs.consensus.raft import Raft
 from specs.consensus.raft_server import Command, Message, Node, RaftServer, Server, Timer
@@ -59,6 +60,7 @@ class GuardedServer(RaftServer[Guarded, Never, Never]):
         return extend(super().boot(me), Guarded, known=Map.fill(self.every(Node), 0).set(me, 1))
 
 
+@tolerates(crashes=1)
 @frozen
 class RaftLostDisk(GuardedServer, Raft, Cluster[Node, Guarded, Message, Timer, Command, Never, History]):
     """A cluster of Raft servers of which one loses its disk, with all properties of `raft`."""

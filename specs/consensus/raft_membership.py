@@ -40,6 +40,7 @@ from checker.lang import (
     sometimes,
     subset_of,
     subsets,
+    tolerates,
 )
 from checker.lang.world import Given
 from specs.consensus.raft import Raft
@@ -185,6 +186,8 @@ else:
     State = World[Node, Server, Message, Timer, Never, Changes]
 
 
+@tolerates(learners=0)
+@tolerates(crashes=1)
 @frozen
 class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Timer, Change, Never, Changes]):
     """A Raft cluster with membership changes, and all properties of `raft`."""

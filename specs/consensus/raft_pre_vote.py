@@ -45,6 +45,7 @@ from checker.lang import (
     one_of,
     sometimes,
     subset_of,
+    tolerates,
 )
 from checker.lang.world import Given
 from specs.consensus import raft_server, raft_world
@@ -219,6 +220,7 @@ class History(raft_world.History):
 State = World[Node, Connected, Message, Timer, Never, History]
 
 
+@tolerates()  # its leader must stay up
 @frozen
 class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, Command, Never, History]):
     """A leader with a majority and a server that rejoins, with all properties of `raft`."""

@@ -43,6 +43,7 @@ from checker.lang import (
     one_of,
     sometimes,
     subset_of,
+    tolerates,
 )
 from checker.lang.world import Given
 from specs.consensus import raft_server
@@ -218,6 +219,7 @@ class ReadHistory(History):
 State = World[Node, Reader, Message, Timer, ReadIndex, ReadHistory]
 
 
+@tolerates(crashes=1)
 @frozen
 class RaftReads(
     ReadServer, Raft, Cluster[Node, Reader, Message, Timer, Command | Read, ReadIndex, ReadHistory]

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Bag, Between, Packet, TypeVar, World, evolve, frozen, refines
+from checker.lang import Bag, Between, Packet, TypeVar, World, evolve, frozen, refines, tolerates
 from specs.consensus import raft_reads, raft_snapshots, raft_transfer
 from specs.consensus.raft import Raft
 from specs.consensus.raft_reads import RaftReads, Read
@@ -93,6 +93,7 @@ def sent(m: M) -> tuple[Message, ...]:
             return ()
 
 
+@tolerates()
 @frozen
 class RaftSnapshotsAsRaft(RaftSnapshots):
     """Raft with snapshots refines Raft, for logs of one entry and without crashes."""
@@ -106,6 +107,7 @@ class RaftSnapshotsAsRaft(RaftSnapshots):
         return without_layer(w)
 
 
+@tolerates()
 @frozen
 class RaftTransferAsRaft(RaftTransfer):
     """Raft with leadership transfer refines Raft: TimeoutNow maps to an election timeout."""
@@ -118,6 +120,7 @@ class RaftTransferAsRaft(RaftTransfer):
         return without_layer(w)
 
 
+@tolerates()
 @frozen
 class RaftReadsAsRaft(RaftReads):
     """Raft with reads refines Raft, where reads do not count as requests."""

@@ -40,6 +40,7 @@ from checker.lang import (
     extend,
     frozen,
     sometimes,
+    tolerates,
 )
 from specs.consensus import raft_server
 from specs.consensus.raft import Raft
@@ -156,6 +157,8 @@ class SnapshotServer(raft_server.RaftServer[S, InstallSnapshot | M, Compaction |
 State = World[Node, Compacted, Message, Timer | Compaction, Never, History]
 
 
+@tolerates(requests=3)
+@tolerates(crashes=1)
 @frozen
 class RaftSnapshots(
     SnapshotServer, Raft, Cluster[Node, Compacted, Message, Timer | Compaction, Command, Never, History]

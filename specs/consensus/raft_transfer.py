@@ -35,6 +35,7 @@ from checker.lang import (
     extend,
     frozen,
     sometimes,
+    tolerates,
 )
 from specs.consensus import raft_server
 from specs.consensus.raft import Raft
@@ -139,6 +140,7 @@ class TransferServer(raft_server.RaftServer[S, TimeoutNow | M, Transfer | T], Ge
 State = World[Node, Transferring, Message, Timer | Transfer, Never, History]
 
 
+@tolerates(crashes=1)
 @frozen
 class RaftTransfer(
     TransferServer, Raft, Cluster[Node, Transferring, Message, Timer | Transfer, Command, Never, History]

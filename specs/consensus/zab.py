@@ -43,13 +43,14 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Never
 
-from checker.lang import Between, Cluster, LaneEvent, Send, Size, always, evolve, frozen, sometimes
+from checker.lang import Between, Cluster, LaneEvent, Send, Size, always, evolve, frozen, sometimes, tolerates
 from specs.consensus import pictures
 from specs.consensus.zab_messages import History, Message, NewLeader, Node, Value
 from specs.consensus.zab_server import Next, Oracle, Phase, Server, ZabServer
 from specs.consensus.zab_world import Broadcast, Past, Primary, State, server_drawn
 
 
+@tolerates(max_epoch=3, iterations=6, crashes=0, max_in_flight=1)  # two changes of leader
 @frozen
 class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past]):
     """Zab servers that crash, with unreliable oracles that name a bounded number of leaders."""

@@ -20,7 +20,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import Annotated
 
-from checker.lang import Between, World, always, frozen, sometimes
+from checker.lang import Between, World, always, frozen, sometimes, tolerates
 from specs.consensus import pictures
 from specs.consensus.zab_messages import Node, Propose, Value
 from specs.consensus.zab_store_server import (
@@ -71,6 +71,10 @@ class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value], ABC):
     message_label = pictures.label_zab_message
 
 
+@tolerates(crashes=1)
+@tolerates(nodes=3, crashes=1, requests=1, values=1)
+@tolerates(crashes=1, max_epoch=2, max_iteration=2, requests=1, values=1)
+@tolerates(nodes=3, crashes=1)
 @frozen
 class ZabStore(ZabStoreServer, ZabClients):
     """A linearizable store on Zab servers, on a lossy network."""

@@ -65,6 +65,7 @@ from checker.lang import (
     subset_of,
     taken,
     temporal,
+    tolerates,
     weakly_fair,
 )
 from checker.lang.world import Given
@@ -97,6 +98,8 @@ class Ranking:
     ranks: Map[Replica, Rank]
 
 
+@tolerates(keys=2)
+@tolerates(replicas=3, crashes=1, writes=1, max_in_flight=1)
 @frozen
 class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Command, Answer, Writes]):
     """Causal replicas that crash and restart on a lossy network."""

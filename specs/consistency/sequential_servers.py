@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, Reply, always, evolve, frozen, sometimes
+from checker.lang import Between, Reply, always, evolve, frozen, sometimes, tolerates
 from specs.consensus.zab_messages import Node
 from specs.consensus.zab_store import State, ZabClients
 from specs.consensus.zab_store_server import Command, Next, StoreServer
@@ -21,6 +21,10 @@ from specs.consistency.requests import Answer, Put
 from specs.consistency.sequential_server import SequentialServer
 
 
+@tolerates(crashes=1)
+@tolerates(nodes=3, crashes=1, requests=1, values=1)
+@tolerates(crashes=1, max_epoch=2, max_iteration=2, requests=1, values=1)
+@tolerates(nodes=3, crashes=1)
 @frozen
 class SequentialServers(SequentialServer, ZabClients):
     """A store with local reads on Zab servers, on a lossy network."""

@@ -16,7 +16,7 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from checker.lang import Send, World, always, frozen, sometimes
+from checker.lang import Send, World, always, frozen, sometimes, tolerates
 from specs.consistency import pictures
 from specs.consistency.clients import StoreCalls, StoreClients
 from specs.consistency.histories import Key, Replica
@@ -26,6 +26,7 @@ from specs.consistency.timestamp_replica import Local, Message, Progress, Timer,
 State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica, Number]]
 
 
+@tolerates(replicas=3, crashes=1)
 @frozen
 class TimestampReplicas(TimestampReplica, StoreClients[Replica, Local, Message, Timer, Number]):
     """Replicas with Lamport clocks that crash and restart on a lossy network."""

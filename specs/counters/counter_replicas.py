@@ -14,7 +14,7 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from checker.lang import Send, World, always, evolve, frozen, sometimes
+from checker.lang import Send, World, always, evolve, frozen, sometimes, tolerates
 from specs.consistency.clients import Calls, Clients
 from specs.counters import pictures
 from specs.counters.counter_replica import Add, Answer, Command, CounterReplica, Local, Next, Timer
@@ -24,6 +24,7 @@ from specs.counters.state_based import Replica
 State = World[Replica, Local, Counts, Timer, Answer, Calls[Replica, Command, Answer]]
 
 
+@tolerates(replicas=3, crashes=1)
 @frozen
 class CounterReplicas(CounterReplica, Clients[Replica, Local, Counts, Timer, Command, Answer]):
     """PN-Counter replicas that crash and restart on a lossy network."""

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, World, always, frozen, sometimes
+from checker.lang import Between, World, always, frozen, sometimes, tolerates
 from specs.consistency.clients import StoreCalls, StoreClients
 from specs.consistency.histories import Replica
 from specs.consistency.requests import Answer, Get, Number
@@ -27,6 +27,9 @@ from specs.fault_tolerance.quorum_replica import Command, Copy, Local, Message, 
 State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica, Number]]
 
 
+@tolerates(replicas=3, read_quorum=2, write_quorum=2, crashes=1)
+@tolerates(max_id=3, requests=3)
+@tolerates(replicas=3, read_quorum=2, write_quorum=2, crashes=1, max_id=3, requests=3)
 @frozen
 class QuorumReplicas(QuorumReplica, StoreClients[Replica, Local, Message, Timer, Number]):
     """Replicas with read and write quorums that crash and restart on a lossy network."""

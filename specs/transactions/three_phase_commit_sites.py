@@ -59,6 +59,7 @@ from checker.lang import (
     implies,
     sometimes,
     temporal,
+    tolerates,
     weakly_fair,
 )
 from specs.transactions import pictures
@@ -78,6 +79,7 @@ from specs.transactions.transaction_commit import Outcome
 State = World[Site, Local, Message, Timer, Never, None]
 
 
+@tolerates(requests=2)
 @frozen
 class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Message, Timer, Successors]):
     """Sites that crash and recover: all commit or all abort, and none waits for a crashed site."""

@@ -59,6 +59,7 @@ from checker.lang import (
     strongly_fair,
     taken,
     temporal,
+    tolerates,
 )
 from specs.transactions import pictures
 from specs.transactions.atomic_commitment import AtomicCommitment, Decision, DecisionReq, Site
@@ -78,6 +79,7 @@ from specs.transactions.two_phase_commit_site import (
 State = World[Site, Local, Message, Timer, Never, None]
 
 
+@tolerates(crashes=2)
 @frozen
 class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, Timer, Transaction]):
     """Sites that crash and come back, on a network that loses messages: all commit, or all abort."""

@@ -9,7 +9,8 @@ from attrs import evolve, frozen
 
 from checker import check
 from checker.changes.survival import refuted
-from checker.checking.larger_bounds import WALK_MARGIN, bounds_among
+from checker.checking.larger_bounds import WALK_MARGIN
+from checker.checking.larger_instances import bounds_among
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.wide_walks import DEPTHS, MIN_STEPS
 from checker.explore.options import CheckOptions, Walks

@@ -1,0 +1,160 @@
+"""The instances of a model that are checked after a pass: those with raised bounds, and those that it declares.
+
+A bound is an integer constant that appears in the model's types and that no function writes into a state. The
+size of a sort is not a bound, and neither is an assumption: one more node or a first crash would be a
+different model, unless `@tolerates` claims it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from typing import Any, cast
+
+import attrs
+
+from checker.checking.wide_walks import raise_bounds
+from checker.frontend.bounding import written_constants
+from checker.frontend.constants import constants_in, defaults_of
+from checker.frontend.declarations import declare, written_types
+from checker.frontend.relaxed import relaxed_constants
+from checker.lang import source
+from checker.lang.bounds import SizeOf
+from checker.lang.claims import Claim, find_claims, format_claim
+from checker.lang.errors import CallError, Errors, SpecError
+from checker.lang.hints import field_hints
+from checker.lang.model import Model, constants_of, resolver
+from checker.result.larger import Larger
+
+IN_FLIGHT = "max_in_flight"
+
+
+def list_free(model: Model[Any], free: bool | Collection[str]) -> list[str]:
+    """Return the names of the constants that may be raised, in order of definition."""
+    fields = attrs.fields(cast(Any, type(model)))
+    if free is True:
+        return [field.name for field in fields if getattr(model, field.name) == field.default]
+    return [field.name for field in fields if free and field.name in free]
+
+
+def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
+    """Return the name and value of each constant in `free` that is a bound.
+
+    A bound only limits the search and does not affect the protocol.
+    """
+    cls = type(model)
+    marks = relaxed_constants(cls)
+    types, written = written_types(model), written_constants(cls)
+    bounds = {}
+    for name in free:
+        value = getattr(model, name)
+        if type(value) is not int or _is_size(cls, name) or name in (*marks, *written):
+            continue
+        larger = raise_bounds(model, ((name, value + 1),))
+        with suppress(CallError):  # the constant is outside its type
+            if larger is not None and written_types(larger) != types:
+                bounds[name] = value
+    return bounds
+
+
+def _is_size(cls: type[Model[Any]], name: str) -> bool:
+    """True if a constant is the size of a sort."""
+    return any(isinstance(mark, SizeOf) for mark in getattr(field_hints(cls)[name], "__metadata__", ()))
+
+
+def larger_models(model: Model[Any], free: bool | Collection[str]) -> Iterator[Model[Any]]:
+    """Yield a copy of the model for each set of larger constants that is tried first."""
+    for larger in first_round(bounds_among(model, list_free(model, free))):
+        if (raised := valid_instance(model, larger)) is not None:
+            yield raised
+
+
+def first_round(bounds: dict[str, int]) -> list[Larger]:
+    """Return the constants to try first: each bound raised by one, and all raised together."""
+    each: list[Larger] = [((name, value + 1),) for name, value in bounds.items()]
+    return [*each, all_raised(bounds, 1)] if len(each) > 1 else each
+
+
+def all_raised(bounds: dict[str, int], amount: int) -> Larger:
+    """Return every bound raised by `amount`."""
+    return tuple((name, value + amount) for name, value in bounds.items())
+
+
+def valid_instance(model: Model[Any], larger: Larger) -> Model[Any] | None:
+    """Return the model with larger constants, or None if it cannot be built or declared with them."""
+    raised = raise_bounds(model, larger)
+    if raised is not None:
+        with suppress(SpecError, CallError):
+            declare(raised)
+            return raised
+    return None
+
+
+# -- declared instances ---------------------------------------------------------------------------
+
+
+def list_declared(model: Model[Any], free: bool | Collection[str]) -> list[Larger]:
+    """Return the constants that each `@tolerates` changes, unless the model itself covers that instance.
+
+    A constant stays if it is not in `free`, or if a subclass of the declaring class has changed its default.
+    The rest of a claim then applies only if it does not depend on that constant: a claim to tolerate a crash
+    with three nodes says nothing about two.
+    """
+    owner, claims = find_claims(type(model))
+    if not claims:
+        return []
+    declared, defaults = defaults_of(owner), defaults_of(type(model))
+    changeable = [name for name in list_free(model, free) if defaults[name] == declared.get(name)]
+    instances = []
+    for claim in claims:
+        changed = [(name, value) for name, value in claim if value != getattr(model, name)]
+        larger = tuple((name, value) for name, value in changed if name in changeable)
+        fixed = [(name, value) for name, value in changed if name not in changeable]
+        applies = all(
+            bounds_among(model, [name]) or covers(model, ((name, value),), ()) for name, value in fixed
+        )
+        if applies and not covers(model, (), larger):
+            instances.append(larger)
+    return list(dict.fromkeys(instances))
+
+
+def declared_models(model: Model[Any], free: bool | Collection[str]) -> list[Model[Any]]:
+    """Return a copy of the model for each declared instance that it accepts."""
+    instances = (valid_instance(model, larger) for larger in list_declared(model, free))
+    return [instance for instance in instances if instance is not None]
+
+
+def covers(model: Model[Any], wide: Claim, narrow: Claim) -> bool:
+    """True if two sets of changes to a model differ only in that `wide` has larger bounds or more faults."""
+    own, marks = constants_of(model), relaxed_constants(type(model))
+    more, less = own | dict(wide), own | dict(narrow)
+
+    def is_wider(name: str) -> bool:
+        if name not in marks:
+            return name in own and bool(bounds_among(model, [name])) and more[name] > less[name]
+        if isinstance(marks[name].value, bool):
+            return marks[name].is_relaxed(more[name])
+        return bool(more[name] < less[name]) == marks[name].falls
+
+    return all(more.get(name) == less[name] or is_wider(name) for name in less)
+
+
+def require_valid_claims(model: Model[Any]) -> None:
+    """Raise SpecError if the class that declares an instance rejects it."""
+    owner, claims = find_claims(type(model))
+    for claim in claims:
+        required = {
+            name: getattr(model, name) for name, value in defaults_of(owner).items() if value is attrs.NOTHING
+        }
+        try:
+            instance = owner(**required | dict(claim))
+            constants_in(owner, constants_of(instance), resolver(instance), Errors())
+        except Exception as error:  # the class validates its own constants
+            declare(model)  # a mistake that does not depend on the claim comes first
+            reason = error.problem.what if isinstance(error, SpecError | CallError) else error
+            raise SpecError(
+                "model/tolerates",
+                f"`{owner.__name__}` rejects {format_claim(claim)}: {reason}",
+                instead="Declare values that -c accepts together.",
+                at=source.at_class(owner),
+            ) from None

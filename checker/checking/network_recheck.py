@@ -1,0 +1,220 @@
+"""Rechecks the safety of a passing cluster on an unbounded network.
+
+The instances are the model itself, those that it declares, and the model with raised bounds. They share one budget
+of effort, which counts stored states and computed rows. An instance that does not finish may still show a violation.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+
+from attrs import define, evolve
+
+from checker.checking.larger_instances import IN_FLIGHT, first_round, valid_instance
+from checker.checking.recheck import Recheck, explain_error, format_constants, is_refuted, list_reached
+from checker.checking.unbounded import check_unbounded
+from checker.checking.wide_walks import Subject
+from checker.diagnostics import Diagnostic, NoteCode
+from checker.explore.options import CheckOptions
+from checker.frontend.declarations import STEPS, Declaration
+from checker.lang.errors import CallError, SpecError
+from checker.network.conditions import Unsupported
+from checker.result.larger import Larger, Outcome, WithLarger
+from checker.result.result import Result
+
+MAX_EFFORT = 240_000
+"""The budget of all searches. Each may use half of what is left, and the last one all of it."""
+
+MIN_EFFORT, EFFORT_PER_STATE = 10_000, 40
+"""The budget for raised bounds is in proportion to the states of the first search."""
+
+RAISED_EFFORT = 60_000
+"""The most for raised bounds in a spec that declares which instances matter."""
+
+
+def recheck_network(recheck: Recheck, declared: Sequence[Larger], bounds: Mapping[str, int]) -> Result | None:
+    """Add attempts and notes to `recheck`. Return the result only if it has a violation.
+
+    Raises SpecError if the spec fails on a real trace with its own or declared constants.
+    """
+    return _NetworkRecheck(recheck).run(declared, bounds)
+
+
+@define
+class UnboundedSearches:
+    """Searches that allow any number of crashes first, because states without a crash counter are fewer."""
+
+    spent: int = 0
+    counts_crashes: bool = False
+    """True once a search has shown that the number of crashes matters."""
+
+    def check(self, subject: Subject, options: CheckOptions, effort: int) -> Result:
+        """Check the named properties. No counterexample has more crashes than the model allows.
+
+        Raises Unsupported, SpecError and CallError.
+        """
+        crashes = getattr(subject.model if isinstance(subject, Declaration) else subject, "crashes", 0)
+        meter, result = options.start_meter(), None
+
+        def search(names: Sequence[str] | None, *, any_crashes: bool = False) -> Result:
+            budget = evolve(options.budget, timeout_s=meter.seconds_left())
+            own = evolve(options, properties=names, budget=budget, compact_bits=None)
+            outcome = check_unbounded(
+                subject, evolve(own, unbounded_network=True, any_crashes=any_crashes), effort
+            )
+            self.spent += outcome.effort
+            return _restore_names(outcome.result, names or ())
+
+        if crashes and not self.counts_crashes:
+            with suppress(SpecError, Unsupported):  # the search that counts shows whether this is real
+                result = search(options.properties, any_crashes=True)
+            self.counts_crashes = result is None or _count_crashes(result) > crashes
+        if result is None or self.counts_crashes:
+            return search(options.properties)
+        undecided = _list_undecided(options.properties or (), result)
+        if not undecided or result.stopped or is_refuted(result):
+            return result
+        return _combine(result, search(undecided))  # a property may read the crash counter
+
+
+def _restore_names(result: Result, names: Sequence[str]) -> Result:
+    """Only the steps of a refinement are searched. Unless they hold, their verdict is that of the whole refinement."""
+    properties = (
+        prop if prop.holds or prop.name in names else evolve(prop, name=prop.name.removesuffix(STEPS))
+        for prop in result.properties
+    )
+    return evolve(result, properties=tuple(properties))
+
+
+def _count_crashes(result: Result) -> int:
+    """Return the most crashes in any counterexample."""
+    return max((prop.trace.steps[-1].state.crashes for prop in result.violated if prop.trace), default=0)
+
+
+def _list_undecided(names: Sequence[str], result: Result) -> list[str]:
+    decided = {prop.name for prop in result.properties}
+    return [name for name in names if decided.isdisjoint((name, name + STEPS))]
+
+
+def _combine(uncounted: Result, counted: Result) -> Result:
+    """Add the verdicts of a search that counted crashes to those of one that allowed any number."""
+    if is_refuted(counted):
+        return counted
+    if counted.stopped:
+        return uncounted
+    if not counted.properties:
+        return evolve(uncounted, notes=counted.notes)
+    return evolve(counted, properties=(*uncounted.properties, *counted.properties))
+
+
+class _NetworkRecheck:
+    def __init__(self, recheck: Recheck) -> None:
+        self._recheck, self._searches = recheck, UnboundedSearches()
+        self._names = [prop.name for prop in recheck.properties if prop.kind not in ("temporal", "deadlock")]
+        self._reasons: set[Diagnostic] = set()
+
+    def run(self, declared: Sequence[Larger], bounds: Mapping[str, int]) -> Result | None:
+        if obstacle := self._find_obstacle():
+            self._refuse((), obstacle)
+        searches = self._searches
+        proportional = max(MIN_EFFORT, EFFORT_PER_STATE * self._recheck.counts.distinct)
+        claimed = [tuple((name, value) for name, value in larger if name != IN_FLIGHT) for larger in declared]
+        effort = MAX_EFFORT // 2 if declared else min(MAX_EFFORT, 2 * proportional)
+        if (violation := self._check((), effort, is_claimed=True)) is not None:
+            return violation
+        own_effort = searches.spent
+        claimed = [larger for larger in dict.fromkeys(claimed) if larger]
+        if (violation := self._check_each(claimed, MAX_EFFORT, 1, is_claimed=True)) is not None:
+            return violation
+        raised = first_round({name: value for name, value in bounds.items() if name != IN_FLIGHT})
+        raised = [larger for larger in raised if larger not in claimed]
+        until = min(MAX_EFFORT, searches.spent + min(proportional, RAISED_EFFORT if claimed else MAX_EFFORT))
+        return self._check_each(raised, until, own_effort // 2, is_claimed=False)
+
+    def _check_each(
+        self, instances: Sequence[Larger], until: int, least: int, *, is_claimed: bool
+    ) -> Result | None:
+        """Check instances until the total effort reaches `until`. None starts with less than `least`."""
+        for larger in instances:
+            effort = min(
+                MAX_EFFORT // 2, (until - self._searches.spent) // (1 if larger == instances[-1] else 2)
+            )
+            if (
+                effort >= least
+                and (violation := self._check(larger, effort, is_claimed=is_claimed)) is not None
+            ):
+                return violation
+        return None
+
+    def _find_obstacle(self) -> str | None:
+        if sys.platform == "emscripten":
+            return "a browser has no C compiler"
+        if self._recheck.options.engine == "python":
+            return "--engine python excludes that search"
+        return "--max-depth excludes that search" if self._recheck.options.budget.max_depth else None
+
+    def _check(self, larger: Larger, effort: int, *, is_claimed: bool) -> Result | None:
+        recheck = self._recheck
+        if not self._names or effort <= 0 or recheck.must_stop():
+            return None
+        model = valid_instance(recheck.model, larger)
+        if model is None:
+            return None
+        try:
+            result = self._searches.check(model, recheck.options_for(self._names, larger), effort)
+        except Unsupported as reason:
+            self._refuse(larger, str(reason))
+        except CallError as error:
+            self._refuse(larger, error.problem.what)
+            recheck.tried.append(WithLarger(larger, "skipped", said=error.problem.what, unbounded=True))
+        except SpecError as error:
+            if is_claimed:
+                error.add(explain_error(larger, "--unbounded-network"))
+                raise
+            recheck.tried.append(WithLarger(larger, "refused", said=error.problem.what, unbounded=True))
+        else:
+            if is_refuted(result):
+                return self._report_violation(result)
+            self._record(larger, result)
+        return None
+
+    def _refuse(self, larger: Larger, reason: str) -> None:
+        self._add_note(larger, Diagnostic(NoteCode.BOUNDED_NETWORK, f"the network stays bounded: {reason}."))
+        if not larger:
+            self._names = []
+
+    def _add_note(self, larger: Larger, note: Diagnostic) -> None:
+        if self._names and note not in self._reasons:
+            self._reasons.add(note)
+            prefix = f"with {format_constants(larger)}, " if larger else ""
+            self._recheck.notes.append(Diagnostic(note.code, prefix + note))
+
+    def _record(self, larger: Larger, result: Result) -> None:
+        assert result.states is not None
+        assert result.cluster is not None
+        for note in result.notes:
+            if note.code in (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION):
+                self._add_note(larger, note)
+        if not larger:  # what cannot be decided here cannot be in a larger instance
+            undecided = _list_undecided(self._names, result)
+            self._names = [name for name in self._names if name not in undecided]
+        if not result.properties:
+            return
+        decided = {prop.name for prop in result.properties}
+        bounded = tuple(prop.name for prop in self._recheck.properties if prop.name not in decided)
+        outcome: Outcome = "not finished" if result.stopped else "holds"
+        attempt = WithLarger(
+            larger, outcome, result.states.distinct, result.stopped or "", list_reached(result)
+        )
+        cluster = None if result.stopped else evolve(result.cluster, bounded=bounded)
+        self._recheck.tried.append(evolve(attempt, unbounded=True, cluster=cluster))
+
+    def _report_violation(self, result: Result) -> Result:
+        """Report the constants that the trace needs."""
+        assert result.states is not None
+        own = dict(self._recheck.first.constants)
+        larger = tuple((name, value) for name, value in result.constants if value != own[name])
+        attempt = WithLarger(larger, "violated", result.states.distinct, unbounded=True)
+        return self._recheck.report_violation(result, attempt)

@@ -1,0 +1,112 @@
+"""What the checks after a pass share: their list of attempts, their deadline, and how they become a result."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from typing import Any
+
+from attrs import Factory, define, evolve
+
+from checker.diagnostics import Diagnostic, NoteCode
+from checker.explore.budget import label_progress
+from checker.explore.options import CheckOptions
+from checker.lang.model import Model
+from checker.result.larger import Larger, WithLarger
+from checker.result.result import Counts, PropertyResult, Result
+
+
+@define
+class Recheck:
+    """The checks of `model` that follow its passing result, `first`."""
+
+    model: Model[Any]
+    first: Result
+    options: CheckOptions
+    tried: list[WithLarger] = Factory(list)
+    notes: list[Diagnostic] = Factory(list)
+    began: float = Factory(time.monotonic)
+
+    @property
+    def counts(self) -> Counts:
+        """The size of the first search."""
+        assert self.first.states is not None
+        return self.first.states
+
+    @property
+    def properties(self) -> list[PropertyResult]:
+        """The properties to recheck. A `sometimes` that has its witness needs no other."""
+        return [prop for prop in self.first.properties if prop.kind != "sometimes" or not prop.holds]
+
+    def options_for(
+        self, names: Sequence[str], larger: Larger, max_states: int | None = None
+    ) -> CheckOptions:
+        """Return the options of one attempt, which has the time that is left of the whole check."""
+        seconds = self._seconds_left()
+        budget = evolve(
+            self.options.budget,
+            max_states=max_states,
+            whole_levels=max_states is not None,
+            timeout_s=None if seconds is None else max(0.001, seconds),
+        )
+        label = f"passed; now trying {format_constants(larger) or 'more messages'}"
+        return evolve(
+            self.options,
+            properties=names,
+            budget=budget,
+            search="bfs",
+            progress=label_progress(self.options.progress, label),
+            cut_loops=False,  # only the warnings of the first check are reported
+        )
+
+    def must_stop(self) -> bool:
+        """True if the user interrupted the check, or its time is spent."""
+        seconds, stopped = self._seconds_left(), self.options.stopped
+        return (stopped is not None and stopped()) or (seconds is not None and seconds <= 0)
+
+    def report_pass(self) -> Result:
+        """Return the first result with the attempts added."""
+        notes = (*self.first.notes, *dict.fromkeys(self.notes))
+        return evolve(self.first, notes=notes, larger_bounds=tuple(self.tried))
+
+    def report_violation(self, result: Result, attempt: WithLarger) -> Result:
+        """Turn a violation under larger constants into the result of the whole check.
+
+        The warnings come from the first check, which covered every property.
+        """
+        notes = [
+            note
+            for note in result.notes
+            if isinstance(note.code, NoteCode) and note.code is not NoteCode.SOMETIMES_SKIPPED
+        ]
+        return evolve(
+            result,
+            notes=(*notes, *self.first.warnings),
+            warnings=self.first.warnings,
+            larger_bounds=(*self.tried, attempt),
+        )
+
+    def _seconds_left(self) -> float | None:
+        timeout = self.options.budget.timeout_s
+        return None if timeout is None else timeout - self.first.seconds - (time.monotonic() - self.began)
+
+
+def is_refuted(result: Result) -> bool:
+    """True if a property is violated. A `sometimes` need not be reached in every instance."""
+    return any(prop.kind != "sometimes" for prop in result.violated)
+
+
+def list_reached(result: Result) -> tuple[str, ...]:
+    """Return the names of the `sometimes` properties that were reached."""
+    return tuple(prop.name for prop in result.properties if prop.kind == "sometimes" and prop.holds)
+
+
+def format_constants(larger: Larger) -> str:
+    """Format constants for a sentence."""
+    return ", ".join(f"{name}={value}" for name, value in larger)
+
+
+def explain_error(larger: Larger, *options: str) -> str:
+    """Return a note for an error that only a recheck meets, with the options that reproduce it."""
+    arguments = " ".join([*options, *(f"-c {name}={str(value).lower()}" for name, value in larger)])
+    return f"The first search passed. This happens in the recheck with {arguments}."

@@ -1,0 +1,70 @@
+"""Reports how many nodes, crashes and messages the check of a cluster covered."""
+
+from __future__ import annotations
+
+from math import inf
+from typing import Any
+
+from attrs import asdict
+
+from checker.lang.errors import counted
+from checker.result.cluster import ClusterSize
+from checker.result.result import Result
+
+MAX_NAMES = 3
+"""Maximum number of properties that are named as exceptions. More are counted."""
+
+
+def describe_coverage(result: Result) -> str:
+    """Describe the cluster of a search without a violation, and the largest ones whose rechecks finished."""
+    if result.cluster is None or result.of_real_nodes or result.mode != "check" or result.violated:
+        return ""
+    if result.stopped:
+        return f"not finished for {_format_size(result.cluster)}"
+    sizes = {result.cluster: ""}
+    own = {name: value for name, value in result.constants if name not in ("crashes", "max_in_flight")}
+    for attempt in result.larger_bounds:
+        lowered = " ".join(
+            f"{name}={value}" for name, value in attempt.constants if value < own.get(name, value)
+        )
+        if attempt.cluster is not None and sizes.get(attempt.cluster) != "":
+            sizes[attempt.cluster] = lowered and f", with {lowered}"
+    largest = [
+        _format_size(size) + lowered + _format_exceptions(size)
+        for size, lowered in sizes.items()
+        if size == result.cluster
+        or not any(
+            other != size and _is_within(size, other) and sizes[other] in ("", lowered) for other in sizes
+        )
+    ]
+    return f"covers {'; also '.join(largest)}"
+
+
+def cluster_data(size: ClusterSize | None) -> dict[str, Any] | None:
+    """Convert the size of a cluster to JSON data."""
+    return None if size is None else asdict(size) | {"bounded": list(size.bounded)}
+
+
+def _is_within(size: ClusterSize, other: ClusterSize) -> bool:
+    """Exceptions only break ties, so that the line stays short."""
+    small, large = (
+        [inf if n is None else n for n in (s.nodes, s.crashes, s.in_flight)] for s in (size, other)
+    )
+    if small == large:
+        return set(other.bounded) < set(size.bounded)
+    return all(a <= b for a, b in zip(small, large, strict=True))
+
+
+def _format_size(size: ClusterSize) -> str:
+    crashes = {None: "any crashes", 0: "no crashes", 1: "1 crash"}.get(
+        size.crashes, f"{size.crashes} crashes"
+    )
+    messages = "any messages"
+    if size.in_flight is not None:
+        messages = f"{counted(size.in_flight, 'message')} {'per link' if size.fifo else 'in flight'}"
+    return f"{counted(size.nodes, 'node')}, {crashes}, {messages}"
+
+
+def _format_exceptions(size: ClusterSize) -> str:
+    names, omitted = ", ".join(size.bounded[:MAX_NAMES]), len(size.bounded) - MAX_NAMES
+    return names and f" (except {names}{f' and {omitted} more' if omitted > 0 else ''})"
