@@ -8,6 +8,7 @@
  */
 
 enum { ACTIVE = 1, ON_STEPS = 2, ON_BEYOND = 4 }; /* the flags of a property */
+enum { FAILURES = 0 }; /* the property that no step fails */
 enum { FORK = 15 };
 enum { HOLDS = 0, FAILS = 1 }; /* the two leaves */
 
@@ -28,6 +29,14 @@ typedef struct {
 
 static inline Word slot_of(Word read) { return read & 15; }
 static inline Word side_of(Word read) { return read >> 4 & 1; }
+
+static bool has_flags(const Tables *t, Word property, Word flags) { return (t->host->properties[property] & flags) == flags; }
+
+static bool has_property(const Tables *t, Word flags) {
+    for (Word property = FAILURES + 1; property < t->host->property_count; property++)
+        if (has_flags(t, property, flags)) return true;
+    return false;
+}
 
 static void open_trees(Trees *trees, Tables *t) {
     trees->t = t;

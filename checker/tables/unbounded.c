@@ -3,7 +3,6 @@
  * The network is the growing set of sent messages. docs/clusters.md says why the reductions are exact.
  */
 
-enum { FAILURES = 0 };       /* the property that no step fails */
 enum { MAX_IMAGES = 10000 }; /* boxes and evaluations to spend on checking that the properties are symmetric */
 
 typedef struct { uint64_t count, next; } Candidates;
@@ -47,14 +46,6 @@ static void report_candidate(Unbounded *u, Word property, const Subject *subject
     if (subject->mover != NONE) undo_last_step(&cursor, subject, list_at(t, product->slots[subject->mover]));
     push_trace(&cursor, subject->number, subject->p);
     run_query(t, CANDIDATE, base);
-}
-
-static bool has_flags(const Tables *t, Word property, Word flags) { return (t->host->properties[property] & flags) == flags; }
-
-static bool has_property(const Tables *t, Word flags) {
-    for (Word property = FAILURES + 1; property < t->host->property_count; property++)
-        if (has_flags(t, property, flags)) return true;
-    return false;
 }
 
 /* Checks the properties that have all of these flags. True if they hold. */
@@ -163,11 +154,7 @@ static void run_passes(Unbounded *u, Word reductions, uint64_t max_states) {
 }
 
 static enum Status try_unbounded(Unbounded *u, Host *host, Word reductions, uint64_t max_states) {
-    switch (setjmp(u->tables.exit)) {
-        case STOPPED: return STOPPED;
-        case STATE_LIMIT: return STATE_LIMIT;
-        case OUT_OF_MEMORY: return OUT_OF_MEMORY;
-    }
+    RETURN_ON_EXIT(&u->tables);
     open_tables(&u->tables, host);
     open_trees(&u->trees, &u->tables);
     run_passes(u, reductions, max_states);
