@@ -63,7 +63,7 @@ def check_with_unbounded_network(subject: Subject, options: CheckOptions) -> Res
         text = f"the network stays bounded: {reason}. Raise `max_in_flight` to cover more."
         return _add_warning(run_check(subject, _with_time_left(options, meter)), text)
     assert first.cluster is not None
-    if not first.cluster.bounded or first.stopped or (first.violated and not options.keep_going):
+    if not first.cluster.bounded or first.stopped or (_is_refuted(first) and not options.keep_going):
         return first
     is_optional = bool(first.properties) and options.properties is None and options.budget.max_states is None
     options = evolve(
@@ -79,14 +79,17 @@ def check_unbounded(subject: Subject, options: CheckOptions, effort: int | None 
 
     A violation comes with the constants that its trace needs. Raises Unsupported, SpecError and CallError.
     """
-    settings, efforts = Settings(options.any_crashes, options.keep_going, effort), []
+    settings = Settings(
+        options.any_crashes, options.keep_going, effort, skips_expensive=options.properties is None
+    )
+    efforts: list[int] = []
 
     @restart_if_outgrown
     def attempt(start_meter: Callable[[], Meter]) -> Result:
         declaration = redeclare(subject) if isinstance(subject, Declaration) else declare(subject)
         require_conditions(declaration)
         instance = _Instance.of(declaration, options, start_meter())
-        findings = instance.search(settings)
+        findings = instance.search(evolve(settings, is_wider=bool(efforts)))
         efforts.append(findings.effort)
         if findings.exploration.violations and not isinstance(subject, Declaration):
             instance, findings = _fit_constants(instance, findings)
@@ -184,8 +187,9 @@ def _fit_constants(instance: _Instance, findings: Findings) -> tuple[_Instance, 
     worlds = [move.state for violation in exploration.violations for move in violation.behaviour]
     needed = {
         "max_in_flight": max(model.max_in_flight, *(world.in_flight.total() for world in worlds)),
-        "crashes": max(model.crashes, *(world.crashes for world in worlds)),
     }
+    if task.options.any_crashes:
+        needed["crashes"] = max(model.crashes, *(world.crashes for world in worlds))
     larger = raise_bounds(model, tuple(needed.items()))
     text = "the trace was found on an unbounded network. It was shortened, but may not be a shortest one."
     with suppress(SpecError, CallError, Outgrown), task.meter.grace_period():
@@ -220,8 +224,8 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
     reasons = [
         note for note in first.notes if note.code in (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION)
     ]
-    is_refuted = any(prop.kind != "sometimes" for prop in bounded.violated)
-    if not first.properties or (is_refuted and not first.violated):
+    is_refuted = _is_refuted(bounded)
+    if not first.properties or (is_refuted and not _is_refuted(first)):
         result = evolve(bounded, notes=(*reasons, *bounded.notes))
         return (
             result if is_refuted else _add_warning(result, "no property was checked on an unbounded network.")
@@ -254,6 +258,10 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
         f"violation in its first {BOUNDED_STATES:,} states. To finish it, omit --unbounded-network or raise --max-states."
     )
     return _add_warning(result, text) if unchecked else result
+
+
+def _is_refuted(result: Result) -> bool:
+    return any(prop.kind != "sometimes" for prop in result.violated)
 
 
 def _with_a_crash(subject: Subject) -> Subject:

@@ -7,7 +7,6 @@ drop a message or disable a step is ignored: a pass then covers more than the mo
 from __future__ import annotations
 
 import ast
-import builtins
 from collections.abc import Callable
 from functools import lru_cache
 from types import CodeType, FunctionType
@@ -16,6 +15,7 @@ from typing import Any
 from checker.frontend.bytecode import names_in, nested_code
 from checker.frontend.declarations import Declaration
 from checker.frontend.owners import is_user_function
+from checker.frontend.parameters import Parameter
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
 from checker.lang.cluster import Cluster, RecordingCluster
@@ -24,7 +24,7 @@ from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType
 from checker.lang.wrappers import as_written
 
-_HOOKS = {"begin_history", "remember", "boots", "first_sends", "may_fire", "taken_off", "lanes", "lane_event"}
+_HOOKS = {"begin_history", "remember", "boots", "first_sends", "may_fire", "lanes", "lane_event"}
 """The methods of `Cluster` that a spec may override freely."""
 
 _ENVIRONMENT = [
@@ -33,10 +33,16 @@ _ENVIRONMENT = [
     if isinstance(value, FunctionType) and not name.startswith("__") and name not in _HOOKS
 ]
 
-_ACTIONS = {
-    "network_delivers", "network_delivers_a_copy", "network_loses", "timer_fires", "client_requests",
-    "node_crashes", "node_crashes_while_sending", "node_restarts",
-}  # fmt: skip
+_ACTIONS: dict[str, tuple[str, ...]] = {
+    "network_delivers": ("deliverable",),
+    "network_delivers_a_copy": ("deliverable",),
+    "network_loses": ("possible", "would_send"),
+    "node_crashes_while_sending": ("interruptible", "would_send"),
+    **dict.fromkeys(("timer_fires", "client_requests", "node_crashes", "node_restarts"), ()),
+}
+"""The domains of each action's parameters. The other parameters range over their types, which a domain can only restrict."""
+
+_READERS = {"all", "any", "frozenset", "isinstance", "len", "max", "min", "sum"}
 
 _INTROSPECTION = {"eval", "exec", "__dict__", "__getattribute__"}
 
@@ -57,8 +63,8 @@ def require_conditions(declaration: Declaration) -> None:
     for action in declaration.actions:
         if action.name not in _ACTIONS:
             raise Unsupported(f"`{action.name}` is an action of its own, which may read any node")
-        for parameter in action.parameters if action.name != "client_requests" else ():
-            if not parameter.over_type and not _is_environment(parameter.function, type(model)):
+        for index, parameter in enumerate(action.parameters):
+            if not _has_standard_domain(action.name, parameter, index, type(model)):
                 raise Unsupported(f"`{action.name}` has its own domain for `{parameter.name}`")
     for owner in type(model).__mro__:
         if owner is Cluster:
@@ -68,18 +74,21 @@ def require_conditions(declaration: Declaration) -> None:
                 raise Unsupported(f"`{owner.__name__}.{name}` changes the environment")
 
 
-def _is_environment(function: Any, cls: type) -> bool:
-    name = getattr(function, "__name__", "")
-    return name in _ENVIRONMENT and as_written(function) in (getattr(Cluster, name), getattr(cls, name))
+def _has_standard_domain(action: str, parameter: Parameter, index: int, cls: type) -> bool:
+    """False if an action may be offered an event that is not possible, such as a message that was never sent."""
+    return all(
+        as_written(parameter.function) in (getattr(Cluster, name), getattr(cls, name))
+        for name in _ACTIONS[action][index : index + 1]
+    )
 
 
 def _only_restricts(method: Any, name: str, is_plain: bool) -> bool:
     """True if each path through an override does nothing, or passes its arguments on to the base class."""
     node = parse_exactly(method)
-    if node is None or name not in {*_ACTIONS, "with_message"} or len(node.args.args) < 2:
+    if node is None or name not in {*_ACTIONS, "with_message", "taken_off"} or len(node.args.args) < 2:
         return False
     parameters = [argument.arg for argument in node.args.args]
-    nothing = parameters[1] if name == "with_message" else "None"
+    nothing = {"with_message": parameters[1], "taken_off": "frozenset()"}.get(name, "None")
     results = {nothing, f"super().{name}({', '.join(parameters[1:])})"}
 
     def is_result(value: ast.expr | None) -> bool:
@@ -96,7 +105,7 @@ def _only_restricts(method: Any, name: str, is_plain: bool) -> bool:
             case ast.Attribute(ctx=ast.Store()) | ast.Subscript(ctx=ast.Store()):
                 return False
             case ast.Call(func) if is_plain:  # any other call could change the state in place
-                return is_result(part) or (isinstance(func, ast.Name) and hasattr(builtins, func.id))
+                return is_result(part) or (isinstance(func, ast.Name) and func.id in _READERS)
         return not isinstance(part, ast.stmt) or isinstance(part, ast.If | ast.Assign | ast.Expr)
 
     return all(is_harmless(part) for statement in node.body for part in ast.walk(statement))

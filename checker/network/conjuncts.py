@@ -28,14 +28,22 @@ _MUTATORS = {"add", "append", "discard", "extend", "insert", "next", "pop", "rem
 _IMMUTABLE = (int, str, type(None), range, frozenset, Enum, Sort, Map, Bag)
 
 
+class Entangled(Exception):
+    """One conjunct could affect another through a loop variable, so only the whole property has a meaning."""
+
+
 class Forks:
     """Picks one conjunct during one evaluation, and appends each choice to `reads`."""
 
     def __init__(self, chosen: Mapping[int, int], slots: Mapping[Any, int], reads: list[int]) -> None:
         self._chosen, self._slots, self._reads = chosen, slots, reads
+        self._shared: list[Any] = []
 
     def pick(self, number: int, conjuncts: int) -> int:
-        """Return the index of the conjunct to evaluate."""
+        """Return the index of the conjunct to evaluate. Raises Entangled."""
+        if self._shared and not self.are_immutable(*self._shared):
+            raise Entangled
+        self._shared.clear()
         read = encode_fork(number, conjuncts)
         self._reads.append(read)
         return self._chosen.get(read, 0)
@@ -49,6 +57,8 @@ class Forks:
             if slot is not None and chosen is None:
                 chosen = self.pick(number, len(self._slots))
             if slot is None or slot == chosen:
+                if slot is None or item is not subject:
+                    self._shared.append(item)
                 yield item
 
     def are_immutable(self, *values: Any) -> bool:

@@ -13,7 +13,7 @@ from attrs import frozen
 from checker.explore.system import Predicate
 from checker.lang.errors import SpecError
 from checker.network.conditions import Unsupported
-from checker.network.conjuncts import Forks, split_property
+from checker.network.conjuncts import Entangled, Forks, split_property
 from checker.network.tracking import FORBIDDEN
 from checker.network.transitions import ClusterTransitions
 from checker.tables.system import Scope, State
@@ -114,11 +114,22 @@ class ClusterProperties:
         sides = ((0, before), (1, after)) if goal.is_about_steps else ((1, after),)
         worlds = [self._tracker.build_world(state, side, reads, goal.function) for side, state in sides]
         try:
-            holds = bool(self._conjuncts[index](forks, self._model, *worlds)) != (goal.kind == "sometimes")
+            try:
+                value = self._conjuncts[index](forks, self._model, *worlds)
+            except Entangled:
+                value = goal.function(self._model, *worlds)
+            holds = bool(value) != (goal.kind == "sometimes")
         except Exception:
-            holds = False
-        # Only the whole property checks that plain values are not changed, and that their order is not used.
-        if holds and not self._is_plain and count > ALWAYS_COMPARED and count & SAMPLE_MASK:
+            value = holds = False
+        # Only the whole property checks its result's type, that plain values are not changed, and that their order
+        # is not used.
+        if (
+            holds
+            and type(value) is bool
+            and not self._is_plain
+            and count > ALWAYS_COMPARED
+            and count & SAMPLE_MASK
+        ):
             return True
         is_met = self.is_met(index, before, after)
         if not holds and not is_met:

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from functools import partial
+from functools import cache, partial
+from itertools import islice
+from random import Random
 from typing import Any
 
 from attrs import frozen
@@ -18,6 +20,7 @@ from checker.explore.system import NO_MEMORY, OutOfBudget
 from checker.lang.errors import SpecError
 from checker.lang.types import SortType
 from checker.network.conditions import Unsupported, require_conditions
+from checker.network.hidden_state import Snapshot
 from checker.network.properties import ClusterProperties, Goal
 from checker.network.replay import replay, widen_for_step
 from checker.network.shared import HistoryCountsIdleSteps
@@ -30,18 +33,30 @@ from checker.tables.system import FAILURES, Place, Scope, State
 MAX_CANDIDATES = 24
 """A property is given up after this many traces that the model cannot take."""
 
+WALKS, WALK_CANDIDATES = 200, 8
+"""Before that, this many random walks look for a trace without duplicates, and this many of their traces are replayed."""
+
+MIN_EVALUATIONS, EVALUATIONS_PER_STATE = 100_000, 8
+"""A property that needs more evaluations is expensive."""
+
 VIEWS_PER_ROW = 8
 """The number of views that cost as much as one row or one stored state."""
 
 
 @frozen
 class Settings:
-    """`effort` limits the stored states and computed rows of all passes, and half of it each property's evaluations."""
+    """`effort` limits the stored states and computed rows of all passes, and half of it each property's evaluations.
+
+    `is_wider` marks a repetition with higher guessed bounds. Its state limit applies to the effort too, because one
+    set of states can hold every value of a counter.
+    """
 
     any_crashes: bool = False
     keep_going: bool = False
     effort: int | None = None
     reductions: Reductions = Reductions.ALL
+    skips_expensive: bool = False
+    is_wider: bool = False
 
 
 @frozen
@@ -65,6 +80,7 @@ def search_cluster(
     """Search with symmetry over `sorts`, if it proves real. Raises Unsupported, and SpecError for an error in the spec."""
     require_conditions(system.declaration)
     skips_idle_steps, notes = True, list[Diagnostic]()
+    snapshot = Snapshot(type(system.model), [goal.function for goal in goals])
     while True:
         tables = ClusterTransitions(
             system, Permutations(sorts), any_crashes=settings.any_crashes, skips_idle_steps=skips_idle_steps
@@ -81,6 +97,7 @@ def search_cluster(
             sorts = ()
             notes.append(Diagnostic(NoteCode.NO_SYMMETRY, f"no symmetry: {culprit} tells identities apart."))
         else:
+            snapshot.require_unchanged()
             return Findings(exploration, search.undecided, tables.group.sorts, tuple(notes), search.effort)
 
 
@@ -96,7 +113,7 @@ class _Search:
         self._properties = ClusterProperties(tables, goals, self._give_up)
         self._engine = Engine(tables, self._properties, self._confirm, self._poll)
         self._goals = self._properties.goals
-        self._open = set(self._goals)
+        self._retired: set[int] = set()
         self._attempts = Counter[int]()
         self._met: dict[int, Violation] = {}
         self._failure: SpecError | Unsupported | None = None
@@ -148,27 +165,41 @@ class _Search:
                 tables.permute_initial(index, p)
         if not self._engine.search_unbounded(self._settings.reductions, limit):
             raise OutOfBudget(out_of_states(limit or self._engine.counters.states))
+        for index in [index for index in self._attempts if index not in self._retired]:
+            self._walk(index)
         self._phase = "checking that the handlers are pure and symmetric"
         tables.audit(self._meter.poll)
 
     def _poll(self) -> None:
-        counters, limit = self._engine.counters, self._settings.effort
-        if limit is not None:
-            if self.effort > limit:
-                raise OutOfBudget(
-                    Diagnostic(StopReason.STATE_LIMIT, f"the budget of {limit} states and rows ran out")
-                )
-            for index in [index for index in self._open if self._properties.evaluations[index] > limit // 2]:
-                self._give_up(index, "it reads too much of the state for the budget")
+        counters = self._engine.counters
+        if not counters.images:  # by then the search is finished, and the rest has a limit of its own
+            self._enforce_effort()
         if self._meter.due():
             queue = max(0, counters.states - counters.expanded)
             if reason := self._meter.look(counters.states, counters.generated, counters.depth, queue):
                 raise OutOfBudget(reason)
 
+    def _enforce_effort(self) -> None:
+        settings = self._settings
+        for limit in (settings.effort, self._meter.budget.max_states if settings.is_wider else None):
+            if limit is not None and self.effort > limit:
+                text = f"the budget of {limit} states and rows ran out"
+                raise OutOfBudget(Diagnostic(StopReason.STATE_LIMIT, text))
+        if settings.effort is not None:
+            most, hint = settings.effort // 2, "for the budget"
+        elif settings.skips_expensive:
+            most = MIN_EVALUATIONS + EVALUATIONS_PER_STATE * self._engine.counters.stored
+            hint = "(--property NAME checks it anyway)"
+        else:
+            return
+        for index in self._goals:
+            if index not in self._retired and self._properties.evaluations[index] > most:
+                self._give_up(index, f"it reads too much of the state {hint}")
+
     def _retire(self, index: int) -> None:
         self._engine.retire(index)
-        self._open.discard(index)
-        if self._goals and len(self.undecided) == len(self._goals) and not self._open:
+        self._retired.add(index)
+        if self._goals and len(self.undecided) == len(self._goals) and self._retired.issuperset(self._goals):
             raise _Done
 
     def _give_up(self, index: int, reason: str) -> None:
@@ -193,14 +224,36 @@ class _Search:
             before = after
         return self._properties.is_met(index, before, after)
 
+    def _build_scheduler(self, index: int, initial: int) -> Scheduler:
+        return Scheduler(self._tables, initial, partial(self._is_goal, index), self._meter.poll)
+
     def _confirm(self, candidate: Candidate) -> None:
         tables, index, initial = self._tables, candidate.property, candidate.initial
         for p in candidate.permutations:
             initial = tables.permute_initial(initial, p)
-        scheduler = Scheduler(tables, initial, partial(self._is_goal, index), self._meter.poll)
+        scheduler = self._build_scheduler(index, initial)
         trace = scheduler.follow(candidate.steps)
         if trace is None:  # the engine derives rows by symmetry, and the scheduler computes them
             raise Asymmetric("a handler or a property")
+        self._try_trace(index, scheduler, trace)
+        self._attempts[index] += 1
+        if index not in self._retired and self._attempts[index] >= MAX_CANDIDATES:
+            self._walk(index)
+
+    def _walk(self, index: int) -> None:
+        """The engine keeps one trace to each state. If that has a duplicate, another one may have none."""
+        random, build = Random(0), cache(partial(self._build_scheduler, index))
+        weights = [4 ** len(messages) for _, messages in self._tables.initial]  # a walk can ignore a message
+        schedulers = map(build, random.choices(range(len(weights)), weights, k=WALKS))
+        traces = ((scheduler, trace) for scheduler in schedulers if (trace := scheduler.walk(random)))
+        for scheduler, trace in islice(traces, WALK_CANDIDATES):
+            self._try_trace(index, scheduler, trace)
+            if index in self._retired:
+                return
+        self._retire(index)
+
+    def _try_trace(self, index: int, scheduler: Scheduler, trace: Trace) -> None:
+        tables = self._tables
         if index == FAILURES:
             widen_for_step(tables, trace[-2].state, trace[-1].event)
         elif self._goals[index].is_about_steps and self._fails_only_when_idle(index, trace):
@@ -255,6 +308,3 @@ class _Search:
             goal = self._goals[index]
             reason = f"it is {'reached' if goal.kind == 'sometimes' else 'violated'} after {fault}"
             self.undecided.setdefault(goal.name, Diagnostic(NoteCode.NETWORK_ASSUMPTION, reason))
-        self._attempts[index] += 1
-        if self._attempts[index] >= MAX_CANDIDATES:
-            self._retire(index)

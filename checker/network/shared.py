@@ -41,6 +41,7 @@ class Effect(NamedTuple):
     crashes: bool = False
     bound: BoundReached | None = None
     fails: bool = False
+    loses_output: bool = False  # unlike other steps, it is not tried once the requests or crashes are used up
     is_probe: bool = False  # no step: it tests that the rest of the effect changes nothing
 
 
@@ -207,8 +208,7 @@ class SharedStates:
         for field in (CRASHES,) * effect.crashes + (REQUESTS,) * effect.requests:
             (old,) = self.select_field(shared, field)
             new = self.number_atom(field, self.atoms.values[old][1] + 1)
-            if new in self._excesses:
-                self.bounds[self._excesses[new]] = None
+            if effect.loses_output and new in self._excesses:
                 return None
             added, removed = added | {new}, removed | {old}
         if effect.edge or effect.call:

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
 from itertools import islice, pairwise
+from random import Random
 from typing import NamedTuple
 
 from attrs import Factory, define
@@ -24,6 +25,8 @@ MAX_ATTEMPTS = 2_000
 """Maximum number of shorter traces to try."""
 
 MAX_ALTERNATIVES = 6
+
+WALK_LENGTH = 40
 
 
 class Point(NamedTuple):
@@ -130,13 +133,12 @@ class Scheduler:
 
     def _list_successors(self, point: Point, event: int, wanted: Outcome) -> list[Point]:
         """Take a step again, or else those with similar events: without an election, messages have lower terms."""
-        (locals_, shared), node, points = point.state, event & 15, []
+        locals_, node, points = point.state.locals, event & 15, []
         events = self._list_events(locals_, point.sent, node)
         is_possible = event in events and wanted in self._tables.step(locals_[node], event)
         for other in [event] if is_possible else [e for e in events if self._shape(e) == self._shape(event)]:
             for outcome in [wanted] if is_possible else self._tables.step(locals_[node], other):
-                place, next_shared = self._apply(shared, outcome[1])
-                state = State((*locals_[:node], outcome[0], *locals_[node + 1 :]), next_shared)
+                place, state = self._advance(point.state, node, outcome)
                 if place is Place.INSIDE and outcome[:2] != (locals_[node], 0):
                     sent = self._saturate(state.locals, point.sent.union(outcome[2:]))
                     points.append(Point(state, sent, other, outcome))
@@ -144,9 +146,37 @@ class Scheduler:
                     points.append(Point(state, point.sent, other, outcome, place))
         return points
 
+    def _advance(self, state: State, node: int, outcome: Outcome) -> tuple[Place, State]:
+        place, shared = self._apply(state.shared, outcome[1])
+        return place, State((*state.locals[:node], outcome[0], *state.locals[node + 1 :]), shared)
+
     def _find_shape(self, number: int) -> object:
         event = self._tables.describe_event(number)
         return (event.sender, type(event.content)) if event.cause is Cause.MESSAGE else number
+
+    def walk(self, random: Random) -> Trace | None:
+        """Take random steps that deliver each copy of a message at most once. Return their trace if it meets a goal."""
+        tables, state, in_flight = self._tables, self._start.state, list(self._messages)
+        steps: list[tuple[int, Outcome]] = []
+        while len(steps) < WALK_LENGTH:
+            self._poll()
+            events = [*in_flight, *(event for local in state.locals for event in tables.list_events(local))]
+            choices = [(e, outcome) for e in events for outcome in tables.step(state.locals[e & 15], e)]
+            random.shuffle(choices)
+            for event, outcome in choices:
+                place, after = self._advance(state, event & 15, outcome)
+                if place is not Place.DISABLED and self._is_goal(state, after, place):
+                    return self.follow([*steps, (event, outcome)])
+                if place is Place.INSIDE:
+                    break
+            else:
+                break
+            if self._is_message(event):
+                in_flight.remove(event)
+            in_flight += outcome[2:]
+            steps.append((event, outcome))
+            state = after
+        return None
 
     # -- shortening --
 

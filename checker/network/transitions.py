@@ -321,11 +321,12 @@ class ClusterTransitions:
                 effect._replace(added=effect.added.union(some)) for some in combinations(replies, count)
             ]
         target, row = self._locals.number(Local(node, timers, False)), []
-        for option in effects if "network_loses" in self._actions else effects[-1:]:
-            row += self._list_outcomes(target, option, sends, excess)
+        for option in effects[:-1] if "network_loses" in self._actions else ():
+            row += self._list_outcomes(target, _mark_lossy(option), sends, excess)
+        row += self._list_outcomes(target, effects[-1], sends, excess)
         if "node_crashes_while_sending" in self._actions and (sends or replies or excess):
             for option in effects:
-                option = option._replace(crashes=not self.shared.any_crashes)
+                option = _mark_lossy(option._replace(crashes=not self.shared.any_crashes))
                 row += self._list_outcomes(self._recover(node), option, sends, None)
         return row
 
@@ -409,6 +410,10 @@ class ClusterTransitions:
             == {outcome if len(outcome) < 4 else (*outcome[:2], *sorted(outcome[2:])) for outcome in image}
             for pair, image in set(zip(pairs, zip(*orbits, strict=True), strict=True))
         )
+
+
+def _mark_lossy(effect: Effect) -> Effect:
+    return effect._replace(loses_output=effect.requests or effect.crashes)
 
 
 def _every_command(model: Any) -> frozenset[Any]:
