@@ -3,7 +3,7 @@
     python tests/benchmarks/run.py [--runs 3] [--quick] [--section NAME] [--without NAME] [--engine python]
                                    [--output FILE] [--page docs/performance.md]
 
-The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `liveness`, `processes`, `larger-bounds`,
+The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `liveness`, `processes`, `network`, `larger-bounds`,
 `changes`, `histories`, `stores`, `catch-up` and `reference`.  By default all are measured.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
@@ -32,6 +32,7 @@ from tests.benchmarks import (
     histories,
     large,
     larger_bounds,
+    network,
     liveness,
     page,
     processes,
@@ -53,6 +54,7 @@ SECTIONS = (
     "any-size",
     "liveness",
     "processes",
+    "network",
     "larger-bounds",
     "changes",
     "histories",
@@ -239,6 +241,8 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
             yield from against_tlc.section(runs=runs, quick=quick)
         case "large":
             yield from large.section(cache, runs=runs, quick=quick)
+        case "network":
+            yield from network.section(runs=runs, quick=quick)
         case "larger-bounds":
             yield from larger_bounds.section(runs=runs, quick=quick)
         case "changes":

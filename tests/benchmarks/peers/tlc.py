@@ -29,7 +29,7 @@ class Tlc:
     java: str
     classpath: Path
 
-    def check(self, module: str, constants: str, invariants: Sequence[str], *, workers: int) -> Process:
+    def check(self, module: str, constants: str, invariants: Sequence[str], *, workers: int, timeout_s: int = 0) -> Process:
         """Check the invariants and deadlock freedom of a module, in an empty folder."""
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)
@@ -42,6 +42,7 @@ class Tlc:
             (folder / ".tlaplus" / "esc.txt").write_text("NO_STATISTICS\n")
             # TLC recommends the parallel garbage collector for throughput.
             options = ["-XX:+UseParallelGC", f"-Duser.home={folder}", f"-Djava.io.tmpdir={folder}"]
+            options += [f"-Dtlc2.TLC.stopAfter={timeout_s}"] * (timeout_s > 0)
             arguments = ["tlc2.TLC", "-workers", str(workers), module]
             return measured([self.java, *options, "-cp", self.classpath, *arguments], cwd=folder)
 
