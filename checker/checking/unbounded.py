@@ -6,7 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import cache
-from typing import Any, cast
+from typing import Any
 
 from attrs import evolve, frozen
 
@@ -51,6 +51,7 @@ class Unbounded:
 
     result: Result
     effort: int
+    deferred: tuple[str, ...] = ()
 
 
 def check_with_unbounded_network(subject: Subject, options: CheckOptions) -> Result:
@@ -58,14 +59,16 @@ def check_with_unbounded_network(subject: Subject, options: CheckOptions) -> Res
     subject = _with_a_crash(subject) if options.any_crashes else subject
     meter = options.start_meter()
     try:
-        first = check_unbounded(subject, options).result
+        unbounded = check_unbounded(subject, options)
     except Unsupported as reason:
         text = f"the network stays bounded: {reason}. Raise `max_in_flight` to cover more."
         return _add_warning(run_check(subject, _with_time_left(options, meter)), text)
+    first = unbounded.result
     assert first.cluster is not None
     if not first.cluster.bounded or first.stopped or (_is_refuted(first) and not options.keep_going):
         return first
-    is_optional = bool(first.properties) and options.properties is None and options.budget.max_states is None
+    has_defaults = options.properties is None and options.budget.max_states is None
+    is_optional = has_defaults and bool(first.properties) and not unbounded.deferred
     options = evolve(
         _with_time_left(options, meter), progress=label_progress(options.progress, "bounded network")
     )
@@ -82,21 +85,25 @@ def check_unbounded(subject: Subject, options: CheckOptions, effort: int | None 
     settings = Settings(
         options.any_crashes, options.keep_going, effort, skips_expensive=options.properties is None
     )
-    efforts: list[int] = []
+    searches: list[Findings] = []
 
     @restart_if_outgrown
     def attempt(start_meter: Callable[[], Meter]) -> Result:
         declaration = redeclare(subject) if isinstance(subject, Declaration) else declare(subject)
         require_conditions(declaration)
         instance = _Instance.of(declaration, options, start_meter())
-        findings = instance.search(evolve(settings, is_wider=bool(efforts)))
-        efforts.append(findings.effort)
+        findings = instance.search(evolve(settings, is_wider=bool(searches)))
+        searches.append(findings)
         if findings.exploration.violations and not isinstance(subject, Declaration):
             instance, findings = _fit_constants(instance, findings)
         return instance.report(findings)
 
     result = search_with_widening(attempt, cache(options.start_meter), options)
-    return Unbounded(result, sum(efforts))
+    return Unbounded(
+        result,
+        sum(each.effort for each in searches),
+        tuple(name for each in searches for name in each.deferred),
+    )
 
 
 @frozen
@@ -146,6 +153,9 @@ class _Instance:
         undecided = {p.name: findings.undecided[p.name] for p in safety if p.name in findings.undecided}
         limits = check_exactness(task.declaration, Explored(exploration, ENGINE), task.meter.poll)
         notes = (*findings.notes, *(() if exploration.violations else _explain(undecided)))
+        if needed := _find_needed_constants(task, exploration.reached):
+            text = f"to replay the witnesses, set {_format_constants(needed)}."
+            notes += (Diagnostic(NoteCode.SHORTENED_TRACE, text),)
         result = build_result(
             task.declaration,
             [prop for prop in safety if prop.name not in undecided],
@@ -183,13 +193,8 @@ class _Instance:
 def _fit_constants(instance: _Instance, findings: Findings) -> tuple[_Instance, Findings]:
     """Move the violations to the smallest instance that has their traces, so that other commands can follow them."""
     task, exploration = instance.task, findings.exploration
-    model = cast("Any", task.declaration.model)
-    worlds = [move.state for violation in exploration.violations for move in violation.behaviour]
-    needed = {
-        "max_in_flight": max(model.max_in_flight, *(world.in_flight.total() for world in worlds)),
-    }
-    if task.options.any_crashes:
-        needed["crashes"] = max(model.crashes, *(world.crashes for world in worlds))
+    model = task.declaration.model
+    needed = _find_needed_constants(task, (*exploration.violations, *exploration.reached))
     larger = raise_bounds(model, tuple(needed.items()))
     text = "the trace was found on an unbounded network. It was shortened, but may not be a shortest one."
     with suppress(SpecError, CallError, Outgrown), task.meter.grace_period():
@@ -198,9 +203,22 @@ def _fit_constants(instance: _Instance, findings: Findings) -> tuple[_Instance, 
         if fitted and len(violations) == len(exploration.violations):
             instance, exploration = fitted, evolve(exploration, violations=violations)
     if instance.task is task:
-        text += f" It needs {' and '.join(f'{name}={value}' for name, value in needed.items())}."
+        text += f" It needs {_format_constants(needed)}." if needed else ""
     notes = (*findings.notes, Diagnostic(NoteCode.SHORTENED_TRACE, text))
     return instance, evolve(findings, exploration=exploration, notes=notes)
+
+
+def _find_needed_constants(task: Task, traces: Iterable[Violation]) -> dict[str, int]:
+    """Return the constants that are too low for some traces, with the least values that suffice."""
+    worlds = [move.state for trace in traces for move in trace.behaviour]
+    most = {"max_in_flight": max((world.in_flight.total() for world in worlds), default=0)}
+    if task.options.any_crashes:
+        most["crashes"] = max((world.crashes for world in worlds), default=0)
+    return {name: value for name, value in most.items() if value > getattr(task.declaration.model, name)}
+
+
+def _format_constants(constants: Mapping[str, int]) -> str:
+    return " and ".join(f"{name}={value}" for name, value in constants.items())
 
 
 def _explain(undecided: Mapping[str, Diagnostic]) -> list[Diagnostic]:

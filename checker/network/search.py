@@ -16,6 +16,7 @@ from checker.explore.behaviour import format_steps, gc_paused
 from checker.explore.budget import Meter, out_of_states
 from checker.explore.exploration import Exploration, Move, Violation
 from checker.explore.reference.system import ReferenceSystem
+from checker.explore.reference.watchdog import Abandoned, speculate
 from checker.explore.system import NO_MEMORY, OutOfBudget
 from checker.lang.errors import SpecError
 from checker.lang.types import SortType
@@ -39,13 +40,13 @@ WALKS, WALK_CANDIDATES = 200, 8
 MIN_EVALUATIONS, EVALUATIONS_PER_STATE = 100_000, 8
 """A property that needs more evaluations is expensive."""
 
-VIEWS_PER_ROW = 8
-"""The number of views that cost as much as one row or one stored state."""
+VIEWS_PER_ROW, ROWS_PER_EVALUATION = 8, 2
+"""Relative costs. The unit of effort is one row or one stored state."""
 
 
 @frozen
 class Settings:
-    """`effort` limits the stored states and computed rows of all passes, and half of it each property's evaluations.
+    """`effort` limits the states, rows and evaluations of all passes. One property may use a quarter of it.
 
     `is_wider` marks a repetition with higher guessed bounds. Its state limit applies to the effort too, because one
     set of states can hold every value of a counter.
@@ -61,13 +62,17 @@ class Settings:
 
 @frozen
 class Findings:
-    """The outcome of a search. `undecided` has the reason for each property about which it says nothing."""
+    """The outcome of a search. `undecided` has the reason for each property about which it says nothing.
+
+    `deferred` names those that the bounded search must decide in full: all but the expensive ones and the witnesses.
+    """
 
     exploration: Exploration
     undecided: dict[str, Diagnostic]
     sorts: tuple[SortType, ...]
     notes: tuple[Diagnostic, ...]
     effort: int
+    deferred: tuple[str, ...] = ()
 
 
 def search_cluster(
@@ -87,8 +92,12 @@ def search_cluster(
         )
         search = _Search(tables, goals, meter, settings)
         try:
-            with gc_paused():
+            with gc_paused(), speculate():
                 exploration = search.run()
+        except Abandoned as name:
+            raise Unsupported(
+                f"`{name}` does not return for some arguments, which may be unreachable"
+            ) from None
         except HistoryCountsIdleSteps:
             skips_idle_steps = False
         except Asymmetric as culprit:
@@ -98,7 +107,13 @@ def search_cluster(
             notes.append(Diagnostic(NoteCode.NO_SYMMETRY, f"no symmetry: {culprit} tells identities apart."))
         else:
             snapshot.require_unchanged()
-            return Findings(exploration, search.undecided, tables.group.sorts, tuple(notes), search.effort)
+            names = (
+                goal.name for goal in goals if goal.kind != "sometimes" and goal.name not in search.expensive
+            )
+            deferred = tuple(name for name in names if name in search.undecided)
+            return Findings(
+                exploration, search.undecided, tables.group.sorts, tuple(notes), search.effort, deferred
+            )
 
 
 class _Done(BaseException):
@@ -117,13 +132,20 @@ class _Search:
         self._attempts = Counter[int]()
         self._met: dict[int, Violation] = {}
         self._failure: SpecError | Unsupported | None = None
-        self._phase = ""
+        self._phase, self._audit_effort = "", 0
         self.undecided: dict[str, Diagnostic] = {}
+        self.expensive: set[str] = set()
 
     @property
     def effort(self) -> int:
         counters = self._engine.counters
-        return int(counters.stored + counters.rows + counters.views // VIEWS_PER_ROW)
+        return int(
+            counters.stored
+            + counters.rows
+            + counters.views // VIEWS_PER_ROW
+            + counters.evaluations * ROWS_PER_EVALUATION
+            + self._audit_effort
+        )
 
     def run(self) -> Exploration:
         stopped, is_complete, meter, counters = None, False, self._meter, self._engine.counters
@@ -168,6 +190,7 @@ class _Search:
         for index in [index for index in self._attempts if index not in self._retired]:
             self._walk(index)
         self._phase = "checking that the handlers are pure and symmetric"
+        self._audit_effort = self._engine.counters.rows * (tables.group.count - 1) // 2
         tables.audit(self._meter.poll)
 
     def _poll(self) -> None:
@@ -186,7 +209,7 @@ class _Search:
                 text = f"the budget of {limit} states and rows ran out"
                 raise OutOfBudget(Diagnostic(StopReason.STATE_LIMIT, text))
         if settings.effort is not None:
-            most, hint = settings.effort // 2, "for the budget"
+            most, hint = settings.effort // (4 * ROWS_PER_EVALUATION), "for the budget"
         elif settings.skips_expensive:
             most = MIN_EVALUATIONS + EVALUATIONS_PER_STATE * self._engine.counters.stored
             hint = "(--property NAME checks it anyway)"
@@ -194,6 +217,7 @@ class _Search:
             return
         for index in self._goals:
             if index not in self._retired and self._properties.evaluations[index] > most:
+                self.expensive.add(self._goals[index].name)
                 self._give_up(index, f"it reads too much of the state {hint}")
 
     def _retire(self, index: int) -> None:

@@ -124,7 +124,9 @@ def compare_verdicts(model, limit=None):
     if expected.stopped:
         raise TooLarge
     result = check(evolve(model, max_in_flight=model.nodes), unbounded_network=True, **options)
-    assert result.engine == "tables", result.notes
+    if result.engine != "tables":  # the bounded search has refuted a property that was left to it
+        assert not any(expected[prop.name].holds for prop in result.violated if prop.kind != "sometimes")
+        return result, expected
     assert {prop.name for prop in result.properties} == {prop.name for prop in expected.properties}
     for prop in result.properties:
         if prop.name not in result.cluster.bounded:

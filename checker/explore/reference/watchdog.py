@@ -15,7 +15,9 @@ import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import partial, wraps
 from inspect import signature
 from math import inf
@@ -55,9 +57,27 @@ REST_S = 30.0
 SUSPICIOUS_S = 0.9
 """A call that lasts this long is checked for an infinite loop.  The threshold doubles after each attempt that finds none."""
 
+SPECULATIVE_S = 5.0
+"""Maximum duration of one call of a spec function whose arguments may be unreachable."""
+
+_is_speculative = ContextVar("is_speculative", default=False)
 
 alive: list[Callable[[float | None], None]] = []
 """Heartbeat callbacks. While Python runs, each is called periodically with the seconds left; at the end, with None."""
+
+
+class Abandoned(BaseException):
+    """A speculative call has taken too long. The argument is the name of the function."""
+
+
+@contextmanager
+def speculate() -> Iterator[None]:
+    """In this block a call that does not return raises Abandoned, since that need not be an error in the spec."""
+    token = _is_speculative.set(True)
+    try:
+        yield
+    finally:
+        _is_speculative.reset(token)
 
 
 class Overdue(OutOfBudget):
@@ -266,7 +286,10 @@ class Watchdog:
         is_spec = (
             call is not None and call.f_code not in self._callbacks and is_spec_file(call.f_code.co_filename)
         )
-        if is_spec and attempt is None and age >= self._suspicious_s and not is_being_traced():
+        if call is not None and is_spec and _is_speculative.get() and age >= SPECULATIVE_S:
+            raise Abandoned(call.f_code.co_name)
+        may_trace = is_spec and attempt is None and not _is_speculative.get()
+        if may_trace and age >= self._suspicious_s and not is_being_traced():
             self._suspicious_s *= 2
             self._detector = LoopDetector()
             self._detector.start(frames)
