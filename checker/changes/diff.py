@@ -228,7 +228,7 @@ class _Comparison:
         found = self._with_confirmed_gains(found, new)
         if not same:  # after the properties, so that a timeout leaves the more important answer
             found = self._with_steps(found)
-        if found.still_failing and self.original.model != self.old_model:
+        if found.still_failing and (self.original.model != self.old_model or self._has_new_claims):
             found = attrs.evolve(found, exposed=self._exposed(found))
         try:
             if self.request.rolling:
@@ -367,12 +367,15 @@ class _Comparison:
             matches[name] = max(self.matcher.match(name), Match.UNKNOWN if any(doubts) else Match.SAME)
         return matches
 
+    @property
+    def _has_new_claims(self) -> bool:
+        return bool(list_dropped_claims(self.new_model, self.old_model))
+
     def _is_unchanged(self, same_program: bool) -> bool:
         """True if both versions have the same steps, properties and claims. Trying larger bounds is then pointless."""
-        has_new_claims = list_dropped_claims(self.new_model, self.old_model)
         return (
             same_program
-            and not has_new_claims
+            and not self._has_new_claims
             and all(self.matches.get(name) is Match.SAME for name in names_of(self.declared[1]))
         )
 

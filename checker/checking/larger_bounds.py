@@ -31,6 +31,7 @@ from checker.checking.larger_instances import (
     list_declared,
     list_free,
     valid_instance,
+    without_in_flight,
 )
 from checker.checking.one_check import run_check
 from checker.checking.recheck import Recheck, explain_error, is_refuted, list_reached
@@ -113,30 +114,33 @@ class _LargerBoundsSearch:
 
     def _list_open(self, larger: Larger) -> list[PropertyResult]:
         """Return the properties that no search on an unbounded network has decided for an instance."""
-        constants = {(name, value) for name, value in larger if name != IN_FLIGHT}
+        constants = set(without_in_flight(larger))
         for attempt in self.recheck.tried:
             if attempt.unbounded and attempt.cluster is not None and set(attempt.constants) == constants:
                 return [prop for prop in self.recheck.properties if prop.name in attempt.cluster.bounded]
         return self.recheck.properties
 
-    def _is_nearly_decided(self, larger: Larger) -> bool:
-        """True if an unbounded network has left only deadlock open. That is worth walks, but no compiled search."""
-        remaining = self._list_open(larger)
-        return remaining != self.recheck.properties and all(prop.kind == "deadlock" for prop in remaining)
-
     def _search_declared(self) -> Result | None:
         """Search the declared instances, which are listed cheapest first."""
         for larger in self.declared:
-            limit = MAX_TRIAL_STATES if self._is_nearly_decided(larger) else self.left
+            limit = self._allot_states(larger)
             if valid_instance(self.recheck.model, larger) is None:
                 self.recheck.tried.append(
                     WithLarger(larger, "refused", said="the model rejects these constants")
                 )
             elif self._estimate_states(larger) > limit:
                 self._skip(larger)
-            elif (violation := self._check(larger)) is not None:
+            elif (violation := self._check(larger, limit)) is not None:
                 return violation
         return None
+
+    def _allot_states(self, larger: Larger) -> int:
+        """Return the state limit of a declared instance, which is smaller the less an unbounded network left open."""
+        limit, remaining = self.left // (1 if larger == self.declared[-1] else 2), self._list_open(larger)
+        if remaining == self.recheck.properties:
+            return limit
+        only_deadlock = all(prop.kind == "deadlock" for prop in remaining)  # walks find most deadlocks
+        return min(limit, MAX_TRIAL_STATES if only_deadlock else MIN_STATES)
 
     def _estimate_states(self, larger: Larger) -> float:
         """Assume that an instance grows as it did on an unbounded network. Without that measure, it gets a try."""
@@ -147,7 +151,7 @@ class _LargerBoundsSearch:
         }
         if sets.get((), inf) == inf:
             return inf if () in sets else 1
-        return self.recheck.counts.distinct * sets.get(larger, 1) / sets[()]
+        return self.recheck.counts.distinct * sets.get(without_in_flight(larger), 1) / sets[()]
 
     def _skip(self, larger: Larger) -> None:
         self.recheck.tried.append(
@@ -195,7 +199,7 @@ class _LargerBoundsSearch:
         """The largest amount by which all bounds were raised in a search that finished."""
         return max((n for n in range(1, ROUNDS + 1) if all_raised(self.bounds, n) in self.sizes), default=0)
 
-    def _check(self, larger: Larger) -> Result | None:
+    def _check(self, larger: Larger, limit: int | None = None) -> Result | None:
         """Search an instance with what is left of the budget. Return the result only if it has a violation."""
         model = valid_instance(self.recheck.model, larger)
         names = [prop.name for prop in self._list_open(larger)]
@@ -203,7 +207,7 @@ class _LargerBoundsSearch:
             return None
         try:
             with skipping_trial(self.recheck.first.engine == "native"):
-                result = run_check(model, self.recheck.options_for(names, larger, self.left))
+                result = run_check(model, self.recheck.options_for(names, larger, limit or self.left))
         except (SpecError, CallError) as error:
             if larger in self.declared and isinstance(error, SpecError) and not is_native_obstacle(error):
                 error.add(explain_error(larger))
@@ -225,17 +229,20 @@ class _LargerBoundsSearch:
     def _walk_all(self) -> Result | None:
         """Run random walks beyond the exhaustive searches, and beyond the declared instances."""
         starts: list[Larger] = [()] if self._covered < ROUNDS else []
-        starts += [
-            larger
-            for larger in self.declared
-            if larger == self.declared[-1] or not (larger in self.sizes or self._is_nearly_decided(larger))
-        ]
+        starts += [*filter(self._needs_walks, self.declared[:-1]), *self.declared[-1:]]
         for index, start in enumerate(starts):
             if any(self._includes(later, start) for later in starts[index + 1 :]):
                 continue  # each instance costs a compilation
             if (violation := self._walk(start)) is not None:
                 return violation
         return None
+
+    def _needs_walks(self, larger: Larger) -> bool:
+        """False if a declared instance was searched, or is safe and has no more crashes than the last one."""
+        if larger in self.sizes:
+            return False
+        crashes, last = (dict(each).get("crashes", 0) for each in (larger, self.declared[-1]))
+        return crashes > last or self._list_open(larger) == self.recheck.properties
 
     def _includes(self, wide: Larger, narrow: Larger) -> bool:
         """True if one instance has the behaviours of another, given large enough bounds."""
@@ -273,10 +280,14 @@ class _LargerBoundsSearch:
             if a.sample or (a.outcome == "refused" and not a.unbounded)
         }
         constants = dict(start)
-        margin = self._covered + WALK_MARGIN if self._includes(start, ()) else 1
+        margin = self._covered + WALK_MARGIN
+        if not self._includes(start, ()):  # more nodes and wide bounds together are slow to compile
+            margin = 1 if self._list_open(start) == self.recheck.properties else 0
         for name, value in self.bounds.items():
             is_refused = done.get(((name, value + 1),)) == "refused"
-            for wider in () if is_refused else range(value + margin, constants.get(name, value), -1):
+            for wider in (
+                () if is_refused else range(value + margin, max(value, constants.get(name, value)), -1)
+            ):
                 if valid_instance(self.recheck.model, (*constants.items(), (name, wider))) is not None:
                     constants[name] = wider
                     break

@@ -80,6 +80,11 @@ def all_raised(bounds: dict[str, int], amount: int) -> Larger:
     return tuple((name, value + amount) for name, value in bounds.items())
 
 
+def without_in_flight(larger: Larger) -> Larger:
+    """Return the constants that matter on an unbounded network."""
+    return tuple((name, value) for name, value in larger if name != IN_FLIGHT)
+
+
 def valid_instance(model: Model[Any], larger: Larger) -> Model[Any] | None:
     """Return the model with larger constants, or None if it cannot be built or declared with them."""
     raised = raise_bounds(model, larger)

@@ -12,7 +12,7 @@ from contextlib import suppress
 
 from attrs import define, evolve
 
-from checker.checking.larger_instances import IN_FLIGHT, first_round, valid_instance
+from checker.checking.larger_instances import IN_FLIGHT, first_round, valid_instance, without_in_flight
 from checker.checking.recheck import Recheck, explain_error, format_constants, is_refuted, list_reached
 from checker.checking.unbounded import check_unbounded
 from checker.checking.wide_walks import Subject
@@ -120,7 +120,7 @@ class _NetworkRecheck:
             self._refuse((), obstacle)
         searches = self._searches
         proportional = max(MIN_EFFORT, EFFORT_PER_STATE * self._recheck.counts.distinct)
-        claimed = [tuple((name, value) for name, value in larger if name != IN_FLIGHT) for larger in declared]
+        claimed = [without_in_flight(larger) for larger in declared]
         effort = MAX_EFFORT // 2 if declared else min(MAX_EFFORT, 2 * proportional)
         if (violation := self._check((), effort, is_claimed=True)) is not None:
             return violation
@@ -129,6 +129,9 @@ class _NetworkRecheck:
         if (violation := self._check_each(claimed, MAX_EFFORT, 1, is_claimed=True)) is not None:
             return violation
         raised = first_round({name: value for name, value in bounds.items() if name != IN_FLIGHT})
+        finished = [attempt.constants for attempt in self._recheck.tried if attempt.outcome == "holds"]
+        if claimed and claimed[-1] in finished and bounds.keys().isdisjoint(dict(claimed[-1])):
+            raised += [(*claimed[-1], *larger) for larger in raised]
         raised = [larger for larger in raised if larger not in claimed]
         until = min(MAX_EFFORT, searches.spent + min(proportional, RAISED_EFFORT if claimed else MAX_EFFORT))
         return self._check_each(raised, until, own_effort // 2, is_claimed=False)

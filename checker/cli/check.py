@@ -126,8 +126,8 @@ class _CheckCommand(options.GroupedCommand):
 @click.option(
     "--larger-bounds/--no-larger-bounds",
     default=True,
-    help="After a pass, check the spec again with larger bounds. Constants that -c sets stay the same. "
-    "[default: yes]",
+    help="After a pass, check the spec again with larger bounds, the constants of its @tolerates and, for a "
+    "cluster, an unbounded network. Constants that -c sets stay the same. [default: yes]",
 )
 @click.option(
     "--unbounded-network",

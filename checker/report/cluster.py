@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from math import inf
 from typing import Any
 
@@ -28,16 +29,15 @@ def describe_coverage(result: Result) -> str:
             f"{name}={value}" for name, value in attempt.constants if value < own.get(name, value)
         )
         if attempt.cluster is not None and sizes.get(attempt.cluster) != "":
-            sizes[attempt.cluster] = lowered and f", with {lowered}"
-    largest = [
-        _format_size(size) + lowered + _format_exceptions(size)
-        for size, lowered in sizes.items()
-        if size == result.cluster
-        or not any(
-            other != size and _is_within(size, other) and sizes[other] in ("", lowered) for other in sizes
-        )
-    ]
-    return f"covers {'; also '.join(largest)}"
+            sizes[attempt.cluster] = lowered and f" with {lowered}"
+    groups = defaultdict(list)
+    for size, lowered in sizes.items():
+        others = (other for other in sizes if other != size and sizes[other] in ("", lowered))
+        if size != result.cluster and not any(_is_within(size, other) for other in others):
+            groups[_format_exceptions(size)].append(_format_size(size) + lowered)
+    first = f"covers {_format_size(result.cluster)}{_format_exceptions(result.cluster)}"
+    rechecks = (f"also{exceptions} {', and '.join(group)}" for exceptions, group in groups.items())
+    return "; ".join([first, *rechecks])
 
 
 def cluster_data(size: ClusterSize | None) -> dict[str, Any] | None:

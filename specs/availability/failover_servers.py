@@ -68,6 +68,7 @@ __all__ = [
 ]
 
 
+@tolerates(nodes=2)
 @tolerates(values=2, crashes=2)
 @frozen
 class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer, Command, Copy, History]):

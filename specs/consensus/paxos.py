@@ -37,6 +37,7 @@ from checker.lang import (
     one_of,
     refines,
     sometimes,
+    tolerates,
 )
 from specs.consensus import pictures
 from specs.consensus.consensus import (
@@ -110,6 +111,7 @@ class PaxosState:
     msgs: frozenset[Message]
 
 
+@tolerates(acceptors=2)  # only an even number tells half from a majority
 @frozen
 class Paxos(Model[PaxosState]):
     """The Synod protocol: single-decree Paxos."""

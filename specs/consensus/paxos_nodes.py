@@ -83,8 +83,8 @@ class History:
 State = World[Acceptor, Local, Message, Timer, Never, History]
 
 
-@tolerates(acceptors=2, duplicating=True, max_ballot=2, requests=3)
-@tolerates(duplicating=True)
+@tolerates(acceptors=2, duplicating=True)
+@tolerates(max_ballot=2, requests=3)
 @frozen
 class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Never, History]):
     """Paxos nodes that crash and restart on a lossy network: at most one value is chosen."""

@@ -23,6 +23,7 @@ from checker.lang import (
     one_of,
     sometimes,
     subset_of,
+    tolerates,
 )
 from checker.lang.world import Given
 from specs.consensus import raft_server
@@ -116,6 +117,7 @@ else:
     State = World[Node, StoreState, StoreMessage, StoreTimer, ReadIndex, Changes]
 
 
+@tolerates(crashes=1)
 @frozen
 class RaftStore(
     StoreServer,

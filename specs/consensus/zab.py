@@ -50,6 +50,7 @@ from specs.consensus.zab_server import Next, Oracle, Phase, Server, ZabServer
 from specs.consensus.zab_world import Broadcast, Past, Primary, State, server_drawn
 
 
+@tolerates(nodes=4, max_epoch=1, requests=0, crashes=0, max_in_flight=1)
 @tolerates(max_epoch=3, iterations=6, crashes=0, max_in_flight=1)  # two changes of leader
 @frozen
 class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past]):

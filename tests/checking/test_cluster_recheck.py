@@ -1,0 +1,205 @@
+"""After a pass, a cluster is rechecked on an unbounded network and in the instances that it declares."""
+
+import json
+from typing import Any
+
+import pytest
+from quorate import CallError, SpecError, always, check, evolve, final, frozen, tolerates
+
+from checker.checking import network_recheck, wide_walks
+from checker.checking.larger_instances import list_declared
+from checker.cli.verdict_cache import is_reproducible
+from checker.diagnostics import NoteCode
+from checker.report import as_json
+from checker.report.cluster import describe_coverage
+from checker.report.text import render_brief
+from checker.result.result import Result
+from tests.checking.ballots import (
+    Ask,
+    Election,
+    ForgetsVote,
+    Grant,
+    Node,
+    Vote,
+    Voter,
+    Votes,
+    VotesTwice,
+    VotesWhileStanding,
+)
+
+OWN = "covers 2 nodes, no crashes, 1 message in flight"
+
+
+@pytest.fixture(autouse=True)
+def walk_without_compiling(monkeypatch: pytest.MonkeyPatch) -> None:
+    original = wide_walks._with_walks
+    monkeypatch.setattr(wide_walks, "_with_walks", lambda options, _, size: original(options, "python", size))
+    monkeypatch.setitem(wide_walks.MIN_STEPS, "python", 400)
+
+
+def recheck(model: Any, **options: Any) -> Result:
+    return check(model, **{"larger_bounds": True, "deadlock": False, **options})
+
+
+def test_nearest_declarations_apply_in_source_order() -> None:
+    @tolerates(crashes=1)
+    @frozen
+    @tolerates(nodes=3)
+    class Stacked(Election):
+        pass
+
+    @tolerates()
+    class Cleared(Election):
+        pass
+
+    assert list_declared(VotesTwice(), True) == [(("nodes", 3), ("crashes", 1))]
+    assert list_declared(Stacked(), True) == [(("crashes", 1),), (("nodes", 3),)]
+    assert list_declared(Cleared(), True) == []
+
+
+def test_fixed_constants_stay() -> None:
+    @frozen
+    class Single(Election):
+        nodes = 1
+
+    assert list_declared(Election(), ["nodes"]) == [(("nodes", 3),)]
+    assert list_declared(Election(nodes=3), True) == [(("crashes", 1),)]
+    assert list_declared(Election(), ["crashes"]) == []  # the crash is claimed only for three nodes
+    assert list_declared(Election(crashes=2), True) == []
+    assert list_declared(Single(), True) == []
+
+
+@pytest.mark.parametrize(
+    "constants", [{"node": 3}, {"nodes": (3, 5)}, {"nodes": 0}, {"crashes": 10}, {"lossy": 2}]
+)
+def test_invalid_claim_is_an_error(constants: dict[str, Any]) -> None:
+    with pytest.raises(SpecError, match=next(iter(constants))) as error:
+        check(tolerates(**constants)(frozen(type("Claiming", (Election,), {})))())
+    assert error.value.problem.code == "model/tolerates"
+
+
+def test_misplaced_decorator_is_an_error() -> None:
+    with pytest.raises(SpecError, match="by name"):
+        tolerates(Election)
+    with pytest.raises(SpecError, match="not a model"):
+        tolerates(nodes=3)(Voter)  # type: ignore[type-var]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ["auto", "python"])
+@pytest.mark.parametrize("cls", [VotesTwice, ForgetsVote, VotesWhileStanding])
+def test_hidden_mistake_is_found_with_reproducing_constants(cls: Any, engine: str) -> None:
+    assert check(cls()).holds
+    result = recheck(cls(), engine=engine)
+    assert result.larger_bounds[-1].unbounded == (engine == "auto")
+    assert result.violated
+    assert check(cls(**dict(result.larger_bounds[-1].constants)), engine="python").violated
+
+
+@pytest.mark.slow
+def test_reports_give_the_coverage() -> None:
+    result = recheck(Election(), deadlock=True)
+    assert (
+        describe_coverage(result)
+        == f"{OWN}; also (except deadlock_freedom) 3 nodes, any crashes, any messages"
+    )
+    data = json.loads(as_json.render(result))
+    assert data["cluster"] == {"nodes": 2, "crashes": 0, "in_flight": 1, "fifo": False, "bounded": []}
+    assert data["larger_bounds"][1]["cluster"]["bounded"] == ["deadlock_freedom"]
+
+
+def test_first_search_covers_its_own_constants_if_it_finishes() -> None:
+    assert describe_coverage(check(Election())) == OWN
+    assert describe_coverage(check(Election(), max_states=2)).startswith("not finished for 2 nodes")
+
+
+@pytest.mark.slow
+def test_unfinished_search_covers_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(network_recheck, "MAX_EFFORT", 2)
+    result = recheck(Election(nodes=3, crashes=1))
+    assert result.larger_bounds[0].outcome == "not finished"
+    assert "any messages" not in describe_coverage(result)
+
+
+@frozen
+class NeedsOneUp(Election):
+    @always
+    def some_node_is_up(self, w: Votes) -> bool:
+        return len(w.down) <= 2
+
+
+@frozen
+class ReadsCounter(Election):
+    @always
+    def crashes_are_counted(self, w: Votes) -> bool:
+        return len(w.down) <= w.crashes
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("cls", [NeedsOneUp, ReadsCounter])
+def test_crashes_are_counted_where_their_number_matters(cls: Any) -> None:
+    result = recheck(cls())
+    assert result.holds
+    assert describe_coverage(result) == f"{OWN}; also 3 nodes, 1 crash, any messages"
+
+
+@frozen
+class Raises(Election):
+    def receive(self, me: Node, node: Voter, sender: Node, message: Ask | Grant) -> Vote:
+        assert node.standing or isinstance(message, Ask)
+        return super().receive(me, node, sender, message)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("engine", ["auto", "python"])
+def test_exception_in_a_declared_instance_is_raised(engine: str) -> None:
+    with pytest.raises(SpecError, match="-c nodes=3 -c crashes=1"):
+        recheck(Raises(), engine=engine)
+
+
+@frozen
+class Stuck(Election):
+    @final
+    def may_stop(self, w: Votes) -> bool:
+        return w.crashes == 0
+
+
+@pytest.mark.slow
+def test_deadlock_in_a_declared_instance_is_found() -> None:
+    assert [prop.name for prop in recheck(Stuck(), deadlock=True).violated] == ["deadlock_freedom"]
+
+
+@tolerates()
+@frozen
+class NeedsUniqueMessages(Election):
+    def receive(self, me: Node, node: Voter, sender: Node, message: Ask | Grant) -> Vote:
+        if node.voted and not node.standing:
+            return evolve(node, won=True), ()
+        return super().receive(me, node, sender, message)
+
+
+@pytest.mark.slow
+def test_undeclared_duplication_is_a_note() -> None:
+    result = recheck(NeedsUniqueMessages())
+    assert result.holds
+    assert NoteCode.NETWORK_ASSUMPTION in [note.code for note in result.notes]
+    assert "duplicating=true" in render_brief(result)
+    assert "any messages" not in describe_coverage(result)
+
+
+@pytest.mark.slow
+def test_fifo_links_are_raised_instead() -> None:
+    result = recheck(Election(fifo=True), larger_bounds=["max_in_flight"])
+    assert "its links are FIFO" in render_brief(result)
+    assert describe_coverage(result).endswith("5 messages per link")
+
+
+@pytest.mark.slow
+def test_result_without_a_compiler_says_so_and_is_not_cached(monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(*_: Any) -> None:
+        raise CallError("native/no-compiler", "no C compiler")
+
+    monkeypatch.setattr(network_recheck, "check_unbounded", fail)
+    result = recheck(Election(), larger_bounds=["max_in_flight"])
+    assert "the network stays bounded: no C compiler" in render_brief(result)
+    assert not is_reproducible(result)

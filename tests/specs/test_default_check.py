@@ -1,0 +1,59 @@
+"""A default check catches each broken variant at the constants of its correct protocol.
+
+Those are the constants that a user gets who makes the same mistake. `test_models.py` covers the variants that change none.
+"""
+
+from typing import Any
+
+import pytest
+from quorate import check, frozen
+
+from checker.frontend.constants import defaults_of
+from checker.library.discovery import find, is_broken, library, variant_of
+
+MISTAKEN_CONSTANTS = {
+    "majority-vote-sketch": {"runs"},
+    "quorum-register-sketch": {"read_quorum", "write_quorum"},
+}
+"""The constants that are the mistake, and so keep their values. So do those of a variant that changes no method."""
+
+MISSED: dict[str, str] = {}
+"""The variants that a default check does not catch, with the reasons."""
+
+IN_CI = {"paxos-register-in-memory", "quorum-replicas-no-write-back", "raft-commits-earlier-terms"}
+
+
+def find_protocol_constants(spec: str, cls: Any) -> dict[str, Any]:
+    """Return the defaults of the correct protocol that a variant has changed to show its mistake."""
+    if not any(callable(value) for name, value in vars(cls).items() if not name.startswith("_")):
+        return {}
+    protocol = cls
+    while protocol is not None and is_broken(protocol):
+        protocol = variant_of(protocol)
+    own, kept = defaults_of(cls), MISTAKEN_CONSTANTS.get(spec, ())
+    correct = defaults_of(protocol or cls)
+    return {
+        name: value for name, value in correct.items() if own.get(name, value) != value and name not in kept
+    }
+
+
+VARIANTS = {
+    entry.id: constants
+    for entry in library()[0]
+    if (constants := find_protocol_constants(entry.id, entry.cls))
+}
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [pytest.param(spec, marks=pytest.mark.slow if spec in IN_CI else pytest.mark.full) for spec in VARIANTS],
+)
+def test_variant_fails_at_the_constants_of_its_protocol(spec: str) -> None:
+    variant = find(spec)
+    cls = frozen(type(variant.__name__, (variant,), {"__module__": variant.__module__, **VARIANTS[spec]}))
+    assert bool(check(cls(), larger_bounds=True).violated) == (spec not in MISSED)
+
+
+def test_listed_variants_exist() -> None:
+    assert {*MISSED, *IN_CI} <= set(VARIANTS)
+    assert all(names <= set(defaults_of(find(spec))) for spec, names in MISTAKEN_CONSTANTS.items())
