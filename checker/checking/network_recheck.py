@@ -198,9 +198,11 @@ class _NetworkRecheck:
         assert result.states is not None
         assert result.cluster is not None
         for note in result.notes:
-            if note.code in (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION):
+            if note.code is NoteCode.NETWORK_ASSUMPTION or (
+                note.code is NoteCode.BOUNDED_NETWORK and not result.stopped
+            ):
                 self._add_note(larger, note)
-        if not larger:  # what cannot be decided here cannot be in a larger instance
+        if not larger and not result.stopped:  # what cannot be decided here cannot be in a larger instance
             undecided = _list_undecided(self._names, result)
             self._names = [name for name in self._names if name not in undecided]
         if not result.properties:

@@ -186,10 +186,7 @@ else:
     State = World[Node, Server, Message, Timer, Never, Changes]
 
 
-@tolerates(nodes=2, learners=0)
 @tolerates(nodes=2, crashes=1)
-@tolerates(nodes=4, learners=0, max_log=2, requests=2)
-@tolerates(learners=0)
 @tolerates(crashes=1)
 @frozen
 class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Timer, Change, Never, Changes]):

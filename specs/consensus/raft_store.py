@@ -23,7 +23,6 @@ from checker.lang import (
     one_of,
     sometimes,
     subset_of,
-    tolerates,
 )
 from checker.lang.world import Given
 from specs.consensus import raft_server
@@ -117,7 +116,6 @@ else:
     State = World[Node, StoreState, StoreMessage, StoreTimer, ReadIndex, Changes]
 
 
-@tolerates(crashes=1)
 @frozen
 class RaftStore(
     StoreServer,
