@@ -26,7 +26,7 @@ from checker.explore.options import CheckOptions
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
-from checker.frontend.declarations import Declaration, declare, redeclare
+from checker.frontend.declarations import STEPS, Declaration, declare, redeclare
 from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError, SpecError
 from checker.lang.guesses import Outgrown, restart_if_outgrown
@@ -41,8 +41,11 @@ from checker.temporal.refinement.fairness import without_fairness
 
 ENGINE = "tables"
 
-BOUNDED_STATES = 300_000
-"""The default state budget of the bounded search that follows. Past it, its properties are reported as not checked."""
+BOUNDED_STATES, SAFETY_STATES = 300_000, 3_000_000
+"""The default state budget of the bounded search that follows, and the same if a safety property depends on it.
+
+Past it, a safety property is undecided, and any other is reported as not checked.
+"""
 
 
 @frozen
@@ -51,7 +54,7 @@ class Unbounded:
 
     result: Result
     effort: int
-    deferred: tuple[str, ...] = ()
+    covers_safety: bool
 
 
 def check_with_unbounded_network(subject: Subject, options: CheckOptions) -> Result:
@@ -68,12 +71,13 @@ def check_with_unbounded_network(subject: Subject, options: CheckOptions) -> Res
     if not first.cluster.bounded or first.stopped or (_is_refuted(first) and not options.keep_going):
         return first
     has_defaults = options.properties is None and options.budget.max_states is None
-    is_optional = has_defaults and bool(first.properties) and not unbounded.deferred
+    is_optional = has_defaults and bool(first.properties)
     options = evolve(
         _with_time_left(options, meter), progress=label_progress(options.progress, "bounded network")
     )
     if is_optional:
-        options = evolve(options, budget=evolve(options.budget, max_states=BOUNDED_STATES))
+        limit = BOUNDED_STATES if unbounded.covers_safety else SAFETY_STATES
+        options = evolve(options, budget=evolve(options.budget, max_states=limit))
     return evolve(_merge(first, run_check(subject, options), is_optional), seconds=meter.seconds)
 
 
@@ -100,9 +104,7 @@ def check_unbounded(subject: Subject, options: CheckOptions, effort: int | None 
 
     result = search_with_widening(attempt, cache(options.start_meter), options)
     return Unbounded(
-        result,
-        sum(each.effort for each in searches),
-        tuple(name for each in searches for name in each.deferred),
+        result, sum(each.effort for each in searches), all(each.covers_safety for each in searches)
     )
 
 
@@ -251,7 +253,13 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
     added = [prop for prop in bounded.properties if prop.name in names]
     is_cut = is_optional and bounded.stop_reason is StopReason.STATE_LIMIT
     unchecked = [prop.name for prop in added if is_cut and not prop.holds and prop not in bounded.violated]
-    added = [prop for prop in added if prop.name not in unchecked]
+    decided_steps = {prop.name.removesuffix(STEPS) for prop in first.properties}
+    added = [
+        prop
+        for prop in added
+        if prop.name not in unchecked
+        or (prop.kind not in ("deadlock", "temporal", "sometimes") and prop.name not in decided_steps)
+    ]
     properties = (*first.properties, *added)
     warnings = [
         w for w in bounded.warnings if w not in first.warnings and (not is_cut or w.code in LIMIT_CODES)
@@ -273,7 +281,7 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
     )
     text = (
         f"not checked: {_format_names(unchecked)}. That needs the search with a bounded network, which found no "
-        f"violation in its first {BOUNDED_STATES:,} states. To finish it, omit --unbounded-network or raise --max-states."
+        f"violation in its budget of states. Raise --max-states to finish it, or select properties with --property."
     )
     return _add_warning(result, text) if unchecked else result
 

@@ -7,6 +7,7 @@ is no such change, and it is run on each real history instead.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, NoReturn
 
 from checker.lang.types import BagType, FiniteType, IntType, MapType, RecordType, SeqType, SetType, TupleType
@@ -19,13 +20,13 @@ class Inspected(BaseException):
 
 
 class Opaque:
-    """A value that can be passed on, but not used. `uses` records an attempt even if the code swallows the error."""
+    """A value that can be passed on, but not used. `on_use` learns of an attempt even if the code swallows the error."""
 
-    def __init__(self, uses: list[str], name: str = "") -> None:
-        self._uses, self._name = uses, name
+    def __init__(self, on_use: Callable[[], object]) -> None:
+        self._on_use = on_use
 
     def _refuse(self, *_: Any) -> NoReturn:
-        self._uses.append(self._name)
+        self._on_use()
         raise Inspected
 
     __class__ = property(_refuse)  # `isinstance` reads it
@@ -56,17 +57,17 @@ Sequence.register(Opaque)  # or a sequence pattern would fail without calling a 
 class _ChangedSet(Opaque):
     """An opaque set, with some members added and others removed."""
 
-    def __init__(self, uses: list[str], index: int, added: Members, removed: Members) -> None:
-        super().__init__(uses)
+    def __init__(self, on_use: Callable[[], object], index: int, added: Members, removed: Members) -> None:
+        super().__init__(on_use)
         self.change = index, added, removed
 
     def __or__(self, members: Any) -> _ChangedSet:
         index, added, removed = self.change
-        return _ChangedSet(self._uses, index, added | self._require_set(members), removed - members)
+        return _ChangedSet(self._on_use, index, added | self._require_set(members), removed - members)
 
     def __sub__(self, members: Any) -> _ChangedSet:
         index, added, removed = self.change
-        return _ChangedSet(self._uses, index, added - self._require_set(members), removed | members)
+        return _ChangedSet(self._on_use, index, added - self._require_set(members), removed | members)
 
     def _require_set(self, members: Any) -> Members:
         return frozenset(members) if type(members) in (set, frozenset) else self._refuse()
@@ -84,10 +85,11 @@ def find_changes(
 
     `update` maps values of these types to new ones. Returns None if it does anything else with them.
     """
-    uses: list[str] = []
+    uses: list[None] = []
+    on_use = partial(uses.append, None)
     empty: Members = frozenset()
     before = [
-        _ChangedSet(uses, index, empty, empty) if isinstance(kind, SetType) else Opaque(uses)
+        _ChangedSet(on_use, index, empty, empty) if isinstance(kind, SetType) else Opaque(on_use)
         for index, kind in enumerate(kinds)
     ]
     try:

@@ -62,17 +62,14 @@ class Settings:
 
 @frozen
 class Findings:
-    """The outcome of a search. `undecided` has the reason for each property about which it says nothing.
-
-    `deferred` names those that the bounded search must decide in full: all but the expensive ones and the witnesses.
-    """
+    """The outcome of a search. `undecided` has the reason for each property about which it says nothing."""
 
     exploration: Exploration
     undecided: dict[str, Diagnostic]
     sorts: tuple[SortType, ...]
     notes: tuple[Diagnostic, ...]
     effort: int
-    deferred: tuple[str, ...] = ()
+    covers_safety: bool = False
 
 
 def search_cluster(
@@ -107,12 +104,11 @@ def search_cluster(
             notes.append(Diagnostic(NoteCode.NO_SYMMETRY, f"no symmetry: {culprit} tells identities apart."))
         else:
             snapshot.require_unchanged()
-            names = (
-                goal.name for goal in goals if goal.kind != "sometimes" and goal.name not in search.expensive
+            covers_safety = all(
+                goal.kind == "sometimes" or goal.name not in search.undecided for goal in goals
             )
-            deferred = tuple(name for name in names if name in search.undecided)
             return Findings(
-                exploration, search.undecided, tables.group.sorts, tuple(notes), search.effort, deferred
+                exploration, search.undecided, tables.group.sorts, tuple(notes), search.effort, covers_safety
             )
 
 
@@ -134,7 +130,6 @@ class _Search:
         self._failure: SpecError | Unsupported | None = None
         self._phase, self._audit_effort = "", 0
         self.undecided: dict[str, Diagnostic] = {}
-        self.expensive: set[str] = set()
 
     @property
     def effort(self) -> int:
@@ -217,7 +212,6 @@ class _Search:
             return
         for index in self._goals:
             if index not in self._retired and self._properties.evaluations[index] > most:
-                self.expensive.add(self._goals[index].name)
                 self._give_up(index, f"it reads too much of the state {hint}")
 
     def _retire(self, index: int) -> None:

@@ -7,7 +7,7 @@ with one member if the field is a set.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from functools import cache, lru_cache
+from functools import cache, lru_cache, partial
 from typing import Any, NamedTuple, cast
 
 from checker.explore.bounds import describe_bound
@@ -213,9 +213,12 @@ class SharedStates:
             added, removed = added | {new}, removed | {old}
         if effect.edge or effect.call:
             key = shared, Effect(edge=effect.edge, call=effect.call)
-            if key not in self._computed:
-                self._computed[key] = self._compute(*key)
-            if (computed := self._computed[key]) is None:
+            computed = self._computed[key] if key in self._computed else self._compute(*key)
+            if self._excesses.keys().isdisjoint(
+                added
+            ):  # a pass claims nothing beyond, so that needs no audit
+                self._computed[key] = computed
+            if computed is None:
                 return None
             shared = computed
         return tuple(sorted(added.union(shared) - removed))
@@ -232,7 +235,7 @@ class SharedStates:
 
     def _record(self, values: Sequence[Any], node: Any, command: Any) -> Sequence[Any] | None:
         uses: list[str] = []
-        fields: dict[str, Any] = {name: Opaque(uses, name) for name, _ in self._world.fields}
+        fields: dict[str, Any] = {name: Opaque(partial(uses.append, name)) for name, _ in self._world.fields}
         for field in (REQUESTS, REPLIES) if self.any_crashes else (CRASHES, REQUESTS, REPLIES):
             fields[self._paths[field]] = thaw(self.kinds[field], values[field])
         history = self._handlers.history_type

@@ -20,6 +20,7 @@ from checker.lang.types import RecordType
 from checker.lang.values import Map, order
 from checker.network.conditions import Unsupported, introspects
 from checker.network.handlers import Handlers
+from checker.network.history import Opaque
 from checker.network.shared import CRASHES, HISTORY, REPLIES, REQUESTS, SharedStates
 from checker.tables.system import Numbering, Shared, State, encode_read
 
@@ -148,8 +149,16 @@ class Tracker:
 
     def build_world(self, state: State, side: int, reads: list[int], reader: Callable[..., Any]) -> Any:
         """Return the Python world of a state for the function `reader`. It appends to `reads`, or raises Unsupported."""
-        return self._build_proxy(
-            self._world, partial(self._fetch, state, side, reads, not self._introspects(reader))
+        is_lazy = not self._introspects(reader)
+        fetch = partial(self._fetch, state, side, reads, is_lazy)
+        if is_lazy:
+            return self._build_proxy(self._world, fetch)
+        hidden = ("in_flight", "links", *["crashes"] * self._shared.any_crashes)
+        return self._world(
+            *(
+                Opaque(partial(fetch, name)) if name in hidden else fetch(name)
+                for name in field_names(self._world)
+            )
         )
 
     def _build_proxy(self, cls: type[Any], fetch: Callable[[str], Any]) -> Any:

@@ -17,7 +17,9 @@ from tests.benchmarks.table import NOTHING, head, row
 
 TLC_SECONDS = 60
 INVARIANTS = ("election_safety", "leader_completeness", "state_machine_safety")
-TLC_TOTALS = re.compile(r"^\d+ states generated, (\d+) distinct states found, (\d+) states left on queue\.$", re.M)
+TLC_TOTALS = re.compile(
+    r"^\d+ states generated, (\d+) distinct states found, (\d+) states left on queue\.$", re.M
+)
 
 
 @frozen
@@ -29,7 +31,10 @@ class Case:
 
 
 CASES = [
-    Case("raft -c max_term=1 -c max_log=1 -c requests=1 --any-crashes", "MaxTerm = 1 MaxLog = 1 MaxRequests = 1"),
+    Case(
+        "raft -c max_term=1 -c max_log=1 -c requests=1 --any-crashes",
+        "MaxTerm = 1 MaxLog = 1 MaxRequests = 1",
+    ),
     Case("raft -c max_term=3 --any-crashes", "MaxTerm = 3 MaxLog = 2 MaxRequests = 2"),
     Case("raft -c max_term=4 --any-crashes"),
     Case("paxos-nodes -c acceptors=5 -c crashes=0 --property agreement"),
@@ -40,11 +45,15 @@ CASES = [
 def run_quorate(case: Case) -> Process:
     options = ["--unbounded-network", "--no-deadlock", "--no-cache", "--format", "json"]
     warm_memory()
-    process = measured([sys.executable, "-m", "checker", "check", *case.arguments.split(), *options], cwd=ROOT)
+    process = measured(
+        [sys.executable, "-m", "checker", "check", *case.arguments.split(), *options], cwd=ROOT
+    )
     # Exit 3 without a stop reason is a `sometimes` that needs a larger instance.
     report = json.loads(process.output) if process.exit_code in (0, 3) else None
     if report is None or report["stopped"] or report["engine"] != "tables":
-        raise WrongResult(f"{case.arguments}: exit {process.exit_code}\n{process.output[:2000]}{process.errors}")
+        raise WrongResult(
+            f"{case.arguments}: exit {process.exit_code}\n{process.output[:2000]}{process.errors}"
+        )
     return process
 
 

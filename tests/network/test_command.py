@@ -122,6 +122,8 @@ def test_cut_bounded_search_is_named_and_hides_no_invariant(run, monkeypatch):
     assert [prop.name for prop in result.properties] == ["below_three"]
     assert WarningCode.BOUNDED_NETWORK in [warning.code for warning in result.warnings]
     assert run(write_spec(HOLDS, QUIET)).violated
+    monkeypatch.setattr(unbounded, "SAFETY_STATES", 1)
+    assert run(write_spec(HOLDS, QUIET)).exit_code == 3
 
 
 def test_expensive_property_is_checked_only_by_name(monkeypatch):

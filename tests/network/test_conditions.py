@@ -361,3 +361,9 @@ def test_property_about_the_network_keeps_the_bounded_search(run, prop):
 def test_mistake_in_a_property_is_an_error(run, mark, value):
     with pytest.raises(SpecError):
         run(write_spec(write_property(f"{mark == 'always'} if {BELOW_TWO} else {value}", mark=mark)))
+
+
+def test_property_that_tests_the_class_of_the_world(run):
+    assert run(write_spec(write_property(f"type(w) is not World or {BELOW_TWO}"))).violated
+    result = run(write_spec(write_property("type(w) is World and len(w.in_flight) < 3")))
+    assert result.cluster.in_flight == 1

@@ -29,7 +29,9 @@ class Tlc:
     java: str
     classpath: Path
 
-    def check(self, module: str, constants: str, invariants: Sequence[str], *, workers: int, timeout_s: int = 0) -> Process:
+    def check(
+        self, module: str, constants: str, invariants: Sequence[str], *, workers: int, timeout_s: int = 0
+    ) -> Process:
         """Check the invariants and deadlock freedom of a module, in an empty folder."""
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)

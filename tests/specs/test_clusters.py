@@ -1,0 +1,119 @@
+"""Every running service is checked with three nodes, a crash, conflicting requests and a change of leader."""
+
+import tomllib
+
+import pytest
+
+from checker import check
+from checker.checking.unbounded import check_unbounded
+from checker.explore.options import CheckOptions
+from checker.frontend.declarations import declare
+from checker.lang import frozen, sometimes
+from checker.library.discovery import find
+from checker.result.cluster import measure_cluster
+from impl.services.registry import SERVICES
+from specs.consensus.zab_server import Phase
+from tests.impl.test_representation import protocol_of
+from tests.specs.test_models import name_of
+from tests.tiers import MANIFEST
+
+CLUSTERS = tomllib.loads(MANIFEST.read_text())["cluster"]
+
+
+def a_node_is_down(w) -> bool:
+    return len(w.down) > 0
+
+
+def two_requests_are_accepted(w) -> bool:
+    return w.requests == 2
+
+
+def two_updates_overlap(w) -> bool:
+    """Two nodes have each accepted an update before any reply."""
+    updates = [c for c in w.history.calls if hasattr(c.command, "value") or hasattr(c.command, "amount")]
+    return len({call.node for call in updates if not call.after}) == 2
+
+
+def two_servers_have_led(w) -> bool:
+    return len({election.leader for election in w.history.elections}) == 2
+
+
+def two_servers_are_primaries(w) -> bool:
+    return sum(w.nodes[n].leader == n and w.nodes[n].phase is Phase.BROADCAST for n in w.nodes) == 2
+
+
+def two_nodes_have_proposed(w) -> bool:
+    return sum(w.nodes[n].proposed is not None for n in w.nodes) == 2
+
+
+WITNESSES = {
+    "raft-deployed": {"conflict": "logs_conflict", "leader-change": two_servers_have_led},
+    "zab-store": {"conflict": two_updates_overlap, "leader-change": two_servers_are_primaries},
+    "sequential-servers": {"conflict": two_updates_overlap, "leader-change": two_servers_are_primaries},
+    "paxos-register": {"conflict": two_updates_overlap, "leader-change": two_nodes_have_proposed},
+    "quorum-replicas": {"conflict": two_updates_overlap},
+    "timestamp-replicas": {"conflict": two_updates_overlap},
+    "counter-replicas": {"conflict": two_updates_overlap},
+    "causal-replicas": {"conflict": "concurrent_writes_meet"},
+    "failover-servers": {"conflict": two_requests_are_accepted, "leader-change": "an_old_primary_goes_on"},
+    "heartbeat-nodes": {},
+    "two-phase-commit-sites": {"conflict": two_requests_are_accepted},
+    "three-phase-commit-sites": {
+        "conflict": two_requests_are_accepted,
+        "leader-change": "the_last_one_commits",
+    },
+}
+"""For each spec and situation, the name of one of its `sometimes` properties, or a predicate to add."""
+
+
+def as_property(predicate):
+    @sometimes
+    def is_reached(self, w) -> bool:
+        return predicate(w)
+
+    return is_reached
+
+
+@pytest.mark.parametrize(
+    "entry",
+    [
+        pytest.param(entry, marks=pytest.mark.full if entry.get("slow") else pytest.mark.slow)
+        for entry in CLUSTERS
+    ],
+    ids=name_of,
+)
+def test_cluster_is_safe(entry):
+    witnesses = [a_node_is_down, *(WITNESSES[entry["spec"]][name] for name in entry["reaches"])]
+    added = {witness.__name__: as_property(witness) for witness in witnesses if callable(witness)}
+    model = frozen(type("Witnessed", (find(entry["spec"]),), {"__module__": __name__, **added}))(
+        **entry["constants"]
+    )
+    if entry.get("unbounded_network", True):
+        options = CheckOptions(
+            unbounded_network=True, any_crashes=entry.get("any_crashes", True), deadlock=False, temporal=False
+        )
+        result = check_unbounded(model, options).result
+    else:
+        result = check(model, temporal=False)
+    assert not result.violated
+    assert not result.stopped
+    assert all(result[getattr(witness, "__name__", witness)].holds for witness in witnesses)
+    actual = {
+        "bounded": list(result.cluster.bounded),
+        "unreached": [p.name for p in result.properties if not p.holds],
+    }
+    assert actual == {key: entry.get(key, []) for key in actual}, str(actual)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("service", SERVICES)
+def test_service_has_entries_with_three_nodes(service):
+    rules = [cls for cls in type(protocol_of(service)).__mro__ if cls.__module__.startswith("quorate.specs.")]
+    spec = next(spec for spec in WITNESSES if all(issubclass(find(spec), cls) for cls in rules))
+    entries = [
+        entry
+        for entry in CLUSTERS
+        if entry["spec"] == spec and measure_cluster(declare(find(spec)(**entry["constants"]))).nodes >= 3
+    ]
+    assert entries
+    assert {name for entry in entries for name in entry["reaches"]} == set(WITNESSES[spec])
