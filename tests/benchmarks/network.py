@@ -48,7 +48,7 @@ def run_quorate(case: Case) -> Process:
     process = measured(
         [sys.executable, "-m", "checker", "check", *case.arguments.split(), *options], cwd=ROOT
     )
-    # Exit 3 without a stop reason is a `sometimes` that needs a larger instance.
+    # Exit 3 without a stop reason is a property that needs a larger instance, or the bounded search.
     report = json.loads(process.output) if process.exit_code in (0, 3) else None
     if report is None or report["stopped"] or report["engine"] != "tables":
         raise WrongResult(
@@ -73,11 +73,12 @@ def section(*, runs: int, quick: bool) -> list[str]:
         tlc = find_tlc()
     except Unavailable as reason:
         remarks = ["", f"TLC was left out: {reason}."]
-    lines = head(["instance", "sets of states", "command, s", "memory, MB", "TLC"])
+    lines = head(["instance", "exit code", "sets of states", "command, s", "memory, MB", "TLC"])
     for case in CASES[:1] if quick else CASES:
         rounds = [run_quorate(case) for _ in range(runs)]
         cells = [
             f"`{case.arguments}`",
+            str(rounds[0].exit_code),
             f"{json.loads(rounds[0].output)['states']['distinct']:,}",
             f"{median(process.wall_s for process in rounds):.1f}",
             f"{median(process.peak_bytes for process in rounds) / 1e6:,.0f}",
