@@ -257,11 +257,11 @@ class _LargerBoundsSearch:
         larger = self._widest(start) if names and not self.recheck.must_stop() else None
         if larger is None:
             return None
-        options = self.recheck.options_for(names, larger)
+        options, counts = self.recheck.options_for(names, larger), self.recheck.counts
+        if not self._includes(start, ()):
+            counts = evolve(counts, distinct=0)  # the minimum number of steps
         try:
-            result, attempt = walk_widely(
-                self.recheck.model, larger, options, self.recheck.counts, self.bounds
-            )
+            result, attempt = walk_widely(self.recheck.model, larger, options, counts, self.bounds)
         except (SpecError, CallError) as error:
             self.recheck.tried.append(WithLarger(larger, "refused", said=error.problem.what))
             return None
@@ -280,10 +280,11 @@ class _LargerBoundsSearch:
             if a.sample or (a.outcome == "refused" and not a.unbounded)
         }
         constants = dict(start)
-        margin = self._covered + WALK_MARGIN
+        margin, bounds = self._covered + WALK_MARGIN, self.bounds
         if not self._includes(start, ()):  # more nodes and wide bounds together are slow to compile
             margin = 1 if self._list_open(start) == self.recheck.properties else 0
-        for name, value in self.bounds.items():
+            bounds = {name: constants.get(name, value) for name, value in bounds.items()}
+        for name, value in bounds.items():
             is_refused = done.get(((name, value + 1),)) == "refused"
             for wider in (
                 () if is_refused else range(value + margin, max(value, constants.get(name, value)), -1)

@@ -24,8 +24,8 @@ from checker.network.conditions import Unsupported
 from checker.result.larger import Larger, Outcome, WithLarger
 from checker.result.result import Result
 
-MAX_EFFORT = 240_000
-"""The budget of all searches. Each may use half of what is left, and the last one all of it."""
+MAX_EFFORT = 300_000
+"""The budget of all searches. Each may use half of what is left, and the last of a stage the rest."""
 
 MIN_EFFORT, EFFORT_PER_STATE = 10_000, 40
 """The budget for raised bounds is in proportion to the states of the first search."""

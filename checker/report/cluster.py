@@ -28,7 +28,11 @@ def describe_coverage(result: Result) -> str:
         lowered = " ".join(
             f"{name}={value}" for name, value in attempt.constants if value < own.get(name, value)
         )
-        if attempt.cluster is not None and sizes.get(attempt.cluster) != "":
+        if (
+            attempt.cluster is not None
+            and attempt.cluster.nodes >= result.cluster.nodes
+            and sizes.get(attempt.cluster) != ""
+        ):
             sizes[attempt.cluster] = lowered and f" with {lowered}"
     groups = defaultdict(list)
     for size, lowered in sizes.items():

@@ -62,7 +62,7 @@ __all__ = [
 ]  # fmt: skip
 
 
-@tolerates(nodes=2, commands=2)  # only an even number tells half from a majority
+@tolerates(nodes=2, max_term=3, requests=3)  # only an even number tells half from a majority
 @tolerates(nodes=3, crashes=1, max_term=3, max_log=1)  # figure 8 of the paper needs three terms
 @frozen
 class Raft(RaftCommitLemmas, Cluster[Node, Server, Message, Timer, Command, Never, History]):

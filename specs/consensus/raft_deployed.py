@@ -260,8 +260,8 @@ class DeployedServer(BatchingServer[StoreState, StoreMessage, StoreTimer], Store
 # -- the cluster model ----------------------------------------------------------------------------
 
 
-@tolerates(crashes=1)
-@tolerates(nodes=3, crashes=1)
+@tolerates(crashes=1, requests=1, max_log=2)
+@tolerates(nodes=3, crashes=1, requests=1, max_log=2, max_term=1)
 @frozen
 class RaftDeployed(
     DeployedServer,
