@@ -17,7 +17,7 @@ from checker.explore.options import CheckOptions, Engine
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, declare
-from checker.lang.errors import CallError, SpecError
+from checker.lang.errors import SpecError
 from checker.lang.model import Model
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
@@ -172,8 +172,7 @@ class Searching:
         self, model: Model[Any] | Declaration, names: Sequence[str], *, symmetry: bool = True
     ) -> Result | None:
         """Check the safety properties among `names` on an unbounded network; None if that is not possible."""
-        from checker.checking.network_recheck import MAX_EFFORT, UnboundedSearches
-        from checker.network.conditions import Unsupported
+        from checker.checking.network_recheck import try_unbounded
 
         options = CheckOptions(
             properties=names,
@@ -182,9 +181,7 @@ class Searching:
             progress=self._progress,
             stopped=self.request.stopped,
         )
-        with suppress(Unsupported, CallError, SpecError):
-            return None if self.is_over() else UnboundedSearches().check(model, options, MAX_EFFORT // 2)
-        return None
+        return None if self.is_over() else try_unbounded(model, options)
 
     @with_watchdog
     def walk(

@@ -42,8 +42,15 @@ def recheck_network(recheck: Recheck, declared: Sequence[Larger], bounds: Mappin
     return _NetworkRecheck(recheck).run(declared, bounds)
 
 
+def try_unbounded(subject: Subject, options: CheckOptions) -> Result | None:
+    """Check one instance with the effort of a recheck. Return None if that is not possible, or the spec fails."""
+    with suppress(Unsupported, CallError, SpecError):
+        return _UnboundedSearches().check(subject, options, MAX_EFFORT // 2)
+    return None
+
+
 @define
-class UnboundedSearches:
+class _UnboundedSearches:
     """Searches that allow any number of crashes first, because states without a crash counter are fewer."""
 
     spent: int = 0
@@ -111,7 +118,7 @@ def _combine(uncounted: Result, counted: Result) -> Result:
 
 class _NetworkRecheck:
     def __init__(self, recheck: Recheck) -> None:
-        self._recheck, self._searches = recheck, UnboundedSearches()
+        self._recheck, self._searches = recheck, _UnboundedSearches()
         self._names = [prop.name for prop in recheck.properties if prop.kind not in ("temporal", "deadlock")]
         self._reasons: set[Diagnostic] = set()
 
