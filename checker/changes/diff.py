@@ -40,13 +40,13 @@ from checker.changes.one_sided_steps import OneSidedSteps
 from checker.changes.rolling import UNDERSTOOD, Rolling
 from checker.changes.same_program import same_steps
 from checker.changes.same_property import Match, PropertyMatcher, method_name, properties_of
-from checker.changes.searching import UNBOUNDED, Searching, list_default_properties
+from checker.changes.searching import UNBOUNDED, Scope, Searching, list_default_properties
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
 from checker.changes.shared_steps import SharedSteps
 from checker.changes.untested import untested_conditions
 from checker.changes.versions import Version
 from checker.changes.written import as_written, python_classes, role_in
-from checker.checking.larger_instances import IN_FLIGHT, declared_models, larger_models, list_declared
+from checker.checking.larger_instances import IN_FLIGHT, declared_models, larger_models
 from checker.checking.selection import names_of
 from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
 from checker.explore.search import DEADLOCK
@@ -487,7 +487,7 @@ class _Comparison:
         matcher = PropertyMatcher(old, declare(attrs.evolve(self.new_model, **constants)))  # type: ignore[misc]
         finished, states = larger.outcome == "holds" and not larger.unbounded, larger.states or MAX_STATES
         budget = max(MAX_STATES, UNREDUCED_FACTOR * states) if finished else states
-        scope = UNBOUNDED if larger.unbounded else new if larger.sample else budget
+        scope: Scope = UNBOUNDED if larger.unbounded else new if larger.sample else budget
         verdicts = check_old_properties(names, original, matcher, self.searching, scope)
         failing = {name: one for name, one in verdicts.items() if one.verdict.evidence is Evidence.VIOLATED}
         is_deep = larger.unbounded or larger.sample is not None
@@ -521,7 +521,7 @@ class _Comparison:
         names = [prop.name for prop in diff.properties if prop.new and prop.name in known]
         if any(prop.name == self.matcher.failure_invariant for prop in diff.still_failing):
             names = [name for name in names if name != DEADLOCK]  # it would bring that invariant along
-        can_grow = list_declared(self.new_model, self.free) or [*larger_models(self.new_model, self.free)]
+        can_grow = [*declared_models(self.new_model, self.free), *larger_models(self.new_model, self.free)]
         if not names or not (diff.gained or can_grow):
             return diff, first
         new = self.searching.check_each(self.new_model, names, larger_bounds=self.free, keep_going=False)
