@@ -148,13 +148,12 @@ class _NetworkRecheck:
     ) -> Result | None:
         """Check instances until the total effort reaches `until`. None starts with less than `least`."""
         for larger in instances:
-            effort = min(
-                MAX_EFFORT // 2, (until - self._searches.spent) // (1 if larger == instances[-1] else 2)
-            )
-            if (
-                effort >= least
-                and (violation := self._check(larger, effort, is_claimed=is_claimed)) is not None
-            ):
+            left = until - self._searches.spent
+            if left < least:
+                break
+            is_last = larger == instances[-1] or left // 2 < least
+            effort = min(MAX_EFFORT // 2, left if is_last else left // 2)
+            if (violation := self._check(larger, effort, is_claimed=is_claimed)) is not None:
                 return violation
         return None
 
