@@ -7,7 +7,7 @@ as work only if a violation can still be avoided after it.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -15,12 +15,14 @@ import attrs
 
 from checker.changes.counterparts import field_names_in
 from checker.changes.renamed_actions import Renaming
+from checker.display.process_view import ProcessView
+from checker.display.show import show
 from checker.explore.exploration import Move
 from checker.explore.reference.projection import Graph, TooLarge, shared_fields
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import State
 from checker.frontend.declarations import Declaration
-from checker.frontend.lowering.lowered import lowering_of
+from checker.frontend.lowering.lowered import Process, lowering_of
 from checker.lang.errors import SpecError
 from checker.lang.values import Map
 from checker.result.result import Result
@@ -56,13 +58,23 @@ def find_lost_actions(
 def find_lost_effects(
     old: Declaration, new: Declaration, fields: Collection[str], stopped: Callable[[], bool]
 ) -> list[str] | None:
-    """Return the processes that have lost every effect, and those of the `fields` that no longer change.
+    """Return the processes or instances that have lost every effect, and the `fields` that no longer change.
 
     Return None if the new version cannot be searched in Python.
     """
-    lowering, graph = lowering_of(new.model), Graph(new, MAX_STATES, stopped)
+    graph = Graph(
+        new, MAX_STATES, stopped
+    )  # without symmetry reduction, so every instance takes its own steps
+    instances = {
+        _name_instance(each.process, each.identity): each.process.name for each in ProcessView(new).instances
+    }
     idle = field_names_in(new.state) & {*fields}
-    idle |= {process.name for process in lowering.processes} if lowering else set()
+    idle |= {*instances, *instances.values()}
+    former = ProcessView(old).instances
+    if len(former) > len(instances):  # a process that has lost its `me` has no rival any more
+        idle |= {
+            _name_instance(each.process, each.identity) for each in former if each.process.name in instances
+        }
     is_active = False
     try:
         for state in graph.states():
@@ -73,7 +85,13 @@ def find_lost_effects(
     except (TooLarge, SpecError):
         return None
     steps = _list_work(old, stopped, with_bugs=not is_active) if idle else ()
-    return sorted(idle & {name for step in steps for name in _list_effects(old, *step)})
+    idle &= {name for step in steps for name in _list_effects(old, *step)}
+    return sorted({instances[name] if instances.get(name) in idle else name for name in idle})
+
+
+def _name_instance(process: Process, arguments: Sequence[Any]) -> str:
+    """Name an instance alike in both versions. `Instance.name` depends on the other processes."""
+    return f"{process.name}({show(arguments[0])})" if process.identity else process.name
 
 
 def _list_work(old: Declaration, stopped: Callable[[], bool], *, with_bugs: bool) -> list[tuple[State, Move]]:
@@ -108,12 +126,12 @@ def _list_work(old: Declaration, stopped: Callable[[], bool], *, with_bugs: bool
 
 
 def _list_effects(declaration: Declaration, state: State, move: Move) -> set[str]:
-    """Return the names of the fields that a step changes, at any depth, and if there is one, of its process."""
+    """Name the fields that a step changes, at any depth, and if there is one, its process and instance."""
     names = set(_find_changes(state, move.state, shared_fields(declaration)))
     lowering = lowering_of(declaration.model)
     assert move.action is not None
     if names and lowering and (step := lowering.steps.get(declaration.actions[move.action].name)):
-        names.add(step.process.name)
+        names |= {step.process.name, _name_instance(step.process, move.arguments)}
     return names
 
 

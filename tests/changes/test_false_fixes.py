@@ -282,6 +282,52 @@ def test_removed_work_is_not_approved(tmp_path: Path, case: str) -> None:
     assert name in diff.idle
 
 
+RACE = """
+class Worker(Sort): pass
+
+class State(Shared):
+    count: int = 0
+    finished: int = 0
+    locked: bool = False
+
+@frozen
+class Spec(Model[State]):
+    #size
+
+    @process
+    async def worker(self, s: State, me: bool) -> None:
+        #guard
+        count = s.count
+        await step()
+        s.count = count + 1
+        s.finished += 1
+        s.locked = False
+
+    @always
+    def no_lost_update(self, s: State) -> bool:
+        return s.count == s.finished
+"""
+SYMMETRIC_RACE = edited(RACE, ("#size", "workers: Size[Worker] = 2"), ("me: bool", "me: Worker"))
+
+
+@pytest.mark.parametrize(("guard", "idle"), [("me", "worker(True)"), ("not me", "worker(False)")])
+def test_idle_instance_is_not_a_fix(tmp_path: Path, guard: str, idle: str) -> None:
+    diff = change(tmp_path, RACE, ("#guard", f"if {guard}: return"))
+    assert (diff.exit_code, diff.gained, diff.idle) == (3, (), (idle,))
+
+
+def test_removed_instance_is_not_a_fix(tmp_path: Path) -> None:
+    diff = change(tmp_path, RACE, (", me: bool", ""))
+    assert (diff.exit_code, diff.gained) == (3, ())
+
+
+@pytest.mark.parametrize("text", [RACE, SYMMETRIC_RACE], ids=["bool", "symmetric"])
+@pytest.mark.parametrize("guard", ["await until(lambda: not s.locked)", "if s.locked: return"])
+def test_lock_leaves_no_instance_idle(tmp_path: Path, text: str, guard: str) -> None:
+    diff = change(tmp_path, text, ("#guard", f"{guard}\n        s.locked = True"))
+    assert (diff.exit_code, diff.idle) == (0, ()), diff.open
+
+
 def test_removed_work_in_a_large_model(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("checker.changes.lost_work.MAX_STATES", 1)
     assert change(tmp_path, PAYMENTS, NO_ROUNDS).idle
