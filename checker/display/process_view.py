@@ -166,13 +166,20 @@ class ProcessView:
         ]
 
     def end_daemons(self, state: Any) -> Any:
-        """Return a frozen state in which every daemon has returned."""
+        """Return a frozen state in which every daemon has returned, and has no tasks."""
         values = {name: getattr(state, name) for name, _ in self._declaration.state.fields}
         for process in {instance.process for instance in self.instances if instance.process.daemon}:
             frame = self._final_frame(process)
             values[process.field] = (
                 Map(dict.fromkeys(values[process.field], frame)) if process.identity else frame
             )
+            for field in process.gathers:
+                tasks = values[field]
+                values[field] = (
+                    Map({me: Map(dict.fromkeys(groups, ABSENT)) for me, groups in tasks.pairs()})
+                    if process.identity
+                    else Map(dict.fromkeys(tasks, ABSENT))
+                )
         return build(type(state), values)
 
     def _final_frame(self, process: Process) -> Any:

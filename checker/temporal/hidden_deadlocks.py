@@ -47,10 +47,11 @@ def warn_of_unchecked_hangs(names: Sequence[str], reason: str) -> Diagnostic:
     return Diagnostic(WarningCode.MODEL_LIMIT, text, name=DEADLOCK if DEADLOCK in names else names[0])
 
 
-def register_final_atoms(letters: Letters) -> int:
-    """Label states with the @final predicates, and return the bit set of these atoms."""
+def register_final_atoms(letters: Letters, only: str | None = None) -> int:
+    """Label states with the @final predicates, or `only` the named one, and return the bit set of these atoms."""
     declaration = letters.declaration
-    methods = (MethodType(as_written(prop.function), declaration.model) for prop in declaration.final)
+    finals = (prop for prop in declaration.final if only in (None, prop.name))
+    methods = (MethodType(as_written(prop.function), declaration.model) for prop in finals)
     return sum({1 << letters.atom(method) for method in methods})
 
 
@@ -106,8 +107,10 @@ def check_hidden_ends(
     guard, workers = view.lowering.end_guard, HangDetector(system)
     pending = system.predicates(names)
     lasting = set(graph.bottom_components(_mark_normal_steps(source, system.action_names), final_atoms))
+    # The search has evaluated the properties where all processes have ended, but in no other final state.
+    evaluated = register_final_atoms(source.letters, view.lowering.all_ended)
     # An end need not last: the properties must also hold before the actions that remain.
-    candidates = {*lasting, *graph.bottom_components(_mark_normal_steps(source, view.steps), final_atoms)}
+    candidates = {*lasting, *graph.bottom_components(_mark_normal_steps(source, view.steps), evaluated)}
     busy: State | None = None
     for number in sorted(candidates):
         source.poll()
@@ -119,7 +122,8 @@ def check_hidden_ends(
             continue
         activity = detector.classify(state)
         if activity not in POLLING or not system.final(ended):
-            if busy is None and (number in lasting or activity is Activity.UNKNOWN):
+            is_violated = any(predicate.name != guard for predicate in shown)
+            if busy is None and (is_violated or number in lasting or activity is Activity.UNKNOWN):
                 busy = state
             continue
         for predicate in shown:
@@ -132,7 +136,8 @@ def check_hidden_ends(
     if busy is None:
         return exploration
     warning = Diagnostic(WarningCode.HIDDEN_DEADLOCK, BUSY_DAEMON.format("; ".join(view.whereabouts(busy))))
-    outcomes = (TemporalOutcome(name, True, "", warnings=(warning,)) for name in view.lowering.at_end[:1])
+    unviolated = [predicate.name for predicate in pending if predicate.name != guard]
+    outcomes = (TemporalOutcome(name, True, "", warnings=(warning,)) for name in unviolated[:1])
     return evolve(exploration, findings=(*exploration.findings, *outcomes))
 
 

@@ -12,6 +12,7 @@ from quorate import (
     action,
     at_end,
     check,
+    final,
     frozen,
     process,
     prove,
@@ -279,10 +280,68 @@ class CleansBeforeAction(CleansByPolling):
         s.locks.clear()
 
 
+@frozen
+class CleansWhenWoken(CleansByPolling):
+    @action
+    def wake(self, s: State) -> None:
+        s.noise = True
+        if s.locks:
+            s.flag.value = True
+
+
+@frozen
+class CleansWithFinal(CleansByPolling):
+    @final
+    def is_quiet(self, s: State) -> bool:
+        return not s.flag.value
+
+
+@frozen
+class CleansInTasks(CleansByPolling):
+    async def clean(self, s):
+        while True:
+            await step()
+            if s.flag.value:
+                s.flag.value = False
+                s.locks.clear()
+
+    @process(daemon=True)
+    async def cleaner(self, s: State, me: bool) -> None:
+        await asyncio.gather(self.clean(s), self.clean(s))
+
+
+@frozen
+class BusyUntilAction(Model[State]):
+    @process(daemon=True)
+    async def heartbeat(self, s: State) -> None:
+        while not await s.flag.read():
+            s.noise = not s.noise
+
+    @action
+    def stop(self, s: State) -> None:
+        s.flag.value = True
+
+    @at_end
+    def is_clean(self, s: State) -> bool:
+        return not s.locks
+
+    @at_end
+    def is_stopped(self, s: State) -> bool:
+        return s.flag.value
+
+
+def test_a_violation_behind_a_busy_daemon_is_a_warning():
+    assert outcome(check(BusyUntilAction(), properties=["is_stopped"])) == [WarningCode.HIDDEN_DEADLOCK]
+    assert outcome(check(BusyUntilAction(), properties=["is_clean"])) == []
+
+
 @pytest.mark.parametrize(
     ("cls", "options"),
     [
         (Cleans, {}),
+        (CleansWhenWoken, {"engine": "python"}),
+        (CleansWithFinal, {"engine": "python"}),
+        (CleansInTasks, {"engine": "python"}),
         (CleansByPolling, {"engine": "python"}),
         (CleansByPolling, {"properties": ["is_clean"]}),
         (CleansBeforeAction, {"engine": "native"}),
@@ -295,7 +354,7 @@ def test_a_polling_daemon_counts_as_ended(cls, options):
 
 
 def test_a_proof_evaluates_the_end_behind_a_polling_daemon():
-    assert outcome(prove(CleansByPolling(early=True), properties=["is_clean"])) == ["is_clean"]
+    assert outcome(prove(CleansWhenWoken(early=True), properties=["is_clean"])) == ["is_clean"]
 
 
 @frozen

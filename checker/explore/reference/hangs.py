@@ -84,7 +84,8 @@ def _is_on_cycle(edges: Sequence[AwaitEdge], edge: AwaitEdge) -> bool:
 class HangDetector:
     """Classifies states by running the spec. `canonical` maps a state to the representative of its orbit.
 
-    With `daemons`, these count as ordinary processes.
+    With `daemons`, these count as ordinary processes, and the question is whether they have ended. As for a daemon
+    that waits in `until`, neither the actions that could wake it nor @final predicates matter then.
     """
 
     def __init__(
@@ -95,7 +96,12 @@ class HangDetector:
         daemons: bool = False,
     ) -> None:
         self._system, self._canonical, self._view = system, canonical, system.processes
-        self._faults, self._budget = faults_of(system), MAX_STATES
+        self._ignored, self._budget = set(faults_of(system)), MAX_STATES
+        self._stops_at_final = not daemons
+        if daemons:
+            self._ignored |= {
+                index for index, name in enumerate(system.action_names) if name not in self._view.steps
+            }
         self._workers = [each for each in self._view.instances if daemons or not each.process.daemon]
         self._awaits = {
             index: step.start.name
@@ -129,7 +135,7 @@ class HangDetector:
                     seen.add(form)
                     pending.append(form)
             repeats = repeats or (len(self.taken) > known and self._repeats_endless_loop())
-            if (writes and repeats) or system.final(state):
+            if (writes and repeats) or (self._stops_at_final and system.final(state)):
                 return Activity.WORKING
         if self.is_at_horizon(start):
             return self._classify_later(start, writes=writes, is_cut=is_cut)
@@ -143,8 +149,8 @@ class HangDetector:
         return Activity.IDLE if self._repeats_endless_loop() else Activity.DEADLOCKED
 
     def _order(self, transitions: Iterable[Transition]) -> list[Transition]:
-        """Drop the faults, and put last the steps that most probably lead to a sign of work."""
-        steps = (step for step in transitions if step[0] not in self._faults)
+        """Drop the ignored actions, and put last the steps that most probably lead to a sign of work."""
+        steps = (step for step in transitions if step[0] not in self._ignored)
         return sorted(steps, key=lambda step: (step[0] in self._awaits, -self.taken[step[0]]))
 
     def count_running(self, state: State) -> int:
@@ -195,7 +201,7 @@ class HangDetector:
             if self._view.list_failures(state, None):
                 has_failed = True  # perhaps only because a leap skips what else the ticks do
                 continue
-            if self.count_running(state) < running or self._system.final(state):
+            if self.count_running(state) < running or (self._stops_at_final and self._system.final(state)):
                 return Activity.WAITING
             steps = self._order(transitions)
             pending += [

@@ -214,7 +214,7 @@ class _Assembly:
 
         self.failure_invariant: str | None = None
         self.end_guard: str | None = None
-        ended = self.module.name("all_ended")
+        self.all_ended = ended = self.module.name("all_ended")
         test = " and ".join(writer.for_all(writer.setting.call_own("has_ended")) for writer in self.writers)
         add(final, ended, "Every process has ended, and no call is in flight.", test, self.at)
         fine = [
@@ -331,6 +331,7 @@ class _Assembly:
             constants=self.globals.constants,
             failure_invariant=self.failure_invariant,
             at_end=tuple(name for name, (_, role) in self.marked.items() if role.kind == "at_end"),
+            all_ended=self.all_ended,
             end_guard=self.end_guard,
             edges=tuple(edge for writer in self.writers for edge in list_await_edges(writer)),
             handlers=tuple(list_fault_handlers(self.writers)),

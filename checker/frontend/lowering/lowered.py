@@ -153,6 +153,7 @@ class Lowering:
     The objects at the `pinned` paths must never be replaced, because processes hold on to them. `inlined` is
     the set of the user's functions that the generated source contains, and `constants` are the user's global
     values that it reads, by name. `failure_invariant` names the invariant that no process fails, if one can.
+    `all_ended` names the `final` predicate that every process has ended.
     `end_guard` names the `sometimes` property without which the properties `at_end` could hold vacuously.
     `unchecked` are the expressions that may fail for some values only, and that only the replay evaluates.
     `lost_reads` may read an attribute of an exception that a process has put into the state.
@@ -170,6 +171,7 @@ class Lowering:
     constants: Mapping[str, Any]
     failure_invariant: str | None
     at_end: tuple[str, ...]
+    all_ended: str
     end_guard: str | None
     edges: tuple[AwaitEdge, ...]
     handlers: tuple[FaultHandler, ...]
