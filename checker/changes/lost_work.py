@@ -71,9 +71,11 @@ def find_lost_effects(
     idle = field_names_in(new.state) & {*fields}
     idle |= {*instances, *instances.values()}
     former = ProcessView(old).instances
-    if len(former) > len(instances):  # a process that has lost its `me` has no rival any more
+    if len(former) > len(instances):  # otherwise they may only have other names
         idle |= {
-            _name_instance(each.process, each.identity) for each in former if each.process.name in instances
+            _name_instance(each.process, each.identity)
+            for each in former
+            if each.process.name in instances.values()
         }
     is_active = False
     try:

@@ -316,8 +316,9 @@ def test_idle_instance_is_not_a_fix(tmp_path: Path, guard: str, idle: str) -> No
     assert (diff.exit_code, diff.gained, diff.idle) == (3, (), (idle,))
 
 
-def test_removed_instance_is_not_a_fix(tmp_path: Path) -> None:
-    diff = change(tmp_path, RACE, (", me: bool", ""))
+@pytest.mark.parametrize("identity", ["", ", me: Annotated[int, Between(0, 0)]"])
+def test_removed_instance_is_not_a_fix(tmp_path: Path, identity: str) -> None:
+    diff = change(tmp_path, RACE, (", me: bool", identity))
     assert (diff.exit_code, diff.gained) == (3, ())
 
 
