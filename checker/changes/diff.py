@@ -94,6 +94,9 @@ UNREDUCED_FACTOR = 10
 That search may have to run without symmetry reduction, and so visit more states.
 """
 
+RECHECK_GAPS = (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION, WarningCode.BEHAVIOURS_ABANDONED)
+"""The codes that say what the recheck of the new version could not cover."""
+
 LIVENESS = ("temporal", "refinement")
 """The kinds of property that depend on fairness."""
 
@@ -219,6 +222,8 @@ class _Comparison:
         )
         if found.still_failing and not found.lost and not self._is_unchanged(same):
             found, new = self._with_larger_bounds(found, new)
+        gaps = (note for note in new.notes if note.code in RECHECK_GAPS)
+        found = attrs.evolve(found, warnings=(*found.warnings, *gaps))
         for larger in new.larger_bounds:
             if not found.lost and larger.outcome in ("holds", "not finished", "skipped", "sampled"):
                 found = self._with_old_definitions_at(larger, found, new)
@@ -326,7 +331,8 @@ class _Comparison:
             outcomes |= dict.fromkeys(liveness, Confirmation(obstacle=Obstacle.MOVED_STEP, detail=action))
         properties = (with_confirmation(prop, outcomes.get(prop.name)) for prop in diff.properties)
         is_lifted = any(outcome.obstacle is None for outcome in outcomes.values())
-        return attrs.evolve(diff, properties=tuple(properties), warnings=() if is_lifted else diff.warnings)
+        warnings = tuple(text for text in diff.warnings if not is_lifted or text.code in RECHECK_GAPS)
+        return attrs.evolve(diff, properties=tuple(properties), warnings=warnings)
 
     def _list_changed_actions(self, diff: Difference) -> list[str]:
         """Return the spec's own actions that reach changed code. Those of a `Cluster` keep their events."""

@@ -28,16 +28,18 @@ from checker.checking.larger_instances import (
     bounds_among,
     covers,
     first_round,
+    list_conditions,
     list_declared,
     list_free,
     valid_instance,
     without_in_flight,
 )
 from checker.checking.one_check import run_check
-from checker.checking.recheck import Recheck, explain_error, is_refuted, list_reached
+from checker.checking.recheck import Recheck, explain_error, format_constants, is_refuted, list_reached
 from checker.checking.wide_walks import walk_widely
+from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.options import CheckOptions
-from checker.lang.errors import CallError, SpecError
+from checker.lang.errors import CallError, SpecError, counted
 from checker.lang.model import Model
 from checker.result.larger import Larger, Outcome, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
@@ -110,7 +112,22 @@ class _LargerBoundsSearch:
         for stage in (self._search_declared, self._search_first_round, self._search_further, self._walk_all):
             if (violation := stage()) is not None:
                 return violation
-        return self.recheck.report_pass()
+        attempts = tuple(
+            evolve(attempt, conditions=list_conditions(self.recheck.model, attempt.constants, self.bounds))
+            if attempt.cluster
+            else attempt
+            for attempt in self.recheck.tried
+        )
+        unfinished = tuple(larger for larger in self.declared if not self._is_finished(larger))
+        return evolve(self.recheck.report_pass(), larger_bounds=attempts, unfinished_claims=unfinished)
+
+    def _is_finished(self, larger: Larger) -> bool:
+        """True if a search of an instance finished, on either network."""
+        return any(
+            set(attempt.constants) == set(without_in_flight(larger) if attempt.unbounded else larger)
+            for attempt in self.recheck.tried
+            if attempt.outcome == "holds"
+        )
 
     def _list_open(self, larger: Larger) -> list[PropertyResult]:
         """Return the properties that no search on an unbounded network has decided for an instance."""
@@ -122,7 +139,7 @@ class _LargerBoundsSearch:
 
     def _search_declared(self) -> Result | None:
         """Search the declared instances, which are listed cheapest first."""
-        for larger in self.declared:
+        for larger in filter(self._list_open, self.declared):
             limit = self._allot_states(larger)
             if valid_instance(self.recheck.model, larger) is None:
                 self.recheck.tried.append(
@@ -202,8 +219,9 @@ class _LargerBoundsSearch:
     def _check(self, larger: Larger, limit: int | None = None) -> Result | None:
         """Search an instance with what is left of the budget. Return the result only if it has a violation."""
         model = valid_instance(self.recheck.model, larger)
-        names = [prop.name for prop in self._list_open(larger)]
-        if model is None or not names or larger in self.sizes or self.left <= 0 or self.recheck.must_stop():
+        # Even if nothing is open, the size of this instance decides how much further the bounds are raised.
+        names = [prop.name for prop in self._list_open(larger) or self.recheck.properties]
+        if model is None or larger in self.sizes or self.left <= 0 or self.recheck.must_stop():
             return None
         try:
             with skipping_trial(self.recheck.first.engine == "native"):
@@ -223,7 +241,10 @@ class _LargerBoundsSearch:
             self.sizes[larger] = max(1, states)
         outcome: Outcome = "not finished" if result.stopped else "holds"
         attempt = WithLarger(larger, outcome, states, result.stopped or "", list_reached(result))
-        self.recheck.tried.append(evolve(attempt, cluster=None if result.stopped else result.cluster))
+        only = tuple(names) if len(names) < len(self.recheck.properties) else ()
+        self.recheck.tried.append(
+            evolve(attempt, only=only, cluster=None if result.stopped else result.cluster)
+        )
         return None
 
     def _walk_all(self) -> Result | None:
@@ -264,11 +285,34 @@ class _LargerBoundsSearch:
             result, attempt = walk_widely(self.recheck.model, larger, options, counts, self.bounds)
         except (SpecError, CallError) as error:
             self.recheck.tried.append(WithLarger(larger, "refused", said=error.problem.what))
-            return None
+            return self._walk_in_python(start, names)
         if attempt.outcome == "violated":
             return self.recheck.report_violation(result, attempt)
         self.recheck.tried.append(evolve(attempt, reached=list_reached(result)))
-        return None
+        if not (start and attempt.sample and attempt.sample.abandoned):
+            return None
+        text = (
+            f"{counted(attempt.sample.abandoned, 'random walk')} with {format_constants(larger)} ended early because "
+            "the generated code could not continue. That may hide a violation or an error in the spec; "
+            "`quorate simulate --engine python` with these constants walks to the end."
+        )
+        self.recheck.warnings.append(Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text))
+        return self._walk_in_python(start, names)
+
+    def _walk_in_python(self, declared: Larger, names: list[str]) -> Result | None:
+        """Look for what ended the wide walks in the declared instance itself, where an exception is an error."""
+        if not declared or declared in self.sizes or self.recheck.must_stop():
+            return None
+        options = evolve(self.recheck.options_for(names, declared), engine="python", workers=None)
+        counts = evolve(self.recheck.counts, distinct=0)
+        try:
+            result, attempt = walk_widely(self.recheck.model, declared, options, counts)
+        except CallError:
+            return None  # the wide walks have reported that they failed
+        except SpecError as error:
+            error.add(explain_error(declared))
+            raise
+        return self.recheck.report_violation(result, attempt) if attempt.outcome == "violated" else None
 
     def _widest(self, start: Larger) -> Larger | None:
         """Return the constants for walks: each bound as far above the searches as the margin and the model allow."""

@@ -22,8 +22,9 @@ from checker.lang import source
 from checker.lang.bounds import SizeOf
 from checker.lang.claims import Claim, find_claims, format_claim
 from checker.lang.errors import CallError, Errors, SpecError
-from checker.lang.hints import field_hints
+from checker.lang.hints import field_hints, type_arguments
 from checker.lang.model import Model, constants_of, resolver
+from checker.lang.protocol import N, NodeProtocol
 from checker.result.larger import Larger
 
 IN_FLIGHT = "max_in_flight"
@@ -48,7 +49,7 @@ def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
     bounds = {}
     for name in free:
         value = getattr(model, name)
-        if type(value) is not int or _is_size(cls, name) or name in (*marks, *written):
+        if type(value) is not int or _list_sorts(cls, name) or name in (*marks, *written):
             continue
         larger = raise_bounds(model, ((name, value + 1),))
         with suppress(CallError):  # the constant is outside its type
@@ -57,9 +58,22 @@ def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
     return bounds
 
 
-def _is_size(cls: type[Model[Any]], name: str) -> bool:
-    """True if a constant is the size of a sort."""
-    return any(isinstance(mark, SizeOf) for mark in getattr(field_hints(cls)[name], "__metadata__", ()))
+def _list_sorts(cls: type[Model[Any]], name: str) -> list[object]:
+    """Return the sorts whose size is this constant."""
+    marks = getattr(field_hints(cls)[name], "__metadata__", ())
+    return [mark.sort for mark in marks if isinstance(mark, SizeOf)]
+
+
+def list_conditions(cluster: Model[Any], larger: Larger, bounds: Collection[str]) -> Larger:
+    """Return the changed constants other than raised bounds and the numbers of nodes, crashes and messages."""
+    node = type_arguments(type(cluster), NodeProtocol)[N]
+    return tuple(
+        (name, value)
+        for name, value in larger
+        if name not in ("crashes", IN_FLIGHT)
+        and node not in _list_sorts(type(cluster), name)
+        and not (name in bounds and value > getattr(cluster, name))
+    )
 
 
 def larger_models(model: Model[Any], free: bool | Collection[str]) -> Iterator[Model[Any]]:

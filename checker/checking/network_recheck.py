@@ -155,6 +155,8 @@ class _NetworkRecheck:
             effort = min(MAX_EFFORT // 2, left if is_last else left // 2)
             if (violation := self._check(larger, effort, is_claimed=is_claimed)) is not None:
                 return violation
+            if is_claimed:  # a search that overruns its share must not starve the other declared instances
+                until = max(until, self._searches.spent + left - effort)
         return None
 
     def _find_obstacle(self) -> str | None:

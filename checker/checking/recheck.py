@@ -25,6 +25,7 @@ class Recheck:
     options: CheckOptions
     tried: list[WithLarger] = Factory(list)
     notes: list[Diagnostic] = Factory(list)
+    warnings: list[Diagnostic] = Factory(list)
     began: float = Factory(time.monotonic)
 
     @property
@@ -66,8 +67,9 @@ class Recheck:
 
     def report_pass(self) -> Result:
         """Return the first result with the attempts added."""
-        notes = (*self.first.notes, *dict.fromkeys(self.notes))
-        return evolve(self.first, notes=notes, larger_bounds=tuple(self.tried))
+        notes = (*self.first.notes, *dict.fromkeys(self.notes), *self.warnings)
+        warnings = (*self.first.warnings, *self.warnings)
+        return evolve(self.first, notes=notes, warnings=warnings, larger_bounds=tuple(self.tried))
 
     def report_violation(self, result: Result, attempt: WithLarger) -> Result:
         """Turn a violation under larger constants into the result of the whole check.

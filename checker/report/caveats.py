@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from checker.diagnostics import NoteCode
-from checker.report.cluster import describe_coverage
+from checker.report.cluster import describe_coverage, describe_unfinished_claims
 from checker.report.larger import describe_larger_bounds
 from checker.report.unfinished import outlook
 from checker.result.result import Result
@@ -29,8 +29,8 @@ def list_caveats(result: Result) -> list[tuple[str, str]]:
 
 def list_caveats_with_coverage(result: Result) -> list[tuple[str, str]]:
     """Return the caveats for a report that has no verdict line to give the size of a cluster."""
-    coverage = describe_coverage(result)
-    return list_caveats(result) + ([("cluster", coverage)] if coverage else [])
+    coverage = ("cluster", describe_coverage(result)), ("note", describe_unfinished_claims(result))
+    return list_caveats(result) + [(label, text) for label, text in coverage if text]
 
 
 def list_bounds(bounds: Sequence[str]) -> list[tuple[str, str]]:

@@ -10,6 +10,7 @@ from attrs import asdict
 
 from checker.lang.errors import counted
 from checker.result.cluster import ClusterSize
+from checker.result.larger import Larger
 from checker.result.result import Result
 
 MAX_NAMES = 3
@@ -22,26 +23,28 @@ def describe_coverage(result: Result) -> str:
         return ""
     if result.stopped:
         return f"not finished for {_format_size(result.cluster)}"
-    sizes = {result.cluster: ""}
-    own = {name: value for name, value in result.constants if name not in ("crashes", "max_in_flight")}
-    for attempt in result.larger_bounds:
-        lowered = " ".join(
-            f"{name}={value}" for name, value in attempt.constants if value < own.get(name, value)
-        )
-        if (
-            attempt.cluster is not None
-            and attempt.cluster.nodes >= result.cluster.nodes
-            and sizes.get(attempt.cluster) != ""
-        ):
-            sizes[attempt.cluster] = lowered and f" with {lowered}"
+    sizes: dict[ClusterSize, Larger] = {result.cluster: ()}
+    for attempt in sorted(result.larger_bounds, key=lambda attempt: len(attempt.conditions)):
+        if attempt.cluster is not None and attempt.cluster.nodes >= result.cluster.nodes:
+            sizes.setdefault(attempt.cluster, attempt.conditions)
     groups = defaultdict(list)
-    for size, lowered in sizes.items():
-        others = (other for other in sizes if other != size and sizes[other] in ("", lowered))
+    for size, conditions in sizes.items():
+        others = (other for other in sizes if other != size and set(sizes[other]) <= set(conditions))
         if size != result.cluster and not any(_is_within(size, other) for other in others):
-            groups[_format_exceptions(size)].append(_format_size(size) + lowered)
+            suffix = f" with {_format_constants(conditions)}" if conditions else ""
+            groups[_format_exceptions(size)].append(_format_size(size) + suffix)
     first = f"covers {_format_size(result.cluster)}{_format_exceptions(result.cluster)}"
     rechecks = (f"also{exceptions} {', and '.join(group)}" for exceptions, group in groups.items())
     return "; ".join([first, *rechecks])
+
+
+def describe_unfinished_claims(result: Result) -> str:
+    """Name the first declared instance that no search finished, and count the others."""
+    if not result.unfinished_claims:
+        return ""
+    first, *others = result.unfinished_claims
+    more = f" and {counted(len(others), 'other instance')}" if others else ""
+    return f"not finished for the declared {_format_constants(first)}{more}"
 
 
 def cluster_data(size: ClusterSize | None) -> dict[str, Any] | None:
@@ -57,6 +60,10 @@ def _is_within(size: ClusterSize, other: ClusterSize) -> bool:
     if small == large:
         return set(other.bounded) < set(size.bounded)
     return all(a <= b for a, b in zip(small, large, strict=True))
+
+
+def _format_constants(constants: Larger) -> str:
+    return " ".join(f"{name}={value}" for name, value in constants)
 
 
 def _format_size(size: ClusterSize) -> str:

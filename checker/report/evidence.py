@@ -9,7 +9,7 @@ from checker.display.show import show
 from checker.frontend.declarations import FAIRNESS
 from checker.lang.errors import counted
 from checker.report.behaviour import size_of
-from checker.report.cluster import describe_coverage
+from checker.report.cluster import describe_coverage, describe_unfinished_claims
 from checker.result.result import Evidence, PropertyResult, Result
 
 MAX_NAMES = 3
@@ -21,8 +21,7 @@ def summarise_evidence(result: Result, exit_code: int) -> str:
     if result.violated:
         return _describe_violations(result)
     clauses = [_describe_pass(result) if result.holds else _describe_undecided(result)]
-    if coverage := describe_coverage(result):
-        clauses.append(coverage)
+    clauses += filter(None, (describe_coverage(result), describe_unfinished_claims(result)))
     if _skips_temporal(result):
         is_proof = result.proof is not None
         clauses.append("liveness was not attempted" if is_proof else "temporal properties were not checked")

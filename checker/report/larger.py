@@ -81,6 +81,8 @@ def _constants(attempt: WithLarger) -> str:
     constants = constants or (
         "more messages in flight" if attempt.outcome == "violated" else "these constants"
     )
+    if attempt.outcome == "not finished" and attempt.only:
+        constants += f" (only for {', '.join(attempt.only)})"
     if attempt.sample is not None:
         sample = attempt.sample
         abandoned = f", {sample.abandoned:,} abandoned" if sample.abandoned else ""

@@ -36,7 +36,8 @@ class WithLarger:
     budget, `said` is the reason.
 
     An `unbounded` check has no bound on the network; it is "skipped" if its engine cannot be built. `cluster` is
-    what a finished search of a cluster covered.
+    what a finished search of a cluster covered, and `conditions` are the constants without which that size is
+    not covered. If a search on an unbounded network had decided some properties, `only` names the rest.
     """
 
     constants: tuple[tuple[str, Any], ...]
@@ -47,3 +48,5 @@ class WithLarger:
     sample: Sample | None = None
     unbounded: bool = False
     cluster: ClusterSize | None = None
+    conditions: Larger = ()
+    only: tuple[str, ...] = ()

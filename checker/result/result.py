@@ -24,7 +24,7 @@ from checker.diagnostics import (
 from checker.display.notebook import InNotebook
 from checker.explore.exploration import BoundReached, Compaction
 from checker.result.cluster import ClusterSize
-from checker.result.larger import WithLarger
+from checker.result.larger import Larger, WithLarger
 from checker.result.places import Places
 from checker.result.proof import Proof
 from checker.result.trace import Trace
@@ -180,6 +180,7 @@ class Result(InNotebook):
       the result describes that check.
     - `places`: the source locations of the model and its properties.
     - `from_cache`: identifies the earlier run if the result was cached; empty otherwise.
+    - `unfinished_claims`: the instances that `@tolerates` declares and that no recheck searched to the end.
     - `abandoned`: the number of random walks that native code could not finish. If nonzero, the result is
       never a pass.
     - `of_real_nodes`: true if the result is about an implementation, and not about a spec.
@@ -211,6 +212,7 @@ class Result(InNotebook):
     abandoned: int = 0
     of_real_nodes: bool = False
     cluster: ClusterSize | None = None
+    unfinished_claims: tuple[Larger, ...] = ()
 
     @property
     def holds(self) -> bool:

@@ -5,6 +5,7 @@ from quorate import always, frozen, tolerates
 
 from checker.changes.diff import ComparisonRequest, compare_versions
 from checker.changes.versions import Version
+from checker.diagnostics import NoteCode
 from checker.result.difference import Difference
 from tests.checking.ballots import Election, ForgetsVote, Votes, VotesWhileStanding
 
@@ -47,3 +48,11 @@ def test_false_new_claim_does_not_pass() -> None:
         pass
 
     assert compare(Election, Boasts).exit_code != 0
+
+
+def test_loss_of_the_unbounded_network_is_reported() -> None:
+    @frozen
+    class Ordered(Election):
+        fifo: bool = True
+
+    assert NoteCode.BOUNDED_NETWORK in [text.code for text in compare(Election, Ordered).warnings]

@@ -1,17 +1,35 @@
 """After a pass, a cluster is rechecked on an unbounded network and in the instances that it declares."""
 
 import json
-from typing import Any
+from enum import Enum
+from typing import Annotated, Any
 
 import pytest
-from quorate import CallError, SpecError, always, check, evolve, final, frozen, tolerates
+from quorate import (
+    Between,
+    CallError,
+    Cluster,
+    Durable,
+    SetTimer,
+    Size,
+    SpecError,
+    World,
+    always,
+    check,
+    evolve,
+    final,
+    frozen,
+    tolerates,
+)
 
-from checker.checking import network_recheck, wide_walks
+from checker.checking import larger_bounds, network_recheck, wide_walks
 from checker.checking.larger_instances import list_declared
 from checker.cli.verdict_cache import is_reproducible
-from checker.diagnostics import NoteCode
+from checker.diagnostics import NoteCode, WarningCode
 from checker.report import as_json
 from checker.report.cluster import describe_coverage
+from checker.report.evidence import summarise_evidence
+from checker.report.larger import describe_larger_bounds
 from checker.report.text import render_brief
 from checker.result.result import Result
 from tests.checking.ballots import (
@@ -203,3 +221,104 @@ def test_result_without_a_compiler_says_so_and_is_not_cached(monkeypatch: pytest
     result = recheck(Election(), larger_bounds=["max_in_flight"])
     assert "the network stays bounded: no C compiler" in render_brief(result)
     assert not is_reproducible(result)
+
+
+class Timer(Enum):
+    TICK = "tick"
+
+
+@frozen
+class Clock:
+    term: Durable[Annotated[int, Between(0, "max_term")]] = 0
+
+
+@frozen
+class Terms(Cluster[Node, Clock, Ask, Timer, Ask]):
+    nodes: Size[Node] = 2
+    max_term: int = 2
+    max_in_flight: int = 1
+    requests: int = 0
+
+    def boot(self, me: Node) -> Clock:
+        return Clock()
+
+    def start(self, me: Node, node: Clock) -> Any:
+        return node, (SetTimer(Timer.TICK),)
+
+    def timeout(self, me: Node, node: Clock, timer: Timer) -> Any:
+        return Clock(node.term + 1), (SetTimer(Timer.TICK),)
+
+    def receive(self, me: Node, node: Clock, sender: Node, message: Ask) -> Any:
+        return node, ()
+
+    @always
+    def terms_are_low(self, w: World[Node, Clock, Ask, Timer]) -> bool:
+        return any(w.nodes[n].term < 5 for n in w.nodes)
+
+
+@pytest.mark.slow
+def test_bounds_are_raised_beyond_what_an_unbounded_network_decided() -> None:
+    result = recheck(Terms())
+    assert result.violated
+    assert dict(result.constants)["max_term"] == 5
+
+
+@tolerates(nodes=3, crashes=1, fsync=True)
+@frozen
+class NeedsFsync(Election):
+    fsync: bool = False
+
+    def recover(self, me: Node, node: Voter) -> Voter:
+        return Voter(voted=node.voted and self.fsync, won=node.won)
+
+
+@pytest.mark.slow
+def test_verdict_names_the_constants_that_a_size_depends_on() -> None:
+    verdict = summarise_evidence(recheck(NeedsFsync()), 0)
+    assert "3 nodes, any crashes, any messages with fsync=True" in verdict
+    assert "not finished" not in verdict
+
+
+@pytest.fixture
+def no_search_budget(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(larger_bounds, "MULTIPLE", 0)
+    monkeypatch.setattr(larger_bounds, "MIN_STATES", 0)
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("no_search_budget")
+def test_verdict_names_an_unfinished_declared_instance() -> None:
+    verdict = summarise_evidence(recheck(Election(), engine="python"), 0)
+    assert "not finished for the declared nodes=3 crashes=1" in verdict
+
+
+@pytest.mark.slow
+def test_unfinished_search_names_the_properties_that_were_open(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(larger_bounds, "MAX_TRIAL_STATES", 2)
+    monkeypatch.setattr(larger_bounds._LargerBoundsSearch, "_estimate_states", lambda *_: 1)
+    lines = dict(describe_larger_bounds(recheck(Election(), deadlock=True)))
+    assert "nodes=3 crashes=1 (only for deadlock_freedom)" in lines["larger bounds"]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("no_search_budget")
+def test_abandoned_walks_give_the_error_or_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+    def abandon(model: Any, larger: Any, options: Any, *rest: Any) -> Any:
+        if options.engine == "python":
+            return wide_walks.walk_widely(model, larger, options, *rest)
+        result, attempt = wide_walks.walk_widely(Election(), larger, options, *rest)
+        assert attempt.sample is not None
+        return result, evolve(attempt, sample=evolve(attempt.sample, abandoned=1))
+
+    @frozen
+    class AssertsTwoNodes(Election):
+        def may_vote(self, node: Voter) -> bool:
+            assert self.nodes == 2
+            return not node.voted
+
+    monkeypatch.setattr(larger_bounds, "walk_widely", abandon)
+    free = ["nodes", "crashes"]
+    assert recheck(Election(), larger_bounds=free).warnings[-1].code is WarningCode.BEHAVIOURS_ABANDONED
+    for engine in ("auto", "python"):
+        with pytest.raises(SpecError, match="-c nodes=3 -c crashes=1"):
+            recheck(AssertsTwoNodes(), larger_bounds=free, engine=engine)
