@@ -40,7 +40,9 @@ State = World[Acceptor, Register, Message, Timer, Answer, Calls[Acceptor, Comman
 
 
 @tolerates(crashes=2)
+@tolerates(acceptors=3, ids=3, requests=3, max_ballot=0)
 @tolerates(acceptors=3, values=2, crashes=1)
+@tolerates(acceptors=3, values=2, max_ballot=2)
 @frozen
 class PaxosRegister(PaxosRegisterNode, Clients[Acceptor, Register, Message, Timer, Command, Answer]):
     """A write-once register on Paxos nodes, on a lossy network."""

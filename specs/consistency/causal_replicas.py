@@ -99,6 +99,7 @@ class Ranking:
 
 
 @tolerates(keys=2)
+@tolerates(values=2, requests=3, crashes=0, max_in_flight=1)
 @tolerates(replicas=3, crashes=1, writes=1, max_in_flight=1)
 @frozen
 class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Command, Answer, Writes]):

@@ -26,6 +26,7 @@ from specs.consistency.timestamp_replica import Local, Message, Progress, Timer,
 State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica, Number]]
 
 
+@tolerates(max_id=3, requests=3, crashes=0)
 @tolerates(replicas=3, crashes=1)
 @frozen
 class TimestampReplicas(TimestampReplica, StoreClients[Replica, Local, Message, Timer, Number]):
