@@ -13,6 +13,7 @@ from attrs import evolve, frozen
 from checker.checking.caveats import lint_warnings, warn_of_unreached
 from checker.checking.exactness import check_exactness
 from checker.checking.one_check import list_order_warnings, run_check, select_checkable
+from checker.checking.recheck import is_refuted
 from checker.checking.selection import Selection, list_guards
 from checker.checking.shortening import Shortener
 from checker.checking.task import Explored, Task, symmetry_of, unexplored
@@ -68,7 +69,7 @@ def check_with_unbounded_network(subject: Subject, options: CheckOptions) -> Res
         return _add_warning(run_check(subject, _with_time_left(options, meter)), text)
     first = unbounded.result
     assert first.cluster is not None
-    if not first.cluster.bounded or first.stopped or (_is_refuted(first) and not options.keep_going):
+    if not first.cluster.bounded or first.stopped or (is_refuted(first) and not options.keep_going):
         return first
     has_defaults = options.properties is None and options.budget.max_states is None
     is_optional = has_defaults and bool(first.properties)
@@ -96,7 +97,8 @@ def check_unbounded(subject: Subject, options: CheckOptions, effort: int | None 
         declaration = redeclare(subject) if isinstance(subject, Declaration) else declare(subject)
         require_conditions(declaration)
         instance = _Instance.of(declaration, options, start_meter())
-        findings = instance.search(evolve(settings, is_wider=bool(searches)))
+        left = effort and max(1, effort - sum(each.effort for each in searches))
+        findings = instance.search(evolve(settings, effort=left, is_wider=bool(searches)))
         searches.append(findings)
         if findings.exploration.violations and not isinstance(subject, Declaration):
             instance, findings = _fit_constants(instance, findings)
@@ -244,11 +246,13 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
     reasons = [
         note for note in first.notes if note.code in (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION)
     ]
-    is_refuted = _is_refuted(bounded)
-    if not first.properties or (is_refuted and not _is_refuted(first)):
+    has_violation = is_refuted(bounded)
+    if not first.properties or (has_violation and not is_refuted(first)):
         result = evolve(bounded, notes=(*reasons, *bounded.notes))
         return (
-            result if is_refuted else _add_warning(result, "no property was checked on an unbounded network.")
+            result
+            if has_violation
+            else _add_warning(result, "no property was checked on an unbounded network.")
         )
     added = [prop for prop in bounded.properties if prop.name in names]
     is_cut = is_optional and bounded.stop_reason is StopReason.STATE_LIMIT
@@ -284,10 +288,6 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
         f"violation in its budget of states. Raise --max-states to finish it, or select properties with --property."
     )
     return _add_warning(result, text) if unchecked else result
-
-
-def _is_refuted(result: Result) -> bool:
-    return any(prop.kind != "sometimes" for prop in result.violated)
 
 
 def _with_a_crash(subject: Subject) -> Subject:

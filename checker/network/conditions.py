@@ -7,8 +7,11 @@ drop a message or disable a step is ignored: a pass then covers more than the mo
 from __future__ import annotations
 
 import ast
+import dis
 from collections.abc import Callable
+from enum import Enum, EnumMeta
 from functools import lru_cache
+from itertools import pairwise
 from types import CodeType, FunctionType
 from typing import Any
 
@@ -19,9 +22,9 @@ from checker.frontend.parameters import Parameter
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
 from checker.lang.cluster import Cluster, RecordingCluster
-from checker.lang.plain import python_class
+from checker.lang.plain import options_of, python_class
 from checker.lang.type_parts import all_parts
-from checker.lang.types import RecordType
+from checker.lang.types import BoolType, EnumType, NoneType, RecordType, SortType
 from checker.lang.wrappers import as_written
 
 _HOOKS = {"begin_history", "remember", "boots", "first_sends", "may_fire", "lanes", "lane_event"}
@@ -128,19 +131,30 @@ def _compile_all(file: str, text: str) -> frozenset[CodeType]:
 
 
 def introspects(declaration: Declaration, function: Callable[..., Any]) -> bool:
-    """True if a function may reach code that can tell a proxy from the value that it stands for."""
+    """True if a function may reach code that can tell a proxy from the value that it stands for.
+
+    Raises Unsupported if it could tell even two equal values apart.
+    """
     finder = _IntrospectionFinder()
     finder.add_class(type(declaration.model))
     for part in all_parts(declaration.state):
         if isinstance(part, RecordType):
             finder.add_class(python_class(part.cls))
+            for name, kind in part.fields:
+                is_unique = all(
+                    isinstance(o, BoolType | EnumType | NoneType | SortType) for o in options_of(kind)
+                )
+                finder.unique_fields[name] = is_unique and finder.unique_fields.get(name, True)
     finder.read_attribute(function.__name__, Origin())  # the definitions that it overrides
     finder.walk(function, Origin())
     return finder.is_found
 
 
 class _IntrospectionFinder(Walker):
-    is_found = False
+    def __init__(self) -> None:
+        super().__init__()
+        self.is_found = False
+        self.unique_fields: dict[str, bool] = {}
 
     def visit(self, value: Any, origin: Origin) -> None:
         self.is_found |= value is type or value is id or value is vars
@@ -149,4 +163,31 @@ class _IntrospectionFinder(Walker):
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
         if is_user_function(function):
             self.is_found |= not _INTROSPECTION.isdisjoint(names_in(function.__code__))
+            if self._compares_identities(function):
+                raise Unsupported(f"`{function.__name__}` compares values with `is` (write ==)")
         super().visit_function(function, origin)
+
+    def _compares_identities(self, function: FunctionType) -> bool:
+        """True if `is` may tell equal values apart. The tables keep only one of them."""
+        node = source.code_node(function.__code__)
+        if node is None:
+            steps = (step for code in nested_code(function.__code__) for step in dis.get_instructions(code))
+            return not function.__name__.startswith("__") and any(step.opname == "IS_OP" for step in steps)
+        return any(
+            isinstance(operator, ast.Is | ast.IsNot) and not any(self._is_unique(function, x) for x in pair)
+            for test in ast.walk(node)
+            if isinstance(test, ast.Compare)
+            for operator, pair in zip(test.ops, pairwise([test.left, *test.comparators]), strict=True)
+        )
+
+    def _is_unique(self, function: FunctionType, operand: ast.expr) -> bool:
+        match operand:
+            case ast.Constant(value):
+                return value is None or isinstance(value, bool)
+            case ast.Call(ast.Name("type")) | ast.Attribute(attr="__class__"):
+                return True
+            case ast.Name(name):
+                return isinstance(function.__globals__.get(name), Enum | type)
+            case ast.Attribute(ast.Name(name)) if isinstance(function.__globals__.get(name), EnumMeta):
+                return True
+        return isinstance(operand, ast.Attribute) and self.unique_fields.get(operand.attr, False)

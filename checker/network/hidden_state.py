@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from random import Random
-from types import FunctionType, MethodWrapperType, ModuleType
+from types import FunctionType, MethodWrapperType, ModuleType, SimpleNamespace
 from typing import Any
 
 from checker.frontend.bytecode import Reference
@@ -47,6 +47,12 @@ class Snapshot(Walker):
             self._save(read, Origin())
         return values
 
+    def read_attribute(self, name: str, origin: Origin) -> None:
+        """Raise Unsupported for the one constant that the search ignores."""
+        if name == "max_in_flight":
+            raise Unsupported("its code reads `max_in_flight`")
+        super().read_attribute(name, origin)
+
     def visit_reference(self, function: FunctionType, reference: Reference, origin: Origin) -> None:
         """Save a global variable, or one of an enclosing function."""
         self._save(partial(resolve, function, reference), origin)
@@ -57,6 +63,8 @@ class Snapshot(Walker):
         is_own = is_user_class(type(value))
         if isinstance(value, Random):
             self._save(value.getstate, origin)
+        elif isinstance(value, SimpleNamespace):
+            self.follow([vars(value)], origin)
         elif isinstance(value, Iterator) and not hasattr(value, "write"):
             self._save(object, origin)  # its position cannot be read, so it counts as changed
         elif isinstance(value, list | set | dict | deque) or (is_own and not is_frozen(type(value))):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -12,12 +11,10 @@ from attrs import evolve
 
 from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
-from checker.lang.errors import SpecError
 from checker.lang.values import Bag
 from checker.lang.world import Asking, Copy, Firing, Packet, Starting
 from checker.network.traces import Step
 from checker.network.transitions import Cause, ClusterTransitions, Event
-from checker.tables.system import State
 
 
 def replay(tables: ClusterTransitions, schedule: Sequence[Step]) -> Iterator[Move]:
@@ -44,15 +41,6 @@ def replay(tables: ClusterTransitions, schedule: Sequence[Step]) -> Iterator[Mov
         )
         world = move.state
         yield move
-
-
-def widen_for_step(tables: ClusterTransitions, state: State, number: int) -> None:
-    """Raise Outgrown if an event takes a state beyond a guessed type."""
-    event, world = tables.describe_event(number), tables.join(state)
-    if event.cause is Cause.MESSAGE:
-        world = evolve(world, in_flight=Bag([_packet_of(event)]))
-    with suppress(SpecError):
-        list(_list_moves(tables.system, world, event))
 
 
 def _packet_of(event: Event) -> Packet[Any, Any]:
@@ -103,6 +91,9 @@ def _require_types(system: ReferenceSystem, before: Any, move: Move) -> None:
     except TypeError:
         raise system.unhashable(move.state, before, move.action, move.arguments) from None
     for packets in ([], *([packet] for packet in move.state.in_flight - before.in_flight)):
-        fault = system.fault(evolve(move.state, in_flight=Bag(packets), crashes=0), before)
+        state = evolve(move.state, in_flight=Bag(packets), crashes=0)
+        fault = system.fault(state, before) or system.declaration.state.fault(state)  # the first has a cache
         if fault is not None and fault.bound is None:
-            raise system.not_in_type(fault, move.state, before, move.action, move.arguments)
+            raise system.not_in_type(
+                evolve(fault, path=fault.path.lstrip(".")), move.state, before, move.action, move.arguments
+            )

@@ -23,7 +23,7 @@ from checker.lang.types import SortType
 from checker.network.conditions import Unsupported, require_conditions
 from checker.network.hidden_state import Snapshot
 from checker.network.properties import ClusterProperties, Goal
-from checker.network.replay import replay, widen_for_step
+from checker.network.replay import replay
 from checker.network.shared import HistoryCountsIdleSteps
 from checker.network.symmetry import Asymmetric, Permutations
 from checker.network.traces import Scheduler, Trace, count_duplicates
@@ -40,8 +40,8 @@ WALKS, WALK_CANDIDATES = 200, 8
 MIN_EVALUATIONS, EVALUATIONS_PER_STATE = 100_000, 8
 """A property that needs more evaluations is expensive."""
 
-VIEWS_PER_ROW, ROWS_PER_EVALUATION = 8, 2
-"""Relative costs. The unit of effort is one row or one stored state."""
+VIEWS_PER_ROW, ROWS_PER_EVALUATION, PLAIN_FACTOR = 8, 2, 5
+"""Relative costs. The unit of effort is one row or one stored state. Plain types are converted for each call."""
 
 
 @frozen
@@ -113,7 +113,7 @@ def search_cluster(
 
 
 class _Done(BaseException):
-    """Nothing is left to look for."""
+    """A violation ends the search."""
 
 
 class _Search:
@@ -134,13 +134,9 @@ class _Search:
     @property
     def effort(self) -> int:
         counters = self._engine.counters
-        return int(
-            counters.stored
-            + counters.rows
-            + counters.views // VIEWS_PER_ROW
-            + counters.evaluations * ROWS_PER_EVALUATION
-            + self._audit_effort
-        )
+        calls = counters.rows + counters.evaluations * ROWS_PER_EVALUATION + self._audit_effort
+        factor = PLAIN_FACTOR if self._tables.system.declaration.plain else 1
+        return int(counters.stored + counters.views // VIEWS_PER_ROW + factor * calls)
 
     def run(self) -> Exploration:
         stopped, is_complete, meter, counters = None, False, self._meter, self._engine.counters
@@ -184,6 +180,8 @@ class _Search:
             raise OutOfBudget(out_of_states(limit or self._engine.counters.states))
         for index in [index for index in self._attempts if index not in self._retired]:
             self._walk(index)
+        if self._failure is not None:  # nothing passes
+            return
         self._phase = "checking that the handlers are pure and symmetric"
         self._audit_effort = self._engine.counters.rows * (tables.group.count - 1) // 2
         tables.audit(self._meter.poll)
@@ -217,8 +215,6 @@ class _Search:
     def _retire(self, index: int) -> None:
         self._engine.retire(index)
         self._retired.add(index)
-        if self._goals and len(self.undecided) == len(self._goals) and self._retired.issuperset(self._goals):
-            raise _Done
 
     def _give_up(self, index: int, reason: str) -> None:
         name = self._goals[index].name
@@ -272,32 +268,36 @@ class _Search:
 
     def _try_trace(self, index: int, scheduler: Scheduler, trace: Trace) -> None:
         tables = self._tables
-        if index == FAILURES:
-            widen_for_step(tables, trace[-2].state, trace[-1].event)
-        elif self._goals[index].is_about_steps and self._fails_only_when_idle(index, trace):
+        if (
+            index != FAILURES
+            and self._goals[index].is_about_steps
+            and self._fails_only_when_idle(index, trace)
+        ):
             self._give_up(index, "it does not hold for a step that changes only the network")
             return
         model: Any = tables.system.model
         short = scheduler.shorten(trace, duplicating=model.duplicating)
         with self._meter.grace_period():  # a timeout must not drop a violation
-            if any(
-                self._replay(index, scheduler, each)
-                for each in dict.fromkeys([short, scheduler.restart_early(short)])
-            ):
+            if any(self._replay(index, scheduler, each) for each in scheduler.list_orders(short)):
                 return
         if count_duplicates(scheduler.schedule(short)) and not model.duplicating:
             self._reject(
                 index, "a duplicated message, which the spec assumes cannot occur (try -c duplicating=true)"
             )
         else:
-            self._reject(index, "a step that the spec's own environment rules out")
+            self._reject(
+                index, "a step that the spec's own environment rules out, in `with_message` or an action"
+            )
 
     def _fails_only_when_idle(self, index: int, trace: Trace) -> bool:
         before, after = trace[max(0, len(trace) - 2)].state, trace[-1].state
         return before == after or not self._properties.is_met(index, before, after)
 
     def _replay(self, index: int, scheduler: Scheduler, trace: Trace) -> bool:
-        """True if the model has this trace, and the property fails at its end."""
+        """True if the model has this trace, and the property fails at its end.
+
+        Raises Outgrown. So only real traces widen a guess: duplicates could make a counter grow for ever.
+        """
         schedule, moves = scheduler.schedule(trace), list[Move]()
         try:
             for move in replay(self._tables, schedule):
@@ -321,7 +321,9 @@ class _Search:
     def _reject(self, index: int, fault: str) -> None:
         """The property stays undecided unless a later candidate is real."""
         if index == FAILURES:
-            self._failure = self._failure or Unsupported(f"a handler fails after {fault}")
+            adapter = self._tables.system.declaration.adapter
+            grows = ", or a value outgrows its guessed bound," if adapter and adapter.guesses else ""
+            self._failure = self._failure or Unsupported(f"a handler fails{grows} after {fault}")
         else:
             goal = self._goals[index]
             reason = f"it is {'reached' if goal.kind == 'sometimes' else 'violated'} after {fault}"

@@ -7,6 +7,7 @@ with one member if the field is a set.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from functools import cache, lru_cache, partial
 from typing import Any, NamedTuple, cast
 
@@ -98,9 +99,9 @@ class SharedStates:
         self.has_history = remember is not Cluster.remember
         self._is_symbolic = (
             self.has_history
+            and not introspects(declaration, remember)
             and not declaration.plain
             and all(map(can_be_opaque, self.kinds[HISTORY:]))
-            and not introspects(declaration, remember)
         )
         self._computed: dict[tuple[Shared, Effect], Shared | None] = {}
         self.number_atom = cache(self._number_atom)
@@ -241,10 +242,12 @@ class SharedStates:
         history = self._handlers.history_type
         world = self._world.cls(**fields | {"history": thaw(history, self.build_history(values[HISTORY:]))})
         command = thaw(self._handlers.command_type, command)
-        try:
-            after = self._model.record(world, node, command) if self._model.is_new(world, command) else None
-        except Inspected:
-            after = None
+        after = None
+        with suppress(Inspected):
+            if self._model.is_new(world, command):
+                after = self._model.record(world, node, command)
+                if type(after) is not type(world):
+                    raise TypeError(type(after))
         if after is not None:
             uses += [
                 name for name in fields if name != "history" and getattr(after, name) is not fields[name]

@@ -6,7 +6,7 @@ then. This module removes steps, and then inserts those that send the messages, 
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
@@ -64,6 +64,17 @@ class Step:
 def count_duplicates(schedule: Sequence[Step]) -> int:
     """Return the number of deliveries that need a network that duplicates."""
     return sum(max(0, copy.deliveries - 1) for step in schedule for copy in step.sends)
+
+
+def _count_overlaps(schedule: Sequence[Step]) -> int:
+    """Return how often a message is sent while an equal one that will be delivered is in flight."""
+    in_flight, count = Counter[int](), 0
+    for step in schedule:
+        in_flight.subtract([step.delivered.message] if step.delivered else [])
+        for copy in step.sends:
+            count += copy.deliveries > 0 and in_flight[copy.message] > 0
+            in_flight[copy.message] += copy.deliveries
+    return count
 
 
 class Scheduler:
@@ -198,14 +209,41 @@ class Scheduler:
                         trace, cost = shorter, lower
         return trace
 
-    def restart_early(self, trace: Trace) -> Trace:
+    def list_orders(self, trace: Trace) -> Iterator[Trace]:
+        """Yield a trace, and then the same steps in orders that avoid the usual restrictions of `with_message`."""
+        yield trace
+        for reorder in (self._restart_early, self._avoid_overlaps):
+            if (reordered := reorder(trace)) != trace:
+                yield (trace := reordered)
+
+    def _avoid_overlaps(self, trace: Trace) -> Trace:
+        """Deliver messages earlier, because a model may drop one that is already in flight."""
+
+        def measure(trace: Trace) -> tuple[int, int]:
+            schedule = self.schedule(trace)
+            return count_duplicates(schedule), _count_overlaps(schedule)
+
+        cost = measure(trace)
+        for index in range(2, len(trace)):
+            for earlier in range(1, index) if cost[1] and index < len(trace) else ():
+                self._poll()
+                moved = self._move_step(trace, index, earlier)
+                if moved and (lower := measure(moved)) < cost:
+                    trace, cost = moved, lower
+                    break
+        return trace
+
+    def _move_step(self, trace: Trace, index: int, earlier: int) -> Trace | None:
+        steps = _steps_of((trace[index], *trace[earlier:index], *trace[index + 1 :]))
+        return self._continue(trace[:earlier], steps)
+
+    def _restart_early(self, trace: Trace) -> Trace:
         """Move each restart up to its crash, because a model may drop the messages to a node that is down."""
         for index in range(1, len(trace)):
             if index < len(trace) and self._tables.describe_event(trace[index].event).cause is Cause.RESTART:
                 node = trace[index].event & 15
                 after = 1 + max((i for i in range(1, index) if trace[i].event & 15 == node), default=0)
-                moved = (trace[index], *trace[after:index], *trace[index + 1 :])
-                trace = self._continue(trace[:after], _steps_of(moved)) or trace
+                trace = self._move_step(trace, index, after) or trace
         return trace
 
     # -- inserting the steps that only send --

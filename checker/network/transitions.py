@@ -202,7 +202,7 @@ class ClusterTransitions:
         else:
             causes += [(Cause.TIMER, t) for t in sorted(timers, key=order) if self._may_fire(local, me, t)]
             causes += [(Cause.REQUEST, command) for command in self._filter_commands(me, node)]
-            causes += [(Cause.CRASH, None)] * (self._model.crashes > 0)
+            causes += [(Cause.CRASH, None)] * (self._model.crashes > 0 or "node_crashes" in self._actions)
             causes += [(Cause.PROBE, None)] * (self._skips_idle_steps and self.shared.has_history)
         return [
             self._encode_event(self._events.number(Event(cause, me, me, content)))
@@ -232,7 +232,7 @@ class ClusterTransitions:
         except (Unsupported, Exception):
             result = None
         if result is None or any(read & 15 != slot for read in reads):
-            raise Unsupported("`may_fire` reads more than the state of its own node")
+            raise Unsupported("`may_fire` reads more of the world than `w.nodes[node]`")
         return result
 
     # -- rows --
@@ -241,7 +241,7 @@ class ClusterTransitions:
         """See `Transitions`. An outcome that does nothing is omitted."""
         row = self._rows.get((local, event))
         if row is None:
-            row = self._rows[local, event] = self._compute_row(local, event)
+            row = self._rows[local, event] = self._compute_row(local, event, checks_type=True)
         return row
 
     def apply(self, shared: Shared, effect: int) -> tuple[Place, Shared]:
@@ -250,7 +250,7 @@ class ClusterTransitions:
             self.shared.apply(shared, self._effects.values[effect >> 2]) if effect else (Place.INSIDE, shared)
         )
 
-    def _compute_row(self, local: int, event: int) -> Sequence[Outcome]:
+    def _compute_row(self, local: int, event: int, *, checks_type: bool = False) -> Sequence[Outcome]:
         cause, me, sender, content = self._events.values[(event >> 8) - 1]
         number, timers, is_down = self._locals.values[local]
         node, handlers, effect = self._nodes.values[number][1], self._handlers, _NOTHING
@@ -273,6 +273,8 @@ class ClusterTransitions:
                 effect = Effect(is_probe=True)
                 idle = self.shared.find_effect(number, number)
                 return [(local, self._number_effect(idle._replace(is_probe=True)))] * (idle != _NOTHING)
+            if checks_type and after is not node:  # 1.0 and True would get the number of a valid state with 1
+                self._require_node_type(after)
             target = number if after is node else self._nodes.number((me, after))
             may_skip = self._skips_idle_steps and not is_down and not effect.call
             row = self._finish_step(
@@ -283,6 +285,11 @@ class ClusterTransitions:
             raise
         except Exception:
             return [(local, self._number_effect(effect._replace(fails=True)))]
+
+    def _require_node_type(self, node: Any) -> None:
+        fault = self._handlers.node_type.fault(node)
+        if fault is not None and fault.bound is None:
+            raise TypeError(fault)
 
     def _add_history(self, effect: Effect, before: int, after: int, may_skip: bool) -> Effect:
         """Leave out what an idle step would do, since the probe shows that the history has it already."""

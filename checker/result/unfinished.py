@@ -78,6 +78,8 @@ def summarise_unfinished(
     depth = exploration.complete_depth
     sorts = () if symmetry else exchangeable_sorts(declaration)
     levels, cheaper = exploration.levels[:depth], cheaper_constants(declaration)
+    if exploration.counts_boxes:
+        cheaper = tuple(constant for constant in cheaper if constant.name != "max_in_flight")
     return Unfinished(depth, levels, cheaper, sorts, temporal, exploration.saved_in)
 
 

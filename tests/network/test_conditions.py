@@ -367,3 +367,38 @@ def test_property_that_tests_the_class_of_the_world(run):
     assert run(write_spec(write_property(f"type(w) is not World or {BELOW_TWO}"))).violated
     result = run(write_spec(write_property("type(w) is World and len(w.in_flight) < 3")))
     assert result.cluster.in_flight == 1
+
+
+def write_receive(body):
+    return write_method("receive(self, me, node, sender, message)", body)
+
+
+@pytest.mark.parametrize(
+    "member",
+    [
+        write_method("remember(self, h, me, before, after)", "h | {1} if h is EMPTY else h"),
+        write_method("remember(self, h, me, before, after)", "h | {1} if before is not after else h"),
+        write_property(
+            "all(v.nodes[n].count < 3 for n in w.nodes if v.nodes[n] is w.nodes[n])", "kept", worlds="vw"
+        ),
+        write_receive("(Local(message) if self.max_in_flight > 1 else node), ()"),
+        write_receive("CALLS.count += 1\nreturn node, ()"),
+    ],
+)
+def test_code_that_depends_on_more_than_values_stays_bounded(run, member):
+    header = "from types import SimpleNamespace\nCALLS, EMPTY = SimpleNamespace(count=0), frozenset()"
+    result = run(write_spec(member, write_property(BELOW_THREE), header=header))
+    assert result.cluster.in_flight == 1 or result.cluster.bounded == ("kept",)
+
+
+@pytest.mark.parametrize("wrong", ["Local(message / 2)", "Local(True)", "[][0]"])
+def test_failure_that_needs_two_messages_is_found_without_any_covered_property(run, wrong):
+    body = f"({wrong}, ()) if (node.count, message) == (1, 2) else super().receive(me, node, sender, message)"
+    with pytest.raises(SpecError):
+        run(write_spec(write_receive(body), write_property("len(w.in_flight) < 9")))
+
+
+def test_record_without_a_result_is_an_error(run):
+    record = write_method("record(self, w, node, command)", "None")
+    with pytest.raises(SpecError):
+        run(write_spec(record, write_property(BELOW_THREE), base="RecordingCluster"))

@@ -38,7 +38,14 @@ def two_servers_have_led(w) -> bool:
     return len({election.leader for election in w.history.elections}) == 2
 
 
-def two_servers_are_primaries(w) -> bool:
+def the_primary_has_changed(w) -> bool:
+    """Of two servers, one that has followed only once, in the second epoch, was the primary of the first."""
+    if len(w.nodes) == 2:
+        followers = [s for n, s in w.nodes.items() if s.leader not in (n, None) and s.iteration == 1]
+        return any(
+            s.phase is Phase.BROADCAST and s.current_epoch == 2 and any(t.epoch == 1 for t in s.history)
+            for s in followers
+        )
     return sum(w.nodes[n].leader == n and w.nodes[n].phase is Phase.BROADCAST for n in w.nodes) == 2
 
 
@@ -48,8 +55,8 @@ def two_nodes_have_proposed(w) -> bool:
 
 WITNESSES = {
     "raft-deployed": {"conflict": "logs_conflict", "leader-change": two_servers_have_led},
-    "zab-store": {"conflict": two_updates_overlap, "leader-change": two_servers_are_primaries},
-    "sequential-servers": {"conflict": two_updates_overlap, "leader-change": two_servers_are_primaries},
+    "zab-store": {"conflict": two_updates_overlap, "leader-change": the_primary_has_changed},
+    "sequential-servers": {"conflict": two_updates_overlap, "leader-change": the_primary_has_changed},
     "paxos-register": {"conflict": two_updates_overlap, "leader-change": two_nodes_have_proposed},
     "quorum-replicas": {"conflict": two_updates_overlap},
     "timestamp-replicas": {"conflict": two_updates_overlap},
