@@ -285,6 +285,9 @@ class _LargerBoundsSearch:
             result, attempt = walk_widely(self.recheck.model, larger, options, counts, self.bounds)
         except (SpecError, CallError) as error:
             self.recheck.tried.append(WithLarger(larger, "refused", said=error.problem.what))
+            if start and isinstance(error, SpecError):
+                text = f"random walks with {format_constants(larger)} ended in an error: {error.problem.what}"
+                self.recheck.warnings.append(Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text))
             return self._walk_in_python(start, names)
         if attempt.outcome == "violated":
             return self.recheck.report_violation(result, attempt)

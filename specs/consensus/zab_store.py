@@ -74,7 +74,6 @@ class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value], ABC):
 @tolerates(crashes=1)
 @tolerates(nodes=3, crashes=1, requests=1, values=1)
 @tolerates(crashes=1, max_epoch=2, max_iteration=2, requests=1, values=1)
-@tolerates(data=2, values=3, requests=3)
 @tolerates(nodes=3, crashes=1)
 @frozen
 class ZabStore(ZabStoreServer, ZabClients):

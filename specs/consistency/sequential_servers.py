@@ -24,7 +24,6 @@ from specs.consistency.sequential_server import SequentialServer
 @tolerates(crashes=1)
 @tolerates(nodes=3, crashes=1, requests=1, values=1)
 @tolerates(crashes=1, max_epoch=2, max_iteration=2, requests=1, values=1)
-@tolerates(data=2, values=3, requests=3)
 @tolerates(nodes=3, crashes=1)
 @frozen
 class SequentialServers(SequentialServer, ZabClients):

@@ -24,7 +24,6 @@ from specs.counters.state_based import Replica
 State = World[Replica, Local, Counts, Timer, Answer, Calls[Replica, Command, Answer]]
 
 
-@tolerates(ids=3, requests=3, max_amount=2, crashes=0)
 @tolerates(replicas=3, crashes=1)
 @frozen
 class CounterReplicas(CounterReplica, Clients[Replica, Local, Counts, Timer, Command, Answer]):

@@ -30,7 +30,7 @@ State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica
 @tolerates(replicas=3, read_quorum=2, write_quorum=2, crashes=1)
 @tolerates(values=2, max_id=3, requests=3)
 @tolerates(values=2, max_id=4, requests=4, crashes=0)
-@tolerates(replicas=3, read_quorum=2, write_quorum=2, crashes=1, values=2, max_id=3, requests=3)
+@tolerates(replicas=3, read_quorum=2, write_quorum=2, crashes=1, max_id=3, requests=3)
 @frozen
 class QuorumReplicas(QuorumReplica, StoreClients[Replica, Local, Message, Timer, Number]):
     """Replicas with read and write quorums that crash and restart on a lossy network."""

@@ -322,3 +322,15 @@ def test_abandoned_walks_give_the_error_or_a_warning(monkeypatch: pytest.MonkeyP
     for engine in ("auto", "python"):
         with pytest.raises(SpecError, match="-c nodes=3 -c crashes=1"):
             recheck(AssertsTwoNodes(), larger_bounds=free, engine=engine)
+
+
+@pytest.mark.slow
+def test_exception_beyond_the_bounds_of_a_declared_instance_is_a_warning() -> None:
+    @frozen
+    class AssertsFewMessages(Election):
+        def may_vote(self, node: Voter) -> bool:
+            assert self.nodes == 2 or self.max_in_flight == 1
+            return not node.voted
+
+    result = recheck(AssertsFewMessages(), engine="python")
+    assert result.warnings[-1].code is WarningCode.BEHAVIOURS_ABANDONED
