@@ -21,7 +21,13 @@ from typing import Any
 import attrs
 from attrs import define, evolve
 
-from checker.checking.engines import MAX_TRIAL_STATES, TRIAL_STATES, is_native_obstacle, skipping_trial
+from checker.checking.engines import (
+    MAX_TRIAL_STATES,
+    TRIAL_STATES,
+    is_native_obstacle,
+    on_obstacles,
+    skipping_trial,
+)
 from checker.checking.larger_instances import (
     IN_FLIGHT,
     all_raised,
@@ -49,6 +55,9 @@ MULTIPLE = 4
 
 MIN_STATES = 200_000
 """Minimum state budget of the exhaustive searches."""
+
+MIN_PYTHON_STATES = 2_000
+"""The same for a declared instance that cannot be compiled."""
 
 COMPILATION_STATES = 40_000
 """The least that an instance costs in the budget if it is large enough to be compiled."""
@@ -225,7 +234,8 @@ class _LargerBoundsSearch:
             return None
         try:
             with skipping_trial(self.recheck.first.engine == "native"):
-                result = run_check(model, self.recheck.options_for(names, larger, limit or self.left))
+                search = self._run_declared if larger in self.declared else run_check
+                result = search(model, self.recheck.options_for(names, larger, limit or self.left))
         except (SpecError, CallError) as error:
             if larger in self.declared and isinstance(error, SpecError) and not is_native_obstacle(error):
                 error.add(explain_error(larger))
@@ -246,6 +256,24 @@ class _LargerBoundsSearch:
             evolve(attempt, only=only, cluster=None if result.stopped else result.cluster)
         )
         return None
+
+    def _run_declared(self, model: Model[Any], options: CheckOptions) -> Result:
+        """Search a declared instance, with a much lower state limit if it cannot be compiled."""
+
+        def refuse_fallback(obstacle: SpecError) -> None:
+            raise obstacle
+
+        token = on_obstacles.set(refuse_fallback)
+        try:
+            return run_check(model, options)
+        except SpecError as error:
+            if options.engine != "auto" or not is_native_obstacle(error):
+                raise
+        finally:
+            on_obstacles.reset(token)
+        limit = max(MULTIPLE * self.recheck.counts.distinct, MIN_PYTHON_STATES)
+        budget = evolve(options.budget, max_states=min(limit, options.budget.max_states or limit))
+        return run_check(model, evolve(options, engine="python", workers=None, budget=budget))
 
     def _walk_all(self) -> Result | None:
         """Run random walks beyond the exhaustive searches, and beyond the declared instances."""
