@@ -83,7 +83,8 @@ def rename_module(module: ModuleType, name: str, importers: Iterable[ModuleType]
             value.__module__ = name
             for attribute in vars(value).values():
                 function = strip_wrappers(attribute)
-                if isinstance(function, FunctionType):
+                # A method may come from elsewhere: all classes of attrs share one `__ne__`.
+                if isinstance(function, FunctionType) and function.__module__ == old_name:
                     function.__module__ = name
         elif isinstance(value, FunctionType):
             value.__module__ = name
