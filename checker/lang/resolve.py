@@ -498,7 +498,7 @@ class Resolver:
         return self._resolve(hint, _Use(place, seen, bounded=True, default=partial(default_of, cls, name)))
 
     def _limit(self, kind: type[Any], marks: tuple[Any, ...], place: Place) -> tuple[int | None, str]:
-        limits = []
+        limits: dict[int | str, int] = {}
         for mark in marks:
             if isinstance(mark, kind):
                 value = evaluate_bound(mark.limit, self._constants, place)
@@ -510,8 +510,9 @@ class Resolver:
                         instead="Write a limit of 0 or more; you can use max(0, ...) in the expression.",
                         at=place.where(),
                     )
-                limits.append((value, mark.limit if isinstance(mark.limit, str) else ""))
-        return min(limits, default=(None, ""))
+                limits[mark.limit] = value
+        text = ", ".join(map(str, limits)) if any(isinstance(limit, str) for limit in limits) else ""
+        return min(limits.values(), default=None), f"min({text})" if text and len(limits) > 1 else text
 
     def _arguments(self, hint: Any, number: int, example: str, use: _Use) -> tuple[Any, ...]:
         arguments = get_args(hint)

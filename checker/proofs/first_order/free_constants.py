@@ -1,10 +1,10 @@
 """Decide which constants of a model are free (symbolic) in a proof for any size.
 
 The size of each sort is free. So is an integer that is the upper bound of a type, such as `max_ballot` in
-`Between(0, "max_ballot")`, unless another bound uses it differently, an action's condition refers to it, or
-it is a `Relaxed` assumption, which not every value satisfies. A constant marked `Provided` is also free, and
-the proof then covers the values that satisfy its condition. All other constants keep their values, and the
-report lists them.
+`Between(0, "max_ballot")`, `MaxLen("max_ballot")` or `Capacity("max_ballot")`, unless another bound uses it
+differently, an action's condition refers to it, or it is a `Relaxed` assumption, which not every value
+satisfies. A constant marked `Provided` is also free, and the proof then covers the values that satisfy its
+condition. All other constants keep their values, and the report lists them.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from checker.lang.bounds import Provided, SizeOf
 from checker.lang.errors import SpecError
 from checker.lang.hints import Place, field_hints
 from checker.lang.model import Model, constants_of
-from checker.lang.types import FiniteType, IntType, MapType
+from checker.lang.types import FiniteType, IntType, MapType, SeqType, SetType
 from checker.lang.values import Sort
 from checker.proofs.first_order.errors import CODE, Unsupported
 from checker.proofs.first_order.quorum_sizes import QuorumFamily, QuorumSizes
@@ -55,8 +55,10 @@ class FreeConstants:
     """The symbolic upper bounds that the spec's code never reads.
 
     Exceeding such a bound is harmless: the behaviour belongs to a larger instance, which the proof also
-    covers.
+    covers. Lemmas may read it, since each behaviour needs them only in an instance that it fits.
     """
+    bounded_lemmas: frozenset[str] = frozenset()
+    """The lemmas that read a bound in `unread`. They are proved for states within the bounds only."""
 
     def __contains__(self, name: object) -> bool:
         return name in self.sizes or name in self.upper_bounds or name in self.quorums
@@ -81,6 +83,20 @@ class FreeConstants:
         low, high = (bound if bound[0] in self else ("", self._value(bound)) for bound in parsed)
         return low, high
 
+    def max_length(self, type_: SeqType | SetType) -> BoundOf | None:
+        """Return the maximum length of a sequence or set, None if it has none. Raises `Unsupported` if it is complex."""
+        limit = _limit_of(type_)
+        if limit is None:
+            return None
+        if not any(name in self for name in identifiers_in(type_.text)):
+            return "", limit
+        bound = _parse_bound(type_.text)
+        if bound is None or self._value(bound) != limit:
+            raise Unsupported(
+                f"the bound `{type_.text}`", 'Use a single constant as the bound: MaxLen("max_log").'
+            )
+        return bound
+
     def _value(self, bound: BoundOf) -> int:
         name, added = bound
         return added + (int(self.values[name]) if name else 0)
@@ -99,7 +115,7 @@ def free_constants(declaration: Declaration) -> FreeConstants:
         if isinstance(mark, SizeOf)
     }
     types = {constant.name: constant.type for constant in declaration.constants}
-    used = [type_ for type_ in _types(declaration) if isinstance(type_, IntType) and type_.text]
+    used = [type_ for type_ in _types(declaration) if isinstance(type_, IntType | SeqType | SetType)]
     in_conditions = {
         name for _, role in marked_methods(cls).values() for name in identifiers_in(role.when or "")
     }
@@ -127,28 +143,49 @@ def free_constants(declaration: Declaration) -> FreeConstants:
 def with_unread(free: FreeConstants, declaration: Declaration, program: Program) -> FreeConstants:
     """Find the upper bounds that the spec's code never reads, and return `free` with them in `unread`.
 
-    Such a bound does nothing but limit integers in the state.
+    Such a bound does nothing but limit integers and lengths in the state.
     """
     if declaration.refinements:  # the abstract model gets the constants, and may read any of them
         return free
     transitions = (*program.initial, *program.actions)
     choices = [choice for transition in transitions for choice in transition.choices]
-    bodies = [entry.body for entry in transitions] + [entry.body for entry in program.functions]
-    bodies += [*program.conditions(), *(choice.domain for choice in choices if choice.domain is not None)]
-    expressions = [node for body in bodies for node in iter_subexpressions(body)]
-    # A type is read where its values are enumerated or tested: parameters, `every`, keys of maps, other constants.
-    visible = [entry.type for entry in choices] + [entry.type for entry in declaration.constants]
-    visible += [node.type for node in expressions if isinstance(node, nodes.Every)]
-    types = _nested_types([program.state, *(node.type for node in expressions)])
-    visible += [type_.key for type_ in types if isinstance(type_, MapType)]
-    texts = [*free.conditions, *(getattr(type_, "text", "") for type_ in _nested_types(visible))]
-    texts += [
-        getattr(type_, "text", "")
-        for type_ in _nested_types([program.state])
-        if not isinstance(type_, IntType)
+    lemmas = [entry for entry in program.properties if entry.kind == "lemma"]
+    properties = tuple(entry for entry in program.properties if entry.kind != "lemma")
+    bodies = [*(entry.body for entry in transitions), *evolve(program, properties=properties).conditions()]
+    bodies += [choice.domain for choice in choices if choice.domain is not None]
+    # A type is read where its values are enumerated: parameters, `every`, keys of maps, other constants.
+    visible = [entry.type for entry in choices if entry.domain is None]
+    visible += [entry.type for entry in declaration.constants]
+    stored = list(_nested_types([program.state]))
+    visible += [type_.key for type_ in stored if isinstance(type_, MapType)]
+    texts = [
+        *free.conditions,
+        *(getattr(type_, "text", "") for type_ in stored if _upper_bound(type_) is None),
     ]
-    read = {node.name for node in expressions if isinstance(node, nodes.Constant)}
-    return evolve(free, unread=frozenset(free.upper_bounds).difference(read, *map(identifiers_in, texts)))
+    unread = frozenset(free.upper_bounds).difference(
+        _constants_read(program, bodies), _constants_in(visible), *map(identifiers_in, texts)
+    )
+    bounded = frozenset(lemma.name for lemma in lemmas if unread & _constants_read(program, [lemma.body]))
+    return evolve(free, unread=unread, bounded_lemmas=bounded)
+
+
+def _constants_read(program: Program, bodies: Iterable[nodes.Expr]) -> set[str]:
+    """Return the constants that expressions and the functions that they call depend on."""
+    pending, called, expressions = list(bodies), set(), []
+    while pending:
+        for node in iter_subexpressions(pending.pop()):
+            expressions.append(node)
+            if isinstance(node, nodes.Call) and node.function not in called:
+                called.add(node.function)
+                pending.append(program.function(node.function).body)
+    visible = [node.type for node in expressions if isinstance(node, nodes.Every)]
+    types = _nested_types(node.type for node in expressions)
+    visible += [type_.key for type_ in types if isinstance(type_, MapType)]
+    return {node.name for node in expressions if isinstance(node, nodes.Constant)} | _constants_in(visible)
+
+
+def _constants_in(types: Iterable[FiniteType]) -> set[str]:
+    return {name for type_ in _nested_types(types) for name in identifiers_in(getattr(type_, "text", ""))}
 
 
 def _minimum(type_: IntType, constants: Container[str]) -> int | None:
@@ -190,13 +227,25 @@ def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> Quor
     return QuorumFamily(named[0], name)
 
 
-def _is_only_upper_bound(name: str, used: Iterable[IntType]) -> bool:
-    """True if a constant is the upper bound of some type, and no bound uses it in any other way."""
-    texts = [type_.text for type_ in used if name in identifiers_in(type_.text)]
-    ranges = [_parse_range(text) for text in texts]
-    return bool(texts) and all(
-        parsed is not None and parsed[0][0] == "" and parsed[1][0] == name for parsed in ranges
+def _is_only_upper_bound(name: str, used: Iterable[IntType | SeqType | SetType]) -> bool:
+    """True if a constant is the upper bound of some type, and no integer or sequence uses it in any other way."""
+    uses = [(type_, _upper_bound(type_) == name) for type_ in used if name in identifiers_in(type_.text)]
+    return any(is_upper for _, is_upper in uses) and all(
+        is_upper or isinstance(type_, SetType) for type_, is_upper in uses
     )
+
+
+def _upper_bound(type_: FiniteType) -> str | None:
+    """Return the constant that bounds a type from above, provided that the type depends on no other."""
+    if isinstance(type_, IntType):
+        parsed = _parse_range(type_.text)
+        return parsed[1][0] if parsed is not None and parsed[0][0] == "" else None
+    bound = _parse_bound(type_.text) if isinstance(type_, SeqType | SetType) else None
+    return None if bound is None else bound[0]
+
+
+def _limit_of(type_: SeqType | SetType) -> int | None:
+    return type_.limit if isinstance(type_, SeqType) else type_.capacity
 
 
 def identifiers_in(text: str) -> set[str]:
