@@ -115,6 +115,21 @@ class Shared:
         """
         raise TypeError("at(...) works only on the whole state of a model that has processes")
 
+    def waits_at(self, who: object, where: str | None = None) -> bool:
+        """In a lemma: True if the process `who` waits at an await, such as "client.read", or is at "client.done".
+
+        For a process without an identity, leave out `who`, also in `local_at` and `calls_at`.
+        """
+        raise TypeError("waits_at(...) works only on the whole state of a model that has processes")
+
+    def local_at(self, who: object, where: str, name: str | None = None) -> Any:
+        """In a lemma: the value of a local of `who`, a process or an item of `calls_at`, which must wait at `where`."""
+        raise TypeError("local_at(...) works only on the whole state of a model that has processes")
+
+    def calls_at(self, who: object, where: str | None = None) -> list[Any]:
+        """In a lemma: the late calls and the tasks of the process `who` that wait at `where`, in no particular order."""
+        raise TypeError("calls_at(...) works only on the whole state of a model that has processes")
+
 
 def _shared_fields(cls: type[Any]) -> Iterator[str]:
     bases = reversed(cls.__mro__)

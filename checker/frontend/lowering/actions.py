@@ -392,6 +392,11 @@ class ProcessWriter:
 
     # -- the description --
 
+    def end_frames(self) -> dict[str, type[Any]]:
+        """Return the frame classes of a process that has ended. The generated module must have been executed."""
+        classes = [self.module.globals.namespace[name] for name in self._ends]
+        return dict(zip(("done", "failed"), classes, strict=False))
+
     def describe(self, point: Point) -> Await:
         """Describe an await. The generated module must have been executed."""
         stack = tuple(

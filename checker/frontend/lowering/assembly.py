@@ -29,6 +29,7 @@ from checker.frontend.lowering.graph import Graph, names_in
 from checker.frontend.lowering.lowered import GUARD, LOWERING, Lowering, Outcome, ProcessStep, lowering_of
 from checker.frontend.lowering.names import RESERVED, Globals, unique
 from checker.frontend.lowering.objects import class_of, is_frozen_class
+from checker.frontend.lowering.positions import add_methods, available_methods, name_positions, require_unused
 from checker.frontend.lowering.process import build_process
 from checker.frontend.lowering.reachable import Reachable
 from checker.frontend.lowering.steps import Line, indent, lines
@@ -40,6 +41,7 @@ from checker.lang.extensions import method_hints
 from checker.lang.hints import field_hints, type_arguments
 from checker.lang.introspection import signature
 from checker.lang.model import Model, Role, always, final, initial, sometimes
+from checker.lang.plain import field_names
 from checker.lang.processes import HAS_PROCESSES
 from checker.lang.records import extend, frozen
 from checker.lang.shared import Shared
@@ -81,6 +83,7 @@ class _Assembly:
             [self.state_hint, *(function for function, _ in self.marked.values())], [cls]
         )
         self.writers: list[ProcessWriter] = []
+        self.lemma_methods = available_methods(self.state, field_names(self.state))
 
     def _state_class(self) -> type[Any]:
         cls = class_of(self.state_hint)
@@ -113,7 +116,17 @@ class _Assembly:
                 )
         return faults
 
+    def _check_lemma_methods(self) -> None:
+        methods = self.lemma_methods
+        for cls in (self.cls, *self.reachable.classes):  # another class may have an attribute of that name
+            methods &= available_methods(cls, field_names(cls))
+        roots = [function for function, role in self.marked.values() if role.kind != "lemma"]
+        has_lemmas = len(roots) < len(self.marked)
+        reachable = Reachable([self.state_hint, *roots], [self.cls]) if has_lemmas else self.reachable
+        require_unused(methods, reachable.functions)
+
     def build(self) -> type[Model[Any]]:
+        self._check_lemma_methods()
         for name, (function, role) in self.marked.items():
             if role.kind == "process":
                 with self.errors.collect():
@@ -137,7 +150,9 @@ class _Assembly:
         self.globals.locals.add(me or "")
         setting = Setting(self.cls, self.state_hint, field, me, self.faults, self.globals, self.reachable)
         builder, graph = build_process(setting, function, at)
-        observers = [other for _, other in self.marked.values() if other.kind not in ("initial", "at_end")]
+        observers = [
+            other for _, other in self.marked.values() if other.kind not in ("initial", "at_end", "lemma")
+        ]
         is_alone = len(observers) == 1 and not identity and not self.faults
         analyse = partial(
             Analysis, builder, is_alone=is_alone, end_is_visible=role.restart and "crashes" in self.faults
@@ -296,8 +311,11 @@ class _Assembly:
         self.globals.namespace = vars(module)
         cls: type[Model[Any]] = vars(module)[self.name]
         cls.__doc__ = self.cls.__doc__
-        setattr(vars(module)[self.module.state], HAS_PROCESSES, True)
-        setattr(cls, LOWERING, self._describe(cls, text))
+        state, lowering = vars(module)[self.module.state], self._describe(cls, text)
+        setattr(state, HAS_PROCESSES, True)
+        setattr(cls, LOWERING, lowering)
+        positions = list(lowering.positions.values())
+        add_methods(state, self.lemma_methods, positions, f"<awaits of {name} {number}>", self.at)
         return cls
 
     def _describe(self, cls: type[Any], text: str) -> Lowering:
@@ -318,6 +336,13 @@ class _Assembly:
         for writer in self.writers:
             for point, layout in writer.analysis.layouts.items():
                 pinned |= {fact.path: point.at for fact in layout.places.values() if fact.path}
+        positions = [
+            position
+            for writer in self.writers
+            for position in name_positions(
+                writer.process, map(awaits.__getitem__, writer.frames), writer.end_frames()
+            )
+        ]
         return Lowering(
             original=self.cls,
             source=text,
@@ -335,6 +360,8 @@ class _Assembly:
             end_guard=self.end_guard,
             edges=tuple(edge for writer in self.writers for edge in list_await_edges(writer)),
             handlers=tuple(list_fault_handlers(self.writers)),
+            positions={position.frame: position for position in positions},
+            lemma_methods=self.lemma_methods,
             unchecked=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.unchecked)),
             lost_reads=tuple(
                 dict.fromkeys(at for writer in self.writers for at in writer.builder.lost_reads)

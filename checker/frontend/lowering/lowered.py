@@ -109,6 +109,22 @@ class Await:
     timeouts: tuple[str | None, ...] = ()
 
 
+@frozen(eq=False)
+class Position:
+    """An await or an end of a process, as lemmas name it. `locals` maps each field of the frame to its public name."""
+
+    name: str
+    process: Process
+    frame: type[Any]
+    locals: Mapping[str, str]
+    point: Await | None
+
+    @property
+    def is_task(self) -> bool:
+        """True if only the tasks of a `gather` wait here."""
+        return self.point is not None and self.point.gather is not None
+
+
 @frozen
 class ProcessStep:
     """What a generated action does.
@@ -157,6 +173,7 @@ class Lowering:
     `end_guard` names the `sometimes` property without which the properties `at_end` could hold vacuously.
     `unchecked` are the expressions that may fail for some values only, and that only the replay evaluates.
     `lost_reads` may read an attribute of an exception that a process has put into the state.
+    `positions` is keyed by frame class, and `lemma_methods` are the methods of the state that take their names.
     """
 
     original: type[Any]
@@ -175,6 +192,8 @@ class Lowering:
     end_guard: str | None
     edges: tuple[AwaitEdge, ...]
     handlers: tuple[FaultHandler, ...]
+    positions: Mapping[type[Any], Position]
+    lemma_methods: frozenset[str]
     unchecked: tuple[Location, ...] = ()
     lost_reads: tuple[Location, ...] = ()
 
